@@ -321,17 +321,18 @@ const afterRestore: Record<string, (t: TestContext, steps: Steps) => Promise<voi
     assert.equal(await messagesIn(alice, id), 'mtms')
   },
 
-  async 'a message is repeated with those of its files that the server still has'(t, { backup, restore }) {
+  async 'a message is repeated with its files, also those that the server has lost'(t, { backup, restore }) {
     const { bob, aliceChat, id } = await pair(t)
     await bob.close()
     const kept = await aliceChat.upload(Uint8Array.of(1, 2, 3))
     await backup()
-    await aliceChat.post({ text: 'files', files: [kept, await aliceChat.upload(Uint8Array.of(4))] })
+    const lost = await aliceChat.upload(Uint8Array.of(4))
+    await aliceChat.post({ text: 'files', files: [kept, lost] })
     await restore()
     await aliceChat.post('last')
     const bobChat = await reopen(t, bob, id)
     await assertShown(bobChat, 'files', 'last')
-    assert.equal((await bobChat.download(kept)).size, 3)
+    assert.deepEqual([(await bobChat.download(kept)).size, (await bobChat.download(lost)).size], [3, 1])
   },
 }
 

@@ -287,3 +287,22 @@ test('release 0.3 reads these files and archives, and the files of its store are
   await chat.delete(id)
   await store.until(() => store.fileKeys().length === 0)
 })
+
+test('sendAgain() uploads the files that have expired', async t => {
+  const store = limitedStore()
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.direct(bob.did)
+  await joined(bob, chat.id)
+  await bob.signOut()
+  const files = Array.from({ length: 32 }, () => photo())
+  await chat.post({ text: 'Photos', files })
+  await cluster.expire(chat.id, 1000)
+  const phoneChat = await joined(await open(t, { did: bob.did, deviceId: 'phone', store }), chat.id)
+  await until(alice, 'change', () => chat.info.toSendAgain)
+  await chat.sendAgain()
+  await keeps(store, phoneChat, files.length)
+  const [file] = (await entryWhere(phoneChat, entry => entry.text === 'Photos')).files
+  await assertContent(phoneChat, file, files[0]!)
+  const input = { convoId: chat.id, id: '0'.repeat(32), sha256: Buffer.from(file!.sha256).toString('hex') }
+  await assert.rejects(cluster.call(newDid(), 'getDownload', input), /UploadNotFound/)
+})

@@ -1,9 +1,11 @@
 // A device that lacks a profile or some history takes it from a backup, and erases nothing for the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { memoryStore } from '@catbird/client'
 import { toUtf8 } from '../src/base/bytes.js'
 import { backUp } from './support/backups.js'
-import { cluster, gapsOf, joined, open, pair, reaches, until, type Client } from './support/clients.js'
+import { cluster, gapsOf, joined, newDid, open, pair, reaches, until, type Client } from './support/clients.js'
+import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { describeEntry, shows, showsMessages } from './support/timeline.js'
 
 const PICTURE = { type: 'image/png', data: Uint8Array.of(1, 2, 3) }
@@ -215,4 +217,68 @@ test('what the server has withheld from a device stays a gap on one that imports
   await restore(tablet)
   await shows(await tablet.conversation(id).timeline(), 'one', '[missing]', 'three')
   assert.deepEqual(gapsOf(tablet.conversation(id)), ['withheld'])
+})
+
+test('messages that arrive after a newer one was imported come before it', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.post('one')
+  await showsMessages(bobChat, 'one')
+  await bob.close()
+  await aliceChat.post('two')
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  const tabletChat = await joined(tablet, id)
+  await aliceChat.post('three')
+  await showsMessages(tabletChat, 'three')
+  const offline = await open(t, { ...bob.options, fetch: () => Promise.reject(new TypeError('offline')) })
+  await (
+    await backUp(tablet)
+  )(offline)
+  await offline.close()
+  await aliceChat.post('four')
+  await showsMessages((await open(t, bob.options)).conversation(id), 'one', 'two', 'three', 'four')
+})
+
+test('what release 0.3 has imported takes its place after the upgrade', async t => {
+  const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
+  const did = newDid()
+  const options = { ...(await open(t)).options, did, store: memoryStore(), token: () => cluster.token(did) }
+  const old = await Catbird.open(options)
+  t.after(() => old.close())
+  const chat = await old.create()
+  const imported = []
+  for (const text of ['one', 'two']) {
+    const { at = '' } = (await chat.entry(await chat.post(text))) ?? {}
+    const createdAt = new Date(Date.parse(at) + 1).toISOString()
+    imported.push({ seq: 0, createdAt, sender: did, deviceId: 'old', data: toUtf8(`after ${text}`) })
+    await chat.updateKeys()
+  }
+  await chat.post('three')
+  await old.link.call('importMessages', { id: chat.id, name: '', description: '', members: [] }, imported)
+  await old.close()
+  await showsMessages((await open(t, options)).conversation(chat.id), 'one', 'after one', 'two', 'after two', 'three')
+})
+
+test('a backup from before a replacement names the successor', async t => {
+  const { alice, bob, aliceChat } = await pair(t)
+  await bob.close()
+  const restore = await backUp(alice)
+  const { id } = await aliceChat.replace()
+  await alice.close()
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await restore(phone)
+  await until(phone, 'change', () => chat.info.name === 'Climbing')
+})
+
+test('a backup brings a successor that the account has left', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  const successor = await aliceChat.replace()
+  const bobNext = await joined(bob, successor.id)
+  await bobNext.post('one')
+  const restore = await backUp(bob)
+  await bobNext.leave()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  await reaches(phone, id, 'replaced')
+  await restore(phone)
+  await showsMessages(phone.conversation(successor.id), 'one')
 })

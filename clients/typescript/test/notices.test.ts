@@ -2,11 +2,26 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { tsMls, type Conversation, type Options } from '@catbird/client'
+import { tsMls, type Catbird, type Conversation, type Options } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
 import { toBase64 } from '../src/base/bytes.js'
 import { signNotice } from '../src/protection/notice.js'
-import { cluster, copyableStore, joined, methodOf, open, reaches, texts, type Client } from './support/clients.js'
+import { backUp } from './support/backups.js'
+import {
+  cluster,
+  copyableStore,
+  deactivated,
+  joined,
+  methodOf,
+  newDid,
+  open,
+  pair,
+  reaches,
+  texts,
+  type Client,
+} from './support/clients.js'
+import { limitedStore, Network, photo } from './support/files.js'
+import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
 
 const ALL = 1_000_000
@@ -187,4 +202,144 @@ test('a member who joins later keeps nothing of an edit, and the author can ask 
   await texts(phoneChat, 'last')
   await importHistory(phone, backup, code)
   await showsMessages(phoneChat, 'regretted', 'private (edited)', 'last')
+})
+
+const offline = () => Promise.reject(new TypeError('offline'))
+
+/** Leaves the deletion of the first message in the outbox of a closed client. */
+async function queueDeletion(client: Catbird, id: string, target: string, ...others: string[]): Promise<void> {
+  client
+    .conversation(id)
+    .delete(target)
+    .catch(() => undefined)
+  await showsMessages(client.conversation(id), '(deleted)', ...others)
+  await client.close()
+}
+
+async function openReleased(t: TestContext, options: Options): Promise<Catbird> {
+  const client = await (await importClient(releasedUrl(RELEASES['0.3']))).Catbird.open(options)
+  t.after(() => client.close())
+  return client
+}
+
+test('deleting the account waits for slow deletions, which do not wait for an upload', async t => {
+  const network = new Network()
+  const { alice, aliceChat, bobChat } = await pair(t, { fetch: network.fetch })
+  const targets = [await aliceChat.post('one'), await aliceChat.post('two')]
+  await texts(bobChat, 'two')
+  const delays: Record<string, () => Promise<unknown>> = {
+    PUT: () => new Promise(() => undefined),
+    putNotice: () => setTimeout(3000),
+  }
+  network.before = method => delays[method]?.()
+  const calls = Promise.allSettled([aliceChat.post({ files: [photo()] }), ...targets.map(id => aliceChat.delete(id))])
+  await alice.deleteAccount()
+  await calls
+  await showsMessages(bobChat, '(deleted)', '(deleted)')
+})
+
+test('a queued deletion follows its conversation to the successor', async t => {
+  const { bob, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  await bob.close()
+  await queueDeletion(await open(t, { ...bob.options, fetch: offline }), id, target, 'kept')
+  const successor = await aliceChat.replace()
+  await open(t, bob.options)
+  await expectDeleted(await reaches(await returns(), successor.id, 'active'))
+  const page = await cluster.call<{ deleted?: unknown[] }>(bob.did, 'getMessages', { convoId: id, deleted: true })
+  assert.equal(page.deleted?.length, 1)
+})
+
+test('the deletion of an imported message reaches the server after a restart', async t => {
+  const { bob, id, target } = await withCarolAway(t)
+  const restore = await backUp(bob)
+  await bob.signOut()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  await joined(phone, id)
+  await restore(phone)
+  await phone.close()
+  await queueDeletion(await open(t, { ...phone.options, fetch: offline }), id, target, 'kept')
+  await (await open(t, phone.options)).conversation(id).post('last')
+  const page = await cluster.call<{ deleted?: unknown[] }>(bob.did, 'getMessages', { convoId: id, deleted: true })
+  assert.equal(page.deleted?.length, 1)
+})
+
+test('a deletion that release 0.3 has queued reaches a device that has missed it on release 0.3', async t => {
+  const { options } = await open(t)
+  const optionsFor = (did: string) => ({ ...options, did, store: copyableStore(), token: () => cluster.token(did) })
+  const [alice, bob] = [optionsFor(newDid()), optionsFor(newDid())]
+  const [author, reader] = await Promise.all([openReleased(t, alice), openReleased(t, bob)])
+  const { id } = await author.create({ members: [bob.did] })
+  const target = await author.conversation(id).post('regretted')
+  await texts(await joined(reader, id), 'regretted')
+  await Promise.all([author.close(), reader.close()])
+  await queueDeletion(await openReleased(t, { ...alice, fetch: offline }), id, target)
+  const chat = (await open(t, alice)).conversation(id)
+  await chat.post('expired')
+  await cluster.expire(id, ALL)
+  await chat.post('last')
+  const again = await openReleased(t, bob)
+  await texts(again.conversation(id), 'last')
+  await again.close()
+  await showsMessages((await open(t, bob)).conversation(id), '(deleted)', 'last')
+})
+
+test('a deletion counts if its author is deactivated, from a device that nobody has seen', async t => {
+  const { bob, id, target, returns, expectDeleted } = await withCarolAway(t)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await (
+    await backUp(bob)
+  )(phone)
+  await chat.delete(target)
+  deactivated.add(bob.did)
+  await expectDeleted((await returns()).conversation(id))
+})
+
+test('a backup brings back nothing that was deleted in a successor which the account has left', async t => {
+  const { bob, aliceChat, id, target } = await withCarolAway(t, 'alice')
+  const successor = await aliceChat.replace()
+  const bobNext = await joined(bob, successor.id)
+  const restore = await backUp(bob)
+  await successor.delete(target)
+  await bobNext.leave()
+  await bob.signOut()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  await restore(phone)
+  await showsMessages(phone.conversation(id), '(deleted)', 'kept')
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`a device that was away for a removal, a deletion and an invitation deletes, with protection ${protection}`, async t => {
+    const { carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t, 'bob', protection)
+    await aliceChat.remove(carol.did)
+    await bobChat.delete(target)
+    await aliceChat.add(carol.did)
+    await expectDeleted(await joined(await returns(), id))
+  })
+}
+
+test('an expired deletion erases the edit of a message that the device lacks', async t => {
+  const { bob, aliceChat, id, target } = await withCarolAway(t, 'alice')
+  const store = limitedStore()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', store })
+  const chat = await joined(phone, id)
+  await aliceChat.edit(target, 'second thought')
+  await texts(chat, 'second thought')
+  await phone.close()
+  await aliceChat.delete(target)
+  await cluster.expire(id, ALL)
+  await open(t, phone.options)
+  await store.until(() => recordsWith(store, 'second thought').length === 0)
+})
+
+test('a member who returns keeps no edit of a message from in between', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.remove(bob.did)
+  await reaches(bob, id, 'removed')
+  const between = await aliceChat.post('about Bob')
+  await aliceChat.add(bob.did)
+  await joined(bob, id)
+  await aliceChat.edit(between, 'private')
+  await aliceChat.post('last')
+  assert.deepEqual((await texts(bobChat, 'last')).filter(Boolean), ['last'])
 })

@@ -333,7 +333,7 @@ export class Catbird {
    * undone. The store stays: call signOut() to wipe it. After a failure, call it again.
    */
   async deleteAccount(): Promise<void> {
-    await this.#windUp() // A deletion that is still queued would be lost.
+    await this.#windUp()
     this.#deletion ??= new AccountDeletion(this.#options)
     return this.#deletion.run(() => this.close())
   }
@@ -348,10 +348,8 @@ export class Catbird {
   /** Disconnects and releases the store. Unsent changes reject with Closed, but continue after the next open(). */
   async close(): Promise<void> {
     this.#stop(new CatbirdError('Closed', 'the client is closed'))
-    const staged = this.link.lifetime.saved()
-    // Their messages, and those that have waited behind them, are queued before the next timer runs.
-    if (staged)
-      await within(STAGING_TIMEOUT_MS, staged, () => undefined).then(() => new Promise(done => setTimeout(done)))
+    const staging = this.#staging()
+    if (staging) await staging
     await this.#backend.close()
   }
 
@@ -364,7 +362,19 @@ export class Catbird {
     return signOut(this.#options, () => this.close())
   }
 
+  /** Waits for the files that are being stored, if there are any. */
+  #staging(): Promise<unknown> | undefined {
+    const staged = this.link.lifetime.saved()
+    // Their messages, and those that have waited behind them, are queued before the next timer runs.
+    return (
+      staged && within(STAGING_TIMEOUT_MS, staged, () => undefined).then(() => new Promise(done => setTimeout(done)))
+    )
+  }
+
   async #windUp(): Promise<void> {
+    await this.#staging()
+    // The app has shown these as done, and nobody could repeat them.
+    if (!this.#closed) await this.#backend.call('sendDeletions').catch(() => undefined)
     const finishing = this.#online && this.#backend.call('windUp').catch(() => undefined)
     if (finishing) await within(WIND_UP_TIMEOUT_MS, finishing, () => undefined)
   }

@@ -148,10 +148,10 @@ export function composeMessage(
 export function composeDeletion(
   author: Author,
   fields: Pick<Partial<Content>, 'inReplyTo' | 'salt'> & { replaces: string },
-  erases: number[] = [],
+  entries?: Pick<Sending, 'erases' | 'erasesElsewhere'>,
 ): Composed {
   const part = emptyPart(fields.inReplyTo === undefined ? Disposition.render : Disposition.reaction)
-  return compose(author, { ...fields, part }, { silent: true, erases, deletes: fields.replaces })
+  return compose(author, { ...fields, part }, { silent: true, ...entries, deletes: fields.replaces })
 }
 
 /** To a client that does not know timers, it is a receipt for no message. */

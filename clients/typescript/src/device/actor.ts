@@ -11,6 +11,7 @@ import { forgetLacked } from '../state/delivery.js'
 import { noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
+import { shownProfile } from '../state/profiles.js'
 import type { Remnant } from '../state/remnant.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { State, type StateView } from '../state/state.js'
@@ -21,6 +22,7 @@ import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
 const JOIN_PATIENCE_MS = 10_000
+const DELETION_PATIENCE_MS = 20_000
 
 /**
  * One conversation, as the rest of the device sees it. Its methods only record what its task then applies:
@@ -194,13 +196,21 @@ export class Actor {
     this.wake()
   }
 
-  /** Takes from an archive what the device lacks. `isNew` says that it had no such conversation. */
-  adopt(archived: ArchivedConversation, isNew: boolean): Promise<void> {
+  /** Takes from an archive what the device lacks. */
+  adopt(archived: ArchivedConversation): Promise<void> {
     const profile = archived.profile ? withHash(archived.profile) : encodeProfile(archived)
     return this.#ensure(current => [
-      membership.archived(current, archived, this.context.signer.did, isNew),
+      membership.archived(current, archived, this.context.signer.did),
       this.#worker.guard.noteArchived(profile),
     ])
+  }
+
+  /** Shows the profile that an archive has brought for the predecessor, unless the device has one. */
+  adoptProfileOf(predecessor: Actor): Promise<void> {
+    const profile = shownProfile(predecessor.state.current, this.context.signer.did)
+    return this.#ensure(({ spareProfile }) =>
+      profile && !spareProfile ? this.#worker.guard.noteArchived(profile) : [],
+    )
   }
 
   /** Closes the gaps that an archive has filled, and takes over its own. */
@@ -215,7 +225,9 @@ export class Actor {
   /** An archive may have brought messages that were deleted since it was made. */
   async doubtImported(): Promise<void> {
     await this.#ensure(current => noteImport(current, this.context.signer.did))
-    this.wake()
+    // Nothing else shows that the account has left a successor.
+    if (this.state.current.info.members.length === 0) this.checkMembers()
+    else this.wake()
   }
 
   /** Stops the task and deletes the state. */
@@ -248,6 +260,10 @@ export class Actor {
 
   drained(): Promise<void> {
     return this.#worker.outbox.drained()
+  }
+
+  deletionsSent(): Promise<void> {
+    return this.#worker.outbox.deletionsSent(DELETION_PATIENCE_MS)
   }
 
   /** Stores the bookmark that is not due yet. A failure is left to the background. */

@@ -103,7 +103,7 @@ export class Actors implements Host {
   /** Adds a conversation from an archive, or completes a removed one. */
   async adopt(archived: ArchivedConversation): Promise<void> {
     const isNew = await this.#admit(archived.id)
-    await this.get(archived.id).adopt(archived, isNew)
+    await this.get(archived.id).adopt(archived)
     if (isNew) await this.#saveIndex()
   }
 

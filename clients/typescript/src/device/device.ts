@@ -185,8 +185,12 @@ export class Device implements Operations, Backend {
       await within(LISTING_PATIENCE_MS, this.#listing.fetch(conversation.id)).catch(() => undefined)
     await this.#actors.adopt(conversation)
     await this.#timelines.import(conversation.id, messages)
-    await this.#actors.get(conversation.id).noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
-    for (const id of this.#timelines.withSuccessors(conversation.id)) await this.#actors.get(id).doubtImported()
+    const actor = this.#actors.get(conversation.id)
+    await actor.noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
+    for (const heir of this.#timelines.withSuccessors(conversation.id).map(id => this.#actors.get(id))) {
+      if (heir !== actor) await heir.adoptProfileOf(actor)
+      await heir.doubtImported()
+    }
   }
 
   async accept(convoId: string) {
@@ -217,6 +221,11 @@ export class Device implements Operations, Backend {
     // A change that is stuck must not hold up the bookmarks.
     await Promise.all([this.#saveBookmarks(), ...this.#actors.all().map(actor => actor.drained())])
     await this.#saveBookmarks()
+  }
+
+  async sendDeletions() {
+    await this.context.lifetime.saved()
+    await Promise.all(this.#actors.all().map(actor => actor.deletionsSent()))
   }
 
   async #saveBookmarks() {

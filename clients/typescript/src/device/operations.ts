@@ -24,6 +24,8 @@ export interface Operations extends TimelineOperations, FileOperations {
   skipSendAgain(convoId: string): Promise<void>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */
   windUp(): Promise<void>
+  /** Waits for the queued deletions, for as long as they make progress. */
+  sendDeletions(): Promise<void>
   /** Returns the account that has added this one, according to the server. */
   inviter(convoId: string): Promise<string | undefined>
   markRead(convoId: string, seq?: number): Promise<void>

@@ -123,14 +123,15 @@ export async function checkRoom(link: Link, convoId: string, size: number, signa
 /** Fetches an upload of `size` bytes. After an interruption, it continues where it has stopped. */
 export function getBytes(
   link: Link,
-  { convoId, id, size }: { convoId?: string; id: string; size: number },
+  { convoId, id, size, sha256 }: { convoId?: string; id: string; size: number; sha256?: Uint8Array },
   options: TransferOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
+  const input = { convoId, id, sha256: sha256 && toHex(sha256) }
   return transfer(link, size, options, async ({ signal, attempt, pause }) => {
     let bytes: Uint8Array<ArrayBuffer> | undefined
     let received = 0
     for (let failures = 0; ; failures++) {
-      const found = await unlessAborted(signal, () => link.call('getDownload', { convoId, id }).catch(explainOldServer))
+      const found = await unlessAborted(signal, () => link.call('getDownload', input).catch(explainOldServer))
       // The size comes from another member, so nothing is allocated until the server has confirmed it.
       if (found.size !== size) throw damaged('does not have the size that its message states')
       if (size > MAX_BYTES) throw new CatbirdError('UploadTooLarge', 'the file is too large for this client')

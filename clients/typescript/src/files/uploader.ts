@@ -10,6 +10,7 @@ import { TAG_BYTES } from '../content/attachment.js'
 
 const CONCURRENT_UPLOADS = 2
 const PROGRESS_INTERVAL_MS = 200
+const REFUSALS = ['UploadNotFound', 'UploadFailed', 'UploadTooLarge', 'UploadsDisabled', 'QuotaExceeded']
 
 export interface Progress {
   done: number
@@ -50,6 +51,21 @@ export class Uploader {
     }
   }
 
+  /**
+   * Returns the ids of uploads for a message that is sent again, and leaves out the files that cannot be uploaded.
+   * The message still names the earlier ids, so readers find the new ones by the hash.
+   */
+  async renew(files: Upload[]): Promise<string[]> {
+    const { signal } = new AbortController()
+    const ids = new Set<string>()
+    for (const file of files) {
+      const put = () => this.#slots.run(() => this.#put(file, signal)).catch(ignore(...REFUSALS))
+      const id = (await this.#exists(file, signal)) ? file.id : await put()
+      if (id !== undefined) ids.add(id)
+    }
+    return [...ids]
+  }
+
   /** Frees the quota of an upload that no message will have. If that fails, the server does it after a day. */
   discard(convoId: string, id: string): void {
     this.link.call('deleteUpload', { convoId, id }).catch(() => undefined)
@@ -60,7 +76,7 @@ export class Uploader {
     return (await unlessAborted(signal, find)) !== undefined
   }
 
-  async #put(file: Upload, signal: AbortSignal, onProgress: (done: number) => void): Promise<string> {
+  async #put(file: Upload, signal: AbortSignal, onProgress?: (done: number) => void): Promise<string> {
     const { convoId, sha256 } = file
     const source = this.kept.sourceOf(file)
     let bytes: Uint8Array | undefined

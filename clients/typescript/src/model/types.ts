@@ -322,10 +322,15 @@ export interface Sending {
   attachments?: string[]
   /** The positions of the stored messages that the server must delete together with this change. */
   erases?: number[]
+  /** The same for messages that are imported, or in a predecessor. */
+  erasesElsewhere?: LogEntry[]
   /** The id that it deletes, or the timer that it sets. The server keeps a notice of these. */
   deletes?: string
   timer?: Setting
 }
+
+/** @internal */
+export type LogEntry = { convoId: string; seq: number; createdAt: string }
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
 export type Intent =

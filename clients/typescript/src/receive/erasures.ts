@@ -2,6 +2,7 @@ import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
+import type { LogEntry } from '../model/types.js'
 import { patchPosition } from '../state/patch.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { State, StateView } from '../state/state.js'
@@ -15,7 +16,7 @@ const MAX_DELETED_AT_ONCE = 100
 const tryAgain = (message: string) => new CatbirdError('Unavailable', message, { temporary: true })
 
 /** Deletes entries of the log. It does nothing if the server cannot delete messages. */
-export async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1): Promise<void> {
+async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
       await compareAndDelete(api, convoId, marks)
@@ -27,6 +28,12 @@ export async function deleteEntries(api: Api, convoId: string, marks: Mark[], at
     }
   }
 }
+
+/** Deletes an entry that the account may no longer have the right to, as in a predecessor. */
+export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
+  deleteEntries(api, entry.convoId, [entry], attempts).catch(
+    ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized'),
+  )
 
 /**
  * After a restore, a seq can belong to another message. So it compares each entry with the log first, and fails with a

@@ -192,7 +192,14 @@ export class Notices {
     const proven = [...missed.admins, ...adminsIn(basisOf(current, this.context.signer.did))]
     const hasRole = isAuthor || !isNeverPlain(current) || proven.includes(by.did)
     const isPast = (missed.imported === true && message.imported) || (hasRole && !listedIn(current).includes(by.did))
-    return (message.typed && isPast) || (hasRole && this.#isGenuine(by))
+    if (message.typed && isPast) return true
+    const isGenuine = hasRole && (await this.#isGenuine(by))
+    return isGenuine === undefined && isAuthor && message.typed ? this.#mayBeGenuine(by) : isGenuine
+  }
+
+  /** Waits for a slow lookup. That of a deactivated account fails for ever. */
+  #mayBeGenuine(key: DeviceKey): Promise<boolean> {
+    return this.context.wait(async ({ lookups }) => (await lookups.ofSender(key).catch(() => undefined)) !== 'rejected')
   }
 
   /** A key that was genuine once stays so for notices: its record goes when its device is removed or its account erased. */

@@ -1,10 +1,13 @@
 import { randomId } from '../base/bytes.js'
-import { ignore, toError } from '../base/errors.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { composeDeletion } from '../content/compose.js'
+import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
+import { marksOf } from '../receive/erasures.js'
 import { lacksProfile, profileHashIn } from '../state/profiles.js'
-import type { Queued, Snapshot } from '../state/snapshot.js'
+import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
@@ -66,4 +69,24 @@ export async function replace(
     const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
+}
+
+/** Sends a deletion that the replacement has overtaken in the successor. If that fails, it can be tried again. */
+export async function deleteInSuccessor(
+  context: TaskContext,
+  state: State,
+  device: { change(convoId: string, change: Change): Promise<void> },
+  { data, typed = {} }: Outgoing,
+): Promise<void> {
+  const { replacedBy } = state.current.info
+  if (replacedBy === undefined) throw new CatbirdError('ConvoNotFound', 'the successor is not known yet')
+  const { replaces = '', inReplyTo } = decodeContent(data)
+  const erasesElsewhere = [...(typed.erasesElsewhere ?? [])]
+  for (const position of typed.erases ?? []) {
+    const marks = await marksOf(context.records, state.id, await state.readMessage(position))
+    erasesElsewhere.push(...marks.map(mark => ({ ...mark, convoId: state.id })))
+  }
+  const author = { did: context.signer.did, convoId: replacedBy }
+  const deletion = composeDeletion(author, { replaces, inReplyTo }, { erasesElsewhere })
+  await context.wait(() => device.change(replacedBy, { kind: 'send', id: randomId(), ...deletion }))
 }

@@ -6,6 +6,7 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
 import { meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
+import { uploadsIn } from '../files/ref.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
 import {
   encodeLink,
@@ -334,12 +335,13 @@ export class Requests {
     const item = await state.readMessage(position)
     // A request may have run in the meantime.
     if (!isWorthSending(state, item, position, context.signer.did) || this.parts.guard.objection('message')) return
-    const { kind, expiresAt } = meaningOf(item, 0)
+    const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
     // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
-    const sending = item.typed && { attachments: item.sending?.attachments, silent: kind === 'edit', expiresIn }
+    const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
+    const sending = item.typed && { attachments, silent: kind === 'edit', expiresIn }
     await this.#encrypt(group, change, item.data, sending, expiresIn, {
       position,
       header: concat([id, encodeSentAgain()]),

@@ -2,9 +2,11 @@ import { isWorthRepeating, MAX_ATTEMPTS } from '../api/api.js'
 import type { Input } from '../api/http.js'
 import { backoff } from '../base/async.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { meaningOf } from '../content/meaning.js'
+import { uploadsIn } from '../files/ref.js'
 import type { Sending } from '../model/types.js'
 import type { Entries } from '../receive/entries.js'
-import type { Erasures } from '../receive/erasures.js'
+import { deleteIfAllowed, type Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
 import { putNotice } from '../receive/notices.js'
@@ -92,7 +94,7 @@ export class Submitter {
     }
   }
 
-  async #send({ request, message, completes }: Pending): Promise<Outcome> {
+  async #send({ request, message, completes, position }: Pending): Promise<Outcome> {
     const { api, signer } = this.context
     if (request.method !== 'send' && request.method !== 'sendMessage') {
       await api.call(request.method, request.input, 1)
@@ -102,19 +104,22 @@ export class Submitter {
     const ciphertext = { $bytes: message }
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const sending = request.method === 'send' ? request.sending : undefined
-    const kind = this.outbox.find(completes)?.kind
+    const change = this.outbox.find(completes)
     const { seq, receivedAt: createdAt } = await (sending
-      ? this.#sendTyped(input, sending, kind === 'resend' || kind === 'sendAgain')
+      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change.position : position)
       : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }
   }
 
-  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, isRepetition: boolean) {
+  /** `repeated` is the position of a message that is sent again. */
+  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: number) {
     const { api } = this.context
-    const { silent, expiresIn, attachments = [], erases = [], deletes, timer } = sending
+    const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
     // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
-    if (erases.length > 0) await this.erasures.erase(erases).catch(ignore(...(isRepetition ? ['NotAuthorized'] : [])))
+    if (erases.length > 0)
+      await this.erasures.erase(erases).catch(ignore(...(repeated === undefined ? [] : ['NotAuthorized'])))
+    for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
     await this.context.wait(device => device.api.session.accessToken())
     if (deletes !== undefined) await putNotice(this.context, this.state.id, { kind: 'deletion', target: deletes })
     if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer })
@@ -125,18 +130,9 @@ export class Submitter {
     try {
       return await send(has('attachments') ? attachments : [])
     } catch (error) {
-      // The text of a repetition or an edit must arrive even if a file is gone.
-      if (!hasCode(error, 'UploadNotFound') || !(isRepetition || silent)) throw error
-      return send(await this.#remainingUploads(attachments))
+      if (!hasCode(error, 'UploadNotFound') || repeated === undefined) throw error
+      const files = uploadsIn(meaningOf(await this.state.readMessage(repeated), 0).files, this.state.id)
+      return send(await this.context.wait(({ uploader }) => uploader.renew(files)))
     }
-  }
-
-  async #remainingUploads(ids: string[]): Promise<string[]> {
-    const remaining: string[] = []
-    for (const id of ids) {
-      const input = { convoId: this.state.id, id }
-      if (await this.context.api.call('getDownload', input, 1).catch(ignore('UploadNotFound'))) remaining.push(id)
-    }
-    return remaining
   }
 }

@@ -107,8 +107,10 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
 }
 
 /** Describes a conversation that the device knows only from an archive. The server can still make it active. */
-export function archived({ info }: Snapshot, from: ArchivedConversation, self: string, isNew: boolean): Patch {
-  if (!isNew && info.status !== 'removed') return []
+export function archived({ info, outbox }: Snapshot, from: ArchivedConversation, self: string): Patch {
+  // The device also knows nothing of a successor that the account has left.
+  const isUnknown = info.members.length === 0 && outbox.length === 0
+  if (!isUnknown && info.status !== 'removed') return []
   const links = { replaces: info.replaces ?? from.replaces, replacedBy: info.replacedBy ?? from.replacedBy }
   if (info.members.length > 0) return patchMembership({ info: links })
   const { name, description } = from

@@ -9,11 +9,12 @@ import type { Change, Options } from '../model/types.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { toParts, WHOLE_GROUP } from './layout.js'
+import { startNotices } from './startnotices.js'
 import { startRosters } from './startrosters.js'
 import { emptySnapshot, type Mark, type Pending, type Snapshot } from './snapshot.js'
 
 /** The migration at index i converts version i + 1. */
-const migrations = [splitConversations, startRosters]
+const migrations = [splitConversations, toVersion3]
 
 const STORE_VERSION = migrations.length + 1
 
@@ -39,6 +40,11 @@ export async function migrate(
     await migration(records, did, engine)
     await records.set('version', i + 2)
   }
+}
+
+async function toVersion3(records: Records, self: string, engine: Engine): Promise<void> {
+  await startRosters(records, self, engine)
+  await startNotices(records)
 }
 
 // Clients of version 1 check no version, but they refuse the store of another device and print its name.

@@ -35,13 +35,14 @@ export class Outbox {
 
   /**
    * The next change. Those that the server has lost come first, but wait while the device cannot be in the group.
-   * A removal also overtakes their messages.
+   * A removal also overtakes their messages, and a deletion does not wait for an upload.
    */
   get first(): Queued | undefined {
     const { info, outbox, redo } = this.state.current
     const waiting = (info.status === 'removed' || info.status === 'broken') && redo[0]?.kind !== 'create'
     if (outbox[0]?.kind === 'remove' && redo[0]?.kind === 'resend') return outbox[0]
-    return (waiting ? undefined : redo[0]) ?? outbox[0]
+    const isUploading = outbox[0]?.kind === 'send' && hasUnsentFiles(outbox[0])
+    return (waiting ? undefined : redo[0]) ?? (isUploading ? outbox.find(isDeletion) : undefined) ?? outbox[0]
   }
 
   find(key: string | undefined): Queued | undefined {
@@ -105,6 +106,18 @@ export class Outbox {
   /** Resolves once every change that is queued now has an outcome. */
   async drained(): Promise<void> {
     await Promise.allSettled(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id)))
+  }
+
+  /** Resolves once no deletion is queued, or no change has finished for `patience` milliseconds. */
+  async deletionsSent(patience: number): Promise<void> {
+    for (let moves = true; moves && this.state.current.outbox.some(isDeletion);) {
+      const next = Promise.race(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id).catch(() => undefined)))
+      moves = await this.lifetime.limit(
+        patience,
+        () => next.then(() => !this.lifetime.reason),
+        () => false,
+      )
+    }
   }
 
   /**

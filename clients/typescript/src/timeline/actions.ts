@@ -1,15 +1,15 @@
 // Turns what the user does with a message into changes for the outbox.
 import type { Context } from '../account/context.js'
 import { MAX_ATTEMPTS } from '../api/api.js'
-import { CatbirdError, ignore } from '../base/errors.js'
+import { CatbirdError } from '../base/errors.js'
 import { compose, composeDeletion, composeMessage, emojiKey, type Composed } from '../content/compose.js'
-import { nextOrder, type MessageRow, type Source } from '../content/fold.js'
+import { nextOrder, sameSource, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { Attachment } from '../model/types.js'
-import { deleteEntries } from '../receive/erasures.js'
+import { deleteIfAllowed } from '../receive/erasures.js'
 import type { Queued } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { otherIds } from './indexer.js'
@@ -20,11 +20,17 @@ const notAllowed = (message: string) => new CatbirdError('NotAuthorized', messag
 
 export const notFound = (id: string) => new CatbirdError('MessageNotFound', `this device has no message ${id}`)
 
-/** Returns the positions of those that are stored in this conversation. */
-const positionsIn = (history: History, owner: History, sources: Source[]) =>
-  sources
-    .filter(source => owner.holderOf(source) === history && source.offset === undefined && source.queued === undefined)
-    .map(source => source.position)
+const entryOf = (owner: History, { convoId = owner.id, seq, at }: Source) => ({ convoId, seq, createdAt: at })
+
+/** Says where the server has these versions of a message of `owner`, for a deletion in `history`. */
+function entriesOf(history: History, owner: History, sources: Source[]) {
+  const sent = sources.filter(source => source.queued === undefined)
+  const here = sent.filter(source => owner.holderOf(source) === history && source.offset === undefined)
+  return {
+    erases: here.map(source => source.position),
+    erasesElsewhere: sent.filter(source => !here.includes(source)).map(source => entryOf(owner, source)),
+  }
+}
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
@@ -53,7 +59,7 @@ export async function plan(
       other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
     )
   const deletion = (replaces: string, sources: Source[], inReplyTo?: string) =>
-    composeDeletion(author, { replaces, inReplyTo }, positionsIn(history, owner, sources))
+    composeDeletion(author, { replaces, inReplyTo }, entriesOf(history, owner, sources))
 
   switch (action.kind) {
     case 'edit': {
@@ -114,20 +120,9 @@ async function copyFile({ id, files }: History, file: Attachment): Promise<Attac
   return { ...file, url: unsentUrl(copy) }
 }
 
-/**
- * Deletes the versions of a message that its deletion could not name by their position: those that were still in the
- * outbox, are imported, or are in a predecessor. It compares the time first, because a restore reuses seqs.
- */
-export async function eraseRest(
-  { api }: Context,
-  history: History,
-  { owner, row }: Message,
-  erased: number[],
-): Promise<void> {
-  const gone = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized')
-  for (const source of versionsOf(row)) {
-    if (positionsIn(history, owner, [source]).some(position => erased.includes(position))) continue
-    const marks = [{ seq: source.seq, createdAt: source.at }]
-    await deleteEntries(api, source.convoId ?? owner.id, marks, MAX_ATTEMPTS).catch(gone)
-  }
+/** Deletes the versions of a message that its deletion could not name, because they were still in the outbox. */
+export async function eraseRest({ api }: Context, { owner, row }: Message, before: MessageRow): Promise<void> {
+  for (const source of versionsOf(row))
+    if (!versionsOf(before).some(named => sameSource(named, source)))
+      await deleteIfAllowed(api, entryOf(owner, source), MAX_ATTEMPTS)
 }

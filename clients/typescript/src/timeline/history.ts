@@ -14,7 +14,7 @@ import { membersIn, membersOnTheWay } from './members.js'
 import { renamingBetween, type Renaming } from './renaming.js'
 import { allRows, repair, type Unchecked } from './repair.js'
 import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
-import { placeGap, rangesOf, type Range, type Run } from './runs.js'
+import { placeGap, placeStored, rangesOf, type Range, type Run } from './runs.js'
 import { adopt, type Reading } from './unread.js'
 
 /** The number of messages that one step handles. */
@@ -38,6 +38,8 @@ export interface Progress {
   members?: string[]
   /** When the account first joined, or 0 if it was there from the start. */
   joinedAt?: number
+  /** When it last joined, if that was later. */
+  rejoinedAt?: number
   /** The latest timer that the index has. */
   timer?: Setting
   /** What repair() has yet to check. An index of release 0.3 lacks it. */
@@ -329,6 +331,7 @@ export class History {
       if (!progress.cleared && !(await this.rows.find(gapId(gap)))) await this.#updateGap(gap, info.gaps, this.#now())
     }
     this.#imported = imported
+    if (await placeStored(this.rows)) this.touch(false)
     return true
   }
 

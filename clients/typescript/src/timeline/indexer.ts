@@ -151,9 +151,17 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
     const item = isLive ? await owner?.contents.read(row.source) : undefined
     // The server can compute an alias.
     const typed = item?.typed === true && row?.id === id
-    all.push(isLive ? { sender: row.sender, typed, imported: row.source.offset !== undefined } : undefined)
+    if (isLive) all.push({ sender: row.sender, typed, imported: row.source.offset !== undefined })
+    else all.push(row ? undefined : await findEdited(history, id))
   }
   return all
+}
+
+/** The device can have the text of a message that it lacks, in an edit. */
+async function findEdited({ rows }: History, id: string): Promise<Deletable | undefined> {
+  const { row } = (await rows.find(id)) ?? {}
+  const edit = row?.kind === 'awaited' ? row.references.find(({ kind }) => kind === 'edit') : undefined
+  return edit && { sender: edit.sender, typed: false, imported: false }
 }
 
 async function appendMessage(history: History, fact: Fact, row: MessageRow): Promise<void> {

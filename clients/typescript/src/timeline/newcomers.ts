@@ -16,16 +16,20 @@ export function joinedAtIn({ members, createdAt }: ConvoView, self: string): num
 }
 
 /**
- * Reports whether an edit of a message that the device lacks is of one from before the account joined. Otherwise the
- * message may still arrive, as from an archive. Release 0.3 does not state `sentAt`.
+ * Reports whether an edit of a message that the device lacks is of one from outside the account's membership.
+ * Otherwise the message may still arrive, as from an archive. Release 0.3 does not state `sentAt`.
  */
 export function isForEarlierMembers(history: History, sentAt?: number): boolean {
   const chain = history.chain()
   const times = chain.flatMap(owner => owner.rows.progress.joinedAt ?? [])
   const joinedAt = times.length > 0 ? Math.min(...times) : 0
-  if (sentAt !== undefined) return sentAt < joinedAt
   const lacksNothing = chain.every(({ state: { current } }) => current.holds.length + current.info.gaps.length === 0)
-  return history.registeredAt < joinedAt && lacksNothing
+  if (sentAt === undefined) return history.registeredAt < joinedAt && lacksNothing
+  // Such a device would have the message, had it been sent during an earlier membership.
+  const wouldHaveIt = lacksNothing && history.registeredAt < sentAt
+  const wasAway = ({ rows: { progress } }: History) =>
+    (progress.joinedAt ?? 0) <= sentAt && sentAt < (progress.rejoinedAt ?? 0) && !progress.cleared
+  return sentAt < joinedAt || (wouldHaveIt && chain.some(wasAway))
 }
 
 /** Returns the members who were none when the message was sent. Offline, it uses what the device has seen. */

@@ -42,17 +42,45 @@ export async function listFor(rows: Index, time: number): Promise<string> {
     runs.push({ ...tail, to, since })
   }
   const at = runs.findLastIndex(({ since }) => since <= time)
+  await split(rows, at, time)
   const run = runs[at]
-  if (run) {
-    const cut = await firstAfter(rows, run, time)
-    if (cut < (run.to ?? rows.count(run.list)))
-      runs.splice(at, 1, { ...run, to: cut }, { ...run, from: cut, since: await timeAt(rows, run.list, cut) })
-    else if (run.to === undefined) return run.list
-  }
+  if (run && run.to === undefined) return run.list
   const from = rows.count(IMPORTED)
   for (const open of runs) if (open.list === IMPORTED) open.to ??= from
   runs.splice(at + 1, 0, { list: IMPORTED, from, since: time })
   return IMPORTED
+}
+
+/** Makes the rows of a run that are later than `time` a run of their own. */
+async function split(rows: Index, at: number, time: number): Promise<void> {
+  const { runs } = rows.progress
+  const run = runs[at]
+  if (!run) return
+  const cut = await firstAfter(rows, run, time)
+  if (cut < (run.to ?? rows.count(run.list)))
+    runs.splice(at, 1, { ...run, to: cut }, { ...run, from: cut, since: await timeAt(rows, run.list, cut) })
+}
+
+/**
+ * Moves stored messages before the imported ones that are newer: an archive can be ahead of the device, and release 0.3
+ * has put all of it first. Reports whether there were any.
+ */
+export async function placeStored(rows: Index): Promise<boolean> {
+  const { runs } = rows.progress
+  const start = tailOf(runs).from
+  while (runs.length > 0 && runs.length < MAX_RUNS && tailOf(runs).from < rows.count(MAIN)) {
+    const tail = tailOf(runs)
+    const time = await timeAt(rows, MAIN, tail.from)
+    const at = runs.findLastIndex(({ list, since }) => list === MAIN || since <= time)
+    if (runs[at]?.list !== MAIN) await split(rows, at, time)
+    const [previous, next] = [runs[at], runs[at + 1]]
+    if (!next) break
+    const to = await firstAfter(rows, tail, next.since)
+    if (to === tail.from) break
+    if (previous?.list === MAIN) previous.to = to
+    else runs.splice(at + 1, 0, { ...tail, to, since: time })
+  }
+  return tailOf(runs).from > start
 }
 
 /** Moves a gap before the messages that follow it in the log. Reports whether there were any. */

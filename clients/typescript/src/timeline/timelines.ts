@@ -60,13 +60,13 @@ export class Timelines {
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
     const history = this.#history(convoId)
     const queued = this.#show(history, () => this.#queue(history, changeId, action))
-    const { message, tickets, erased } = await this.context.lifetime.saving(queued)
+    const { message, tickets, isDeletion } = await this.context.lifetime.saving(queued)
     await Promise.all(tickets.map(ticket => ticket.outcome))
-    const deleted = erased && (await this.follower.read(history, () => new View(history).find(message.row.id)))
-    if (!erased || !deleted) return
+    const deleted = isDeletion && (await this.follower.read(history, () => new View(history).find(message.row.id)))
+    if (!deleted) return
     // The message has failed.
     if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
-    else await eraseRest(this.context, history, deleted, erased)
+    else await eraseRest(this.context, deleted, message.row)
   }
 
   setTimer(convoId: string, id: string, seconds: number): Promise<void> {
@@ -200,8 +200,9 @@ export class Timelines {
       history.touch(false)
     }
     const memberSince = Math.min(joinedAtIn(view, history.did), progress.joinedAt ?? Infinity)
-    if (view.members && memberSince !== progress.joinedAt) {
-      progress.joinedAt = memberSince
+    const rejoinedAt = joinedAtIn(view, history.did) > memberSince ? joinedAtIn(view, history.did) : undefined
+    if (view.members && (memberSince !== progress.joinedAt || rejoinedAt !== progress.rejoinedAt)) {
+      Object.assign(progress, { joinedAt: memberSince, rejoinedAt })
       history.touch(false)
     }
     if (progress.reading.unsent) this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
@@ -225,12 +226,12 @@ export class Timelines {
     const { change, owner } = message
     const outbox = this.outboxOf(owner.id)
     const tickets: Ticket[] = []
-    let erased: number[] | undefined
+    let isDeletion = false
     // A separate edit would be lost if the upload failed, because the message then gets another id.
     if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
       const revised = await outbox.revise(change, (await carryOver(owner, view, message, action.text)).data)
       if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
-      if (revised) return { message, tickets: [revised], erased }
+      if (revised) return { message, tickets: [revised], isDeletion }
     }
     const mayHaveArrived = action.kind === 'delete' && change?.error?.code === 'OutcomeUnknown'
     if (change?.error && !mayHaveArrived) {
@@ -253,9 +254,9 @@ export class Timelines {
       tickets.push(
         ...(await Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(history, action))),
       )
-      if (action.kind === 'delete') erased = messages[0]?.typed.erases ?? []
+      isDeletion = action.kind === 'delete'
     }
-    return { message, tickets, erased }
+    return { message, tickets, isDeletion }
   }
 
   /** An action can look done because an earlier one is in the outbox. It then has the outcome of that one. */

@@ -6,6 +6,7 @@ import { sha256, toUtf8 } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { missedEntry } from '../state/gaps.js'
+import { mayHaveMissed } from '../state/missed.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { Hold, Item, Snapshot } from '../state/snapshot.js'
 import { isUndecided } from '../state/standing.js'
@@ -78,7 +79,12 @@ export class Holds {
     this.#content.add({ key, hold: hold.id, item: message })
     const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
     const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
-    return this.#replace({ ...hold, next: hold.next + 1, dormant, expiring })
+    // The notice of a deletion needs less proof than its message.
+    const deletes = !dormant && meaningOf(message, 0).kind === 'deletion'
+    return [
+      this.#replace({ ...hold, next: hold.next + 1, dormant, expiring }),
+      deletes && mayHaveMissed(this.state.current, this.context.signer.did),
+    ]
   }
 
   /** Must be called for each message that is stored without being held, because it may delete a held one. */
