@@ -18,6 +18,7 @@ import {
   pair,
   reaches,
   texts,
+  until,
   type Client,
 } from './support/clients.js'
 import { limitedStore, Network, photo } from './support/files.js'
@@ -247,6 +248,22 @@ test('a queued deletion follows its conversation to the successor', async t => {
   await expectDeleted(await reaches(await returns(), successor.id, 'active'))
   const page = await cluster.call<{ deleted?: unknown[] }>(bob.did, 'getMessages', { convoId: id, deleted: true })
   assert.equal(page.deleted?.length, 1)
+})
+
+test('a queued edit and a queued timer follow their conversation to the successor', async t => {
+  const network = new Network()
+  const [alice, bob] = await Promise.all([open(t), open(t, { fetch: network.fetch })])
+  const aliceChat = await alice.create({ members: [bob.did] })
+  const chat = await joined(bob, aliceChat.id)
+  const target = await chat.post('first')
+  const sending = network.hold('sendMessage')
+  const calls = Promise.all([chat.edit(target, 'second'), chat.setTimer(3600)])
+  await sending.reached
+  const successor = await aliceChat.replace()
+  sending.release()
+  await calls
+  await showsMessages(successor, 'second (edited)')
+  await until(alice, 'change', () => successor.info.timer === 3600)
 })
 
 test('the deletion of an imported message reaches the server after a restart', async t => {

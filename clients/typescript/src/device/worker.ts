@@ -17,14 +17,14 @@ import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
-import { deleteInSuccessor, replace } from '../send/replacement.js'
+import { moveOn, movesOn, replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
 import { Uploads } from '../send/uploads.js'
 import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
-import { isDeletion, Outbox } from '../state/outbox.js'
+import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
 import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
@@ -43,8 +43,8 @@ const MAX_CONFLICTS = 100
 const CONFLICTS_UNTIL_REJOIN = 5
 /** How often one message waits for other devices to rejoin. */
 const MAX_DELAYS = 3
-/** How often a deletion is tried in the successor. */
-const MAX_MOVES = 6
+/** How long a change waits for the successor of a replaced conversation. */
+const SUCCESSOR_PATIENCE_MS = 20_000
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
 
@@ -93,7 +93,7 @@ export class Worker {
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #delayed = 0
-  #moves = 0
+  #movingSince?: number
   #repairAt?: number
 
   constructor(
@@ -301,7 +301,8 @@ export class Worker {
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced')) {
       if (!this.state.current.info.replacedBy) this.host.refetch(this.state.id)
-      if (isDeletion(change)) return this.#deleteInSuccessor(change, error)
+      if (change?.kind === 'send' && (await movesOn(this.context, this.state, change)))
+        return this.#moveOn(change, error)
     } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
       await this.outbox.finish(change) // Another device has created it again.
       return this.checkMembers()
@@ -312,15 +313,15 @@ export class Worker {
       this.context.report(error, this.state.id)
   }
 
-  async #deleteInSuccessor(change: Outgoing, refusal: CatbirdError): Promise<void> {
-    const error = await deleteInSuccessor(this.context, this.state, this.host, change).then(
+  async #moveOn(change: Outgoing, refusal: CatbirdError): Promise<void> {
+    const error = await moveOn(this.context, this.state, this.host, change).then(
       () => undefined,
       (cause: unknown) => toError(cause),
     )
     // The device may not know the successor yet, or the account is still to be added to it.
-    if (error && (error.temporary || this.#moves++ < MAX_MOVES))
+    const isOverdue = performance.now() - (this.#movingSince ??= performance.now()) > SUCCESSOR_PATIENCE_MS
+    if (error && (error.temporary || !isOverdue))
       throw new CatbirdError('Unavailable', error.message, { cause: error, temporary: true })
-    this.#moves = 0
     if (!(await this.outbox.finish(change, [], error && refusal)) && error) this.context.report(refusal, this.state.id)
   }
 

@@ -1,6 +1,7 @@
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
-import { composeDeletion } from '../content/compose.js'
+import { compose } from '../content/compose.js'
+import { meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
@@ -71,22 +72,32 @@ export async function replace(
   }
 }
 
-/** Sends a deletion that the replacement has overtaken in the successor. If that fails, it can be tried again. */
-export async function deleteInSuccessor(
+/**
+ * Reports whether a change that the replacement has overtaken belongs in the successor. A message becomes a failed
+ * entry instead, which the user can retry. The other changes would be lost unseen.
+ */
+export async function movesOn(context: TaskContext, { watcher }: State, change: Outgoing): Promise<boolean> {
+  if (!change.typed) return false
+  const { kind, target = '' } = meaningOf({ data: change.data, typed: true, createdAt: '' }, 0)
+  if (kind === 'edit') return (await context.wait(async () => watcher?.has(target))) === true
+  return kind === 'deletion' || kind === 'timer'
+}
+
+/** Sends such a change in the successor. Sending it twice does no harm. */
+export async function moveOn(
   context: TaskContext,
   state: State,
   device: { change(convoId: string, change: Change): Promise<void> },
-  { data, typed = {} }: Outgoing,
+  { data, typed: { erases = [], ...typed } = {} }: Outgoing,
 ): Promise<void> {
   const { replacedBy } = state.current.info
   if (replacedBy === undefined) throw new CatbirdError('ConvoNotFound', 'the successor is not known yet')
-  const { replaces = '', inReplyTo } = decodeContent(data)
   const erasesElsewhere = [...(typed.erasesElsewhere ?? [])]
-  for (const position of typed.erases ?? []) {
+  for (const position of erases) {
     const marks = await marksOf(context.records, state.id, await state.readMessage(position))
     erasesElsewhere.push(...marks.map(mark => ({ ...mark, convoId: state.id })))
   }
   const author = { did: context.signer.did, convoId: replacedBy }
-  const deletion = composeDeletion(author, { replaces, inReplyTo }, { erasesElsewhere })
-  await context.wait(() => device.change(replacedBy, { kind: 'send', id: randomId(), ...deletion }))
+  const moved = compose(author, decodeContent(data), { ...typed, erasesElsewhere })
+  await context.wait(() => device.change(replacedBy, { kind: 'send', id: randomId(), ...moved }))
 }
