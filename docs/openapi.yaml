@@ -2945,10 +2945,23 @@ paths:
                     - contentEncoding: base64
                       description: Base64.
                       type: string
+                rosterHash:
+                  description: 'In place of roster: its SHA-256, if another member has already stored it.'
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
               required:
                 - convoId
                 - bookmark
-                - roster
               type: object
         required: true
       responses:
@@ -2981,6 +2994,7 @@ paths:
         - ConvoNotFound
         - NotMember
         - NotAccepted
+        - BookmarkNotFound
         - QuotaExceeded
         - InvalidRequest
         - AuthenticationRequired
@@ -4249,7 +4263,7 @@ components:
               - message
             type: object
       description: |
-        - BookmarkNotFound: Your account has no bookmark in this conversation.
+        - BookmarkNotFound: Your account has no bookmark in this conversation, or no other account's bookmark has the `rosterHash`.
         - ConvoNotFound: Unknown conversation.
         - GroupInfoNotFound: The last commit had no `groupInfo`.
         - KeyPackageNotFound: A key package is used or expired, or an invited account is inactive.

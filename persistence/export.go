@@ -29,6 +29,7 @@ const (
 	RecordDevice        RecordKind = "device"
 	RecordRemovedDevice RecordKind = "removedDevice"
 	RecordSession       RecordKind = "session"
+	RecordSigningKey    RecordKind = "signingKey"
 	RecordKeyPackage    RecordKind = "keyPackage"
 	RecordBlock         RecordKind = "block"
 	RecordInvitation    RecordKind = "invitation"
@@ -52,7 +53,7 @@ const (
 var RecordKinds = []RecordKind{
 	RecordDevice, RecordRemovedDevice, RecordSession, RecordKeyPackage, RecordBlock, RecordInvitation, RecordHistory,
 	RecordFile, RecordReport, RecordWelcome, RecordMembership, RecordBookmark, RecordRoster, RecordNotice,
-	RecordPush, RecordMute, RecordArchived,
+	RecordPush, RecordMute, RecordArchived, RecordSigningKey,
 }
 
 // exportSteps are RecordKinds, with the messages after the memberships. Cursors contain an index, and pass

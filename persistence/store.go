@@ -31,6 +31,7 @@ type Store interface {
 	Contacts
 	AccessTokens
 	Revocations
+	SigningKeys
 	PushMarks
 	PushSubscriptions
 	Alerts

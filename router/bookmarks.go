@@ -1,15 +1,18 @@
 package router
 
 import (
+	"crypto/sha256"
+
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/router/xrpc"
 )
 
 type putBookmarkInput struct {
-	ConvoID  string     `json:"convoId" xrpc:"required"`
-	Bookmark xrpc.Bytes `json:"bookmark" xrpc:"required"`
-	Roster   xrpc.Bytes `json:"roster" xrpc:"required"`
+	ConvoID    string     `json:"convoId" xrpc:"required"`
+	Bookmark   xrpc.Bytes `json:"bookmark" xrpc:"required"`
+	Roster     xrpc.Bytes `json:"roster"`
+	RosterHash xrpc.Bytes `json:"rosterHash"`
 }
 
 type putBookmarkOutput struct{}
@@ -23,8 +26,8 @@ func (rt *Router) putBookmark(r *request, in *putBookmarkInput) (out putBookmark
 		return out, err
 	case len(in.Bookmark) == 0:
 		return out, conversation.NewError(conversation.InvalidRequest, "bookmark: must not be empty")
-	case len(in.Roster) == 0:
-		return out, conversation.NewError(conversation.InvalidRequest, "roster: must not be empty")
+	case len(in.Roster) == 0 && len(in.RosterHash) != sha256.Size:
+		return out, conversation.NewError(conversation.InvalidRequest, "roster: must not be empty, unless rosterHash has %d bytes", sha256.Size)
 	case len(in.Bookmark) > conversation.MaxBookmark:
 		return out, conversation.NewError(conversation.MessageTooLarge, "bookmark: more than %d bytes", conversation.MaxBookmark)
 	case len(in.Roster) > conversation.MaxRoster:
@@ -33,7 +36,7 @@ func (rt *Router) putBookmark(r *request, in *putBookmarkInput) (out putBookmark
 	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
 		return out, err
 	}
-	err = rt.config.Store.PutBookmark(r.ctx, convo, r.caller, persistence.Bookmark{Data: in.Bookmark, Roster: in.Roster})
+	err = rt.config.Store.PutBookmark(r.ctx, convo, r.caller, persistence.Bookmark{Data: in.Bookmark, Roster: in.Roster, RosterHash: in.RosterHash})
 	rt.countWrite(r, len(in.Bookmark)+len(in.Roster), err)
 	return out, err
 }

@@ -24,9 +24,10 @@ import (
 // buildAPI builds the client API and the verifier of its tokens.
 func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	var resolver auth.Resolver
+	var sessionCreated func(context.Context, string)
 	var status router.AccountStatus // nil with DEV_TOKENS, whose DIDs need not exist
 	if !s.cfg.Auth.DevTokens {
-		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Logger: log, Registerer: s.registry})
+		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Store: s.store, Logger: log, Registerer: s.registry})
 		checker := auth.NewStatusChecker(auth.StatusConfig{
 			Resolver: r,
 			PLCURL:   s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
@@ -36,7 +37,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 			checker.Close()
 			return nil
 		})
-		resolver, status = r, checker
+		resolver, status, sessionCreated = r, checker, r.StoreKey
 		s.moderator.resolver = r
 	}
 	var usedTokens auth.UsedTokenStore // nil on a single node
@@ -55,7 +56,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		JWTSecret: []byte(s.cfg.Auth.JWTSecret), Resolver: resolver, ServiceDID: s.cfg.Auth.ServiceDID,
 		EnforceLXM: bool(s.cfg.Auth.EnforceLXM), EnforceJTI: bool(s.cfg.Auth.EnforceJTI),
 		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.eventStore,
-		Logger: log, Registerer: s.registry,
+		SessionCreated: sessionCreated, Logger: log, Registerer: s.registry,
 	})
 	if err != nil {
 		return fmt.Errorf("building the token verifier: %w", err)

@@ -143,6 +143,11 @@ func (c *cleanup) deleteWithoutLock() error {
 			[]any{pgx.NamedArgs{"seconds": conversation.DeletionNoticeLife.Seconds(), "limit": c.batch}},
 			new(int64),
 		},
+		{
+			"delete signing keys", deleteSigningKeysSQL,
+			[]any{pgx.NamedArgs{"seconds": persistence.SigningKeyLife.Seconds(), "limit": c.batch}},
+			new(int64),
+		},
 		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
 		{
 			"delete welcomes", deleteWelcomesSQL,

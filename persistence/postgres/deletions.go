@@ -96,6 +96,9 @@ type erasure struct {
 
 // begin locks the conversations, and then runs the statements of find, which set e.rows.
 func (e *erasure) begin(ctx context.Context, find func(*pgx.Batch)) error {
+	if err := findPositions(ctx, e.conn, e.convos); err != nil {
+		return err
+	}
 	e.byForm = map[bool][]string{}
 	return send(ctx, e.conn, func(b *pgx.Batch) {
 		b.Queue("BEGIN")

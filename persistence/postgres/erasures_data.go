@@ -91,6 +91,7 @@ var eraseAccountSQL = []string{
 	`DELETE FROM catbird_key_package_uses WHERE id = ANY(ARRAY(SELECT id FROM catbird_key_package_uses
 		WHERE split_part(caller, '#', 1) = @account OR split_part(owner, '#', 1) = @account LIMIT @limit))`,
 	`DELETE FROM catbird_blocks WHERE account = @account`,
+	`DELETE FROM catbird_signing_keys WHERE account = @account`,
 	`DELETE FROM catbird_usage WHERE account = @account`,
 	`DELETE FROM catbird_invitations WHERE (invitee, convo_id, member_did, joined_seq) IN (
 		SELECT i.invitee, i.convo_id, i.member_did, i.joined_seq FROM catbird_invitations i WHERE i.invitee = @account OR i.inviter = @account

@@ -23,6 +23,8 @@ var recordsSQL = map[persistence.RecordKind]string{
 			UNION SELECT did, id FROM catbird_devices WHERE account = @account AND removed) d`,
 	persistence.RecordSession: `SELECT encode(hash, 'hex'), '', '', did, '', device, '', 0, NULL::timestamptz, expires_at, ''::bytea
 		FROM catbird_access_tokens WHERE account = @account`,
+	persistence.RecordSigningKey: `SELECT account, '', '', account, '', '', key, 0, fetched_at, NULL::timestamptz, ''::bytea
+		FROM catbird_signing_keys WHERE account = @account`,
 	persistence.RecordKeyPackage: `SELECT id::text, key_package_hash, '', did, '', catbird_device, cipher_suite, 0, created_at, expires_at, key_data
 		FROM {key_packages} WHERE {key_package_account} = @account`,
 	persistence.RecordBlock: `SELECT blocked, '', '', account, blocked, '', '', 0, created_at, NULL::timestamptz, ''::bytea

@@ -101,6 +101,9 @@ func discountUnread(c *conn, convo string, rows []persistence.Erasable) error {
 	if err := updateUnread(c, convo); err != nil {
 		return err
 	}
+	if err := findPositions(c, convo); err != nil {
+		return err
+	}
 	readers, err := selectAll(c, readerFields, `
 		SELECT m.member_did, c.id, `+memberUnread+` AS unread, `+readSeq+` FROM conversations c JOIN members m ON m.convo_id = c.id
 		WHERE c.id = ?1 AND m.left_at IS NULL AND unread > 0`, convo)

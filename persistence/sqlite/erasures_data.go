@@ -69,6 +69,7 @@ var eraseAccount = []string{
 	`DELETE FROM catbird_key_package_uses WHERE id IN (
 		SELECT id FROM catbird_key_package_uses WHERE ` + ofAccount("caller") + ` OR ` + ofAccount("owner") + ` LIMIT @limit)`,
 	`DELETE FROM catbird_blocks WHERE account = @account`,
+	`DELETE FROM catbird_signing_keys WHERE account = @account`,
 	`DELETE FROM catbird_usage WHERE account = @account`,
 	`DELETE FROM catbird_invitations WHERE (invitee, convo_id, member_did, joined_seq) IN (
 		SELECT i.invitee, i.convo_id, i.member_did, i.joined_seq FROM catbird_invitations i WHERE i.invitee = @account OR i.inviter = @account

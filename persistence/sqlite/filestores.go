@@ -86,9 +86,12 @@ func (s *Store) HoldUploads(ctx context.Context, ids []string, hold time.Duratio
 		sql.Named("held", persistence.HeldAccount), sql.Named("ids", jsonList(ids)), sql.Named("hold", hold.Microseconds()), namedNow())
 }
 
+const holdUnattachedUploads = `UPDATE catbird_uploads SET expires_at = @until WHERE (account, id) IN (SELECT * FROM (
+	SELECT account, id FROM catbird_uploads INDEXED BY catbird_uploads_unattached WHERE NOT attached AND NOT deleted AND expires_at < @until
+	UNION ALL SELECT account, id FROM catbird_uploads WHERE account = @held AND +expires_at < @until))`
+
 // HoldUnattachedUploads postpones the expiry of uploads that no message has.
 func (s *Store) HoldUnattachedUploads(ctx context.Context, hold time.Duration) error {
-	return s.changeUploads(ctx, "hold unattached uploads",
-		`UPDATE catbird_uploads SET expires_at = @until WHERE (NOT attached AND NOT deleted OR account = @held) AND expires_at < @until`,
+	return s.changeUploads(ctx, "hold unattached uploads", holdUnattachedUploads,
 		sql.Named("until", micros(time.Now().Add(hold))), sql.Named("held", persistence.HeldAccount))
 }

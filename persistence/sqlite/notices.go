@@ -15,8 +15,8 @@ const (
 	selectNotices = `SELECT sender_did, by_admin, data, created_at FROM catbird_notices
 		WHERE convo_id = @convo AND kind = @kind AND id > @after AND (@active OR seq <= @last) ORDER BY id LIMIT @limit`
 
-	selectTimerTimes = `SELECT convo_id, max(created_at) FROM catbird_notices
-		WHERE convo_id IN (SELECT value FROM json_each(?1)) AND kind = 'timer' GROUP BY convo_id`
+	selectTimerTimes = `SELECT j.value, (SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND kind = 'timer') AS at
+		FROM json_each(?1) j WHERE at IS NOT NULL`
 
 	deleteNotices = `DELETE FROM catbird_notices WHERE rowid IN (
 		SELECT rowid FROM catbird_notices WHERE kind = 'deletion' AND created_at <= ?1 ORDER BY created_at LIMIT ?2)`
@@ -25,7 +25,7 @@ const (
 var putNotice = []string{
 	`INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at)
 		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now) ON CONFLICT DO NOTHING`,
-	`DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices
+	`DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
 		WHERE account = @account AND convo_id = @convo AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET @kept)`,
 }
 

@@ -15,6 +15,8 @@ var recordStatements = map[persistence.RecordKind]string{
 		FROM catbird_removed_devices WHERE account = @account`,
 	persistence.RecordSession: `SELECT hex(hash), '', '', did, '', device, '', 0, NULL, expires_at, NULL
 		FROM catbird_access_tokens WHERE account = @account`,
+	persistence.RecordSigningKey: `SELECT account, '', '', account, '', '', key, 0, fetched_at, NULL, NULL
+		FROM catbird_signing_keys WHERE account = @account`,
 	persistence.RecordKeyPackage: `SELECT CAST(id AS TEXT), key_package_hash, '', did, '', catbird_device, cipher_suite, 0, created_at, expires_at, key_data
 		FROM catbird_key_packages WHERE ` + ofAccount("did"),
 	persistence.RecordBlock: `SELECT blocked, '', '', account, blocked, '', '', 0, created_at, NULL, NULL

@@ -12,6 +12,7 @@ import (
 var bookmarkTests = []test{
 	{name: "BookmarksNeedConsent", run: bookmarksNeedConsent},
 	{name: "BookmarksShareRosters", run: bookmarksShareRosters},
+	{name: "BookmarksNameRostersByHash", run: bookmarksNameRostersByHash},
 	{name: "BookmarksEndWithTheMembership", run: bookmarksEndWithTheMembership},
 	{name: "BookmarksCountTowardUsage", run: bookmarksCountTowardUsage},
 }
@@ -49,6 +50,26 @@ func bookmarksNeedConsent(_ *testing.T, f *fixture) {
 	f.expectBookmark(convo, bob, "BookmarkNotFound")
 	f.expectBookmark(convo, carol, "BookmarkNotFound")
 	f.expectBookmark(f.convo(alice), alice, "BookmarkNotFound")
+}
+
+func bookmarksNameRostersByHash(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo, other := f.convo(alice, bob), f.convo(bob)
+	put := func(convo, did, data, roster string) error {
+		return f.Store.PutBookmark(f.ctx, convo, did, persistence.Bookmark{Data: []byte(data), RosterHash: persistence.Bookmark{Roster: []byte(roster)}.Hash()})
+	}
+	f.putBookmark(convo, alice, "a1", "first")
+	f.failsWith(put(convo, bob, "b1", "first"), conversation.NotAccepted, "bookmark of an invitee")
+	f.failsWith(put(convo, f.did("carol"), "c", "unknown"), conversation.NotMember, "bookmark of an outsider")
+	f.failsWith(put(other, bob, "b1", "first"), conversation.BookmarkNotFound, "roster of another conversation")
+	f.failsWith(put(convo, alice, "a2", "first"), conversation.BookmarkNotFound, "roster that only the account has")
+	f.failsWith(put(convo, alice, "a2", "unknown"), conversation.BookmarkNotFound, "unknown roster")
+	f.expectBookmark(convo, alice, "a1 first")
+
+	f.putBookmark(convo, bob, "b0", "old")
+	f.ok(put(convo, bob, "b1", "first"), "bookmark by hash")
+	f.putBookmark(convo, alice, "a2", "second")
+	f.expectBookmark(convo, bob, "b1 first")
 }
 
 func bookmarksShareRosters(_ *testing.T, f *fixture) {

@@ -18,6 +18,7 @@ var deletionTests = []test{
 	{name: "RetryFindsMessageWithOptions", run: retryFindsMessageWithOptions},
 	{name: "DisappearingMessages", ownStore: true, run: disappearingMessages},
 	{name: "MessagesDisappearInSeveralConversations", ownStore: true, run: messagesDisappearInSeveralConversations},
+	{name: "DeletionFindsReadPositions", run: deletionFindsReadPositions},
 	{name: "UnreadIsExactWithDeletions", ownStore: true, run: unreadIsExactWithDeletions},
 }
 
@@ -210,6 +211,24 @@ func messagesDisappearInSeveralConversations(_ *testing.T, f *fixture) {
 	for _, convo := range []string{read, unread, unknown} {
 		f.expectLog(convo, bob, true, "[- a]")
 		f.expectUnread(convo, map[string]int64{alice: 0, bob: 1}, "after the cleanup")
+	}
+}
+
+// deletionFindsReadPositions has members without a position, as after an upgrade from release 0.3.
+func deletionFindsReadPositions(_ *testing.T, f *fixture) {
+	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
+	convo := f.convo(alice, bob, carol)
+	for _, sender := range []string{alice, alice, bob, alice, bob, carol, alice} {
+		f.executeDirect(convo, sender, send(0, "text"))
+	}
+	f.resetUnread(convo, bob, 1)
+	f.resetUnread(convo, carol, 4)
+	for _, did := range []string{alice, bob, carol} {
+		f.ok(f.Raw.ForgetReadPosition(f.ctx, convo, did), "forget a position")
+	}
+	for i, want := range [][3]int64{{3, 4, 2}, {3, 3, 2}, {2, 3, 2}, {2, 2, 2}, {1, 2, 1}, {0, 1, 1}, {0, 0, 0}} {
+		f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: convo, Caller: alice, Seqs: []int64{int64(i + 1)}, Admin: true}), "delete")
+		f.expectUnread(convo, map[string]int64{alice: want[0], bob: want[1], carol: want[2]}, fmt.Sprint("without seq ", i+1))
 	}
 }
 

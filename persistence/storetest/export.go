@@ -46,6 +46,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 	f.removeDevice(did, "lost")
 	_, err := f.Store.AddAccessToken(f.ctx, []byte(newID()), did, "phone", persistence.TokenOrigin{}, time.Hour, tokensPerAccount)
 	f.ok(err, "add an access token")
+	f.saveSigningKey(account, "key", 0)
 	f.block(did, blocked)
 	f.requestHistory(did, "phone", "request", time.Hour)
 	joined, created := f.invite(other, did, packages...), "ffffffffffff"+newConvoID() // sorted
@@ -66,6 +67,7 @@ func (f *fixture) populate(account string) map[persistence.RecordKind][]persiste
 		persistence.RecordKeyPackage: {
 			{ID: hex.EncodeToString(packages[0].Hash), DID: did, Device: "phone", Text: cipherSuite, Data: packages[0].Data, Since: anyTime, Until: anyTime},
 		},
+		persistence.RecordSigningKey: {{DID: account, Text: "key", Since: anyTime}},
 		persistence.RecordBlock:      {{DID: account, Other: blocked, Since: anyTime}},
 		persistence.RecordInvitation: {{Convo: created, DID: account, Other: other, Since: anyTime}},
 		persistence.RecordHistory:    {{ID: "request", DID: did, Device: "phone", Since: anyTime, Until: anyTime}},

@@ -96,7 +96,7 @@ func tests() []test {
 		historyRequestTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
-		alertTests, archivingTests, webPushTests, decisionTests, bookmarkTests, noticeTests, rosterTests,
+		alertTests, archivingTests, webPushTests, decisionTests, bookmarkTests, signingKeyTests, noticeTests, rosterTests,
 		blockTests, invitationTests, refusalTests, groupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,

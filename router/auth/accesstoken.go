@@ -46,6 +46,9 @@ func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string,
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("store an access token: %w", err)
 	}
+	if v.config.SessionCreated != nil {
+		v.config.SessionCreated(ctx, caller)
+	}
 	return token, expires, nil
 }
 

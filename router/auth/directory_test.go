@@ -13,6 +13,7 @@ import (
 	"github.com/bluesky-social/indigo/atproto/atcrypto"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // signInWorld is a node's authentication, with a directory and a PDS on loopback.
@@ -102,7 +103,7 @@ func TestOutageOfTheDirectory(t *testing.T) {
 			w.signIn(time.Hour, w.key, "", 1)
 			w.signIn(48*time.Hour, w.key, "", 1)
 			w.signIn(time.Minute, newP256(t), conversation.Unavailable, 1) // the account may have a new key
-			w.signIn(outageKeyLife, w.key, conversation.Unavailable, 1)
+			w.signIn(persistence.SigningKeyLife, w.key, conversation.Unavailable, 1)
 		})
 	}
 }

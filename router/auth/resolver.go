@@ -20,6 +20,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // ErrNoKey means that a DID has no usable signing key: the DID does not exist, its document
@@ -42,6 +43,8 @@ type ResolverConfig struct {
 	// Transport fetches documents. Nil means a transport that connects only to public
 	// addresses; any other transport gives up that protection.
 	Transport http.RoundTripper
+	// Store, if not nil, shares keys between nodes for an outage of the directory. See [DIDResolver.StoreKey].
+	Store persistence.SigningKeys
 
 	// CacheSize is the number of cached keys; 0 means 50,000. DIDs without a key have a
 	// separate cache of a quarter of that size, so that bogus DIDs cannot evict keys.
@@ -70,10 +73,7 @@ type ResolverConfig struct {
 const (
 	// staleTTLs is how long keys are used if their document cannot be fetched, in TTLs.
 	staleTTLs = 6
-	// outageKeyLife is how long keys are used while the PLC directory fails. It must be much longer than a session,
-	// because a key is fetched when a session begins, and is needed again when it ends.
-	outageKeyLife = 7 * 24 * time.Hour
-	// outageMemory is how long after a failure of the directory such keys are used without waiting for it.
+	// outageMemory is how long after a failure of the directory older keys are used without waiting for it.
 	outageMemory = time.Minute
 	// failureTTL is the time until the next attempt after a temporary failure.
 	failureTTL = 3 * time.Second
@@ -122,6 +122,8 @@ type lookupResult struct {
 	refresh time.Time // when to fetch the document again
 	failure error     // why the last fetch has failed, if key is from an earlier one
 	recent  *recentFetch
+	// answered is when a fetch has last found the key, or that there is none.
+	answered time.Time
 }
 
 // answer returns the key, or an error. A refresh gets no key that may be outdated, because the verifier would
@@ -303,7 +305,7 @@ func (r *DIDResolver) isUsable(cached lookupResult, now time.Time) bool {
 
 // outlastsOutage reports whether the cached key may be used while the PLC directory fails.
 func outlastsOutage(did syntax.DID, cached lookupResult, now time.Time) bool {
-	return did.Method() == methodPLC && cached.key != nil && now.Sub(cached.fetched) < outageKeyLife
+	return did.Method() == methodPLC && cached.key != nil && now.Sub(cached.fetched) < persistence.SigningKeyLife
 }
 
 type cachedKeysOnly struct{}
@@ -420,19 +422,22 @@ func (r *DIDResolver) fetchKey(did syntax.DID, cached lookupResult) lookupResult
 	key, doc, err := r.fetchDocument(ctx, did)
 	now := r.config.Clock()
 	r.metrics.count(did.Method(), err, now.Sub(start))
+	if err != nil && !errors.Is(err, ErrNoKey) {
+		cached = r.newestKnown(did, cached)
+	}
 	switch {
 	case err == nil:
 		recent := &recentFetch{at: now}
 		recent.pds, recent.err = pdsOf(doc)
-		return lookupResult{key: key, fetched: now, refresh: now.Add(r.config.TTL), recent: recent}
+		return lookupResult{key: key, fetched: now, answered: now, refresh: now.Add(r.config.TTL), recent: recent}
 	case errors.Is(err, ErrNoKey):
-		return lookupResult{err: err, fetched: now, refresh: now.Add(r.config.NegativeTTL)}
+		return lookupResult{err: err, fetched: now, answered: now, refresh: now.Add(r.config.NegativeTTL)}
 	case r.isUsable(cached, now), outlastsOutage(did, cached, now):
 		r.log.Warn("cannot fetch a DID document; the cached key stays in use", "did", did, "error", err)
 		cached.refresh, cached.failure, cached.recent = now.Add(failureTTL), err, &recentFetch{at: now, err: err}
 		return cached
 	default:
-		return lookupResult{err: err, fetched: now, refresh: now.Add(failureTTL)}
+		return lookupResult{err: err, fetched: now, answered: cached.answered, refresh: now.Add(failureTTL)}
 	}
 }
 

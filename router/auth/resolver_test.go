@@ -18,6 +18,7 @@ import (
 	"github.com/bluesky-social/indigo/atproto/atcrypto"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // fakeInternet is a server that responds for all hosts.
@@ -210,7 +211,7 @@ func TestResolverCaches(t *testing.T) {
 	}
 	r.wg.Wait() // for the fetch in the background
 	lookUp(alice, true, plcAlice, 2)
-	w.now.Add(outageKeyLife)
+	w.now.Add(persistence.SigningKeyLife)
 	lookUp(alice, false, plcAlice, 3) // but not forever
 	lookUp(alice, false, plcAlice, 3)
 	w.set(plcAlice, document(t, alice, key))

@@ -72,6 +72,8 @@ type Config struct {
 	UsedTokens UsedTokenStore
 	// AccessTokens stores access tokens. It is required.
 	AccessTokens AccessTokenStore
+	// SessionCreated, if not nil, is called for each new access token.
+	SessionCreated func(ctx context.Context, caller string)
 	// CacheSize is the number of access tokens in the cache, and without EnforceJTI also of
 	// service tokens; 0 means 65,536.
 	CacheSize int

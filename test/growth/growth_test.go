@@ -32,12 +32,15 @@ var large = []struct {
 
 // limit returns the most that a step may cost in the large installation. One more level of an index
 // can double the cost of a lookup, and a few buffers are needed to split a page.
-func (s step) limit(d dimension, before int64) int64 {
-	if s.grows&d != 0 {
+func (s step) limit(d dimension, statement string, before int64) int64 {
+	if s.grows&d != 0 || d == data && s.erases() && strings.Contains(statement, "FROM catbird_decisions WHERE (account, subject) >") {
 		return 20*before + 15
 	}
 	return 2*before + 15
 }
+
+// erases reports whether the step erases an account. As after a ban, the node then reads all bans and erasures.
+func (s step) erases() bool { return s.name == "deleteAccount" || s.name == "PUT /erasures/{did}" }
 
 // run returns the cost of each step. Each statement counts with the cheaper of two rounds, which leaves
 // out caches that are filled once, and work that the previous step has left to the background.
@@ -90,7 +93,7 @@ func TestBuffers(t *testing.T) {
 					a, b := before[database][i], after[database][i]
 					figures += fmt.Sprintf("  %s %6d %6d", database, a.total(), b.total())
 					for statement, n := range b {
-						if n > s.limit(l.dimension, a[statement]) {
+						if n > s.limit(l.dimension, statement, a[statement]) {
 							t.Errorf("%s on %s: grows from %d to %d: %.300s", s.name, database, a[statement], n, strings.Join(strings.Fields(statement), " "))
 						}
 					}

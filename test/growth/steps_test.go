@@ -82,6 +82,9 @@ var deviceSteps = []step{
 	call("createSession", 0, func(ctx context.Context, w *world) error {
 		return errorOf(w.client("phone").As(alice).AccessToken(ctx))
 	}),
+	call("createSession: the stored key of a did:plc", 0, func(ctx context.Context, w *world) error {
+		return errors.Join(w.store.SaveSigningKey(ctx, alice, persistence.SigningKey{Key: w.id(0)}), errorOf(w.store.SigningKey(ctx, alice)))
+	}),
 	as(newcomer, "publishKeyPackages", 0, func(ctx context.Context, w *world, a *catbird.Caller) error { return w.publish(ctx, a, "first") }),
 	as(newcomer, "publishKeyPackage", 0, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return a.PublishKeyPackage(ctx, catbird.PublishKeyPackage{KeyPackage: w.keyPackage("second"), CipherSuite: suite})
@@ -148,7 +151,7 @@ var conversationSteps = []step{
 	as(newcomer, "putNotice", 0, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return errors.Join(a.PutNotice(ctx, live, "deletion", []byte(w.id(0))), a.PutNotice(ctx, live, "timer", []byte("timer")))
 	}),
-	as(newcomer, "getNotices", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
+	as(newcomer, "getNotices", members, func(ctx context.Context, _ *world, a *catbird.Caller) error { // each has set a timer
 		return errorOf(a.GetNotices(ctx, live, "timer", ""))
 	}),
 	as(newcomer, "getGroupInfo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
@@ -219,6 +222,9 @@ var logSteps = []step{
 	as(alice, "deleteMessages: as an admin", members, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return a.DeleteMessages(ctx, live, int64(7+2*w.round))
 	}),
+	{"deleteMessages: with a member of release 0.3", members, func(w *world) { // the first round finds its position
+		w.measure(func(ctx context.Context) error { return w.caller(alice).DeleteMessages(ctx, idle, int64(6+2*w.round)) })
+	}},
 	call("reportMessage", 0, func(ctx context.Context, w *world) (err error) {
 		w.report, err = w.api.As(fmt.Sprint("did:plc:member", 4+w.round)).ReportMessage(ctx, catbird.ReportMessage{ConvoID: live, Seq: 2, Content: reportedContent})
 		return err

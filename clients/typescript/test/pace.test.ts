@@ -1,10 +1,22 @@
 // Counts the requests and writes of a device. The server has its default rate limit.
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
-import type { Conversation, Options } from '@catbird/client'
+import { repositoryIdentity, type Conversation, type Identity, type Options } from '@catbird/client'
 import { Deferred, within } from '../src/base/async.js'
-import { copyableStore, joined, methodOf, newDid, open, shiftClock, storedTexts, until } from './support/clients.js'
+import {
+  cluster,
+  copyableStore,
+  joined,
+  methodOf,
+  newDid,
+  open,
+  reaches,
+  shiftClock,
+  storedTexts,
+  until,
+} from './support/clients.js'
 import { Cluster, LONG } from './support/cluster.js'
+import { crowd, registerDevice } from './support/crowd.js'
 
 const DAY = 86_400_000
 /** A wait fails if the device has sent nothing for this long. */
@@ -17,7 +29,15 @@ before(async () => {
 })
 after(() => limited.close())
 
-type Exchange = { method: string; query: URLSearchParams; status: number; body: string; sent: number; ended: number }
+type Exchange = {
+  method: string
+  query: URLSearchParams
+  input: string
+  status: number
+  body: string
+  sent: number
+  ended: number
+}
 
 /** Records the requests of a device. */
 function recorder(send: typeof fetch = fetch) {
@@ -31,7 +51,8 @@ function recorder(send: typeof fetch = fetch) {
       const response = await send(url, init)
       const { searchParams: query } = new URL(url instanceof Request ? url.url : url)
       const [{ status }, body] = [response, await response.clone().text()]
-      all.push({ method: methodOf(url) ?? '', query, status, body, sent, ended: performance.now() })
+      const input = typeof init?.body === 'string' ? init.body : ''
+      all.push({ method: methodOf(url) ?? '', query, input, status, body, sent, ended: performance.now() })
       return response
     } finally {
       running.now--
@@ -166,6 +187,84 @@ for (const release of ['0.4', '0.3']) {
     assert.deepEqual(bob.errors, [])
   })
 }
+
+test('only one member uploads a large roster, and a change of members makes no invitee fetch the list', async t => {
+  const [creator, member, invitee] = [recorder(), recorder(), recorder()]
+  const [alice, bob, carol] = await Promise.all([
+    open(t, { identity, fetch: creator.fetch }),
+    open(t, { identity, fetch: member.fetch }),
+    open(t, { identity, fetch: invitee.fetch }),
+  ])
+  const [last = '', ...others] = await crowd(cluster, 26)
+  const chat = await alice.create({ members: [bob.did, carol.did, ...others] })
+  await creator.reach(2, 'putBookmark') // The first has only the hash.
+  await reaches(carol, chat.id, 'active')
+  await joined(bob, chat.id)
+  await member.reach(1, 'putBookmark')
+  const [bookmark] = member.of('putBookmark')
+  assert(bookmark?.status === 200 && bookmark.input.length < 600, JSON.stringify(bookmark))
+  const phone = await open(t, { did: bob.did, identity, deviceId: 'phone' })
+  const { info } = await reaches(phone, chat.id, 'active')
+  assert.deepEqual([info.accepted, info.unconfirmed, info.members.length], [true, undefined, 28])
+
+  const start = performance.now()
+  await chat.add(last)
+  const since = () => invitee.of('getConvos').filter(({ sent }) => sent > start)
+  while (since().length === 0) await invitee.reach(invitee.of('getConvos').length + 1, 'getConvos')
+  await joined(carol, chat.id)
+  assert(!since()[0]?.body.includes(others[0] ?? ''), 'the invitee has fetched the list')
+  assert(carol.conversation(chat.id).info.members.includes(last))
+})
+
+test('a new device looks up few keys at a time, and those of the user first', async t => {
+  const wire = recorder()
+  const laptop = await open(t, { identity, fetch: wire.fetch })
+  const members = await crowd(cluster, 16)
+  for (let i = 0; i < members.length; i += 4) await laptop.create({ members: members.slice(i, i + 4) })
+  await wire.reach(4, 'putBookmark')
+  const answered = new Deferred()
+  const startedAt: number[] = []
+  const verify: Identity['verify'] = async ({ did }) => {
+    if (members.includes(did) && startedAt.push(performance.now())) await answered.promise
+    return true
+  }
+  const phone = await open(t, { did: laptop.did, identity: { verify }, deviceId: 'phone' })
+  await until(phone, 'change', () => phone.conversations().filter(({ info }) => info.status === 'active').length === 4)
+  await (await phone.create({ members: await crowd(cluster, 1) })).post('first')
+  answered.resolve()
+  // After three seconds, a slow lookup gives up its turn.
+  const [first = 0] = startedAt
+  assert(startedAt.length > 0 && startedAt.filter(at => at < first + 2900).length <= 8, startedAt.join())
+})
+
+test('post() does not wait for the keys of the devices that members have added', async t => {
+  const wire = recorder()
+  const first = await open(t, { identity })
+  const members = await crowd(cluster, 14)
+  const chat = await first.create({ members })
+  await chat.post('hello')
+  await first.close()
+  await Promise.all(members.map(did => registerDevice(cluster, did, 'phone')))
+  const laptop = await open(t, { ...first.options, fetch: wire.fetch })
+  await wire.reach(1, 'getWelcomes')
+  const waited = await during(wire.all, laptop.conversation(chat.id))
+  assert(waited.length <= 10, countsOf(waited))
+  await wire.reach(members.length, 'getKeyPackages')
+})
+
+test('lookups honor the Retry-After of the PLC directory', async t => {
+  const refuse = t.mock.fn(() => Promise.resolve(Response.json({}, { status: 429, headers: { 'retry-after': '600' } })))
+  const lookups = repositoryIdentity({ plcDirectory: 'http://127.0.0.1', putRecord: refuse, fetch: refuse })
+  const store = { get: () => Promise.resolve(undefined), set: () => Promise.resolve() }
+  const lookUp = () => lookups.verify({ did: newDid(), deviceId: 'laptop', signatureKey: new Uint8Array(32) }, store)
+  await assert.rejects(lookUp(), /429/)
+  await assert.rejects(lookUp(), /429/)
+  assert.equal(refuse.mock.callCount(), 1)
+  const later = performance.now() + 601_000
+  t.mock.method(performance, 'now', () => later)
+  await assert.rejects(lookUp(), /429/)
+  assert.equal(refuse.mock.callCount(), 2)
+})
 
 test('a burst of messages gets one read mark and one receipt, and the server has the mark when the calls resolve', async t => {
   const wire = recorder()

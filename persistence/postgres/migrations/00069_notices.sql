@@ -17,3 +17,4 @@ CREATE TABLE IF NOT EXISTS catbird_notices (
 );
 CREATE INDEX IF NOT EXISTS catbird_notices_account ON catbird_notices (account, convo_id, kind);
 CREATE INDEX IF NOT EXISTS catbird_notices_age ON catbird_notices (created_at) WHERE kind = 'deletion';
+CREATE INDEX IF NOT EXISTS catbird_notices_timers ON catbird_notices (convo_id, created_at) WHERE kind = 'timer';

@@ -120,6 +120,7 @@ var tables = []table{
 	},
 	{name: "catbird_key_package_uses", order: "id", serial: true, same: "id caller owner packages used_at"},
 	{name: "catbird_access_tokens", order: "hash", same: "hash account did device expires_at issued earliest ahead_ms"},
+	{name: "catbird_signing_keys", order: "account", same: "account key fetched_at"},
 	{name: "catbird_revocations", order: "account", same: "account revoked_until"},
 	{name: "catbird_erasures", order: "account", same: "account requested_at due_at holder step position seq"},
 	{name: "catbird_requests", order: "id", same: "id convo_id caller endpoint key digest epoch seq at created_at response"},

@@ -38,6 +38,9 @@ UPDATE messages SET ciphertext = x'', catbird_silent = 1, catbird_kept_until = e
 WHERE convo_id = 'aa01' AND seq IN (2, 4);
 UPDATE members SET catbird_read = 2, catbird_read_count = 2 WHERE convo_id = 'aa01' AND member_did <> 'did:plc:alice';
 
+-- Release 0.3 has stored no read positions.
+UPDATE members SET catbird_read_seq = NULL, catbird_read_count = NULL WHERE convo_id = 'aa02';
+
 CREATE TEMP TABLE account AS SELECT DISTINCT member_did AS did FROM members WHERE left_at IS NULL;
 INSERT INTO catbird_devices (account, did, id) SELECT did, did, 'phone' FROM account;
 INSERT INTO catbird_key_packages (did, cipher_suite, key_package_hash, created_at, expires_at, catbird_device, key_data)
@@ -67,6 +70,7 @@ INSERT INTO catbird_attachments SELECT convo, 2, convo, did, future FROM other;
 INSERT INTO catbird_report_files SELECT did, convo, substr(convo, 1, 16), future FROM other;
 INSERT INTO catbird_invitations SELECT did || 'left', convo, did || 'left', 0, did, 1, past FROM other;
 INSERT INTO catbird_access_tokens (hash, account, did, expires_at) SELECT randomblob(32), did, did, future FROM other;
+INSERT INTO catbird_signing_keys SELECT did, convo, past FROM other;
 INSERT INTO catbird_revocations SELECT did, 1 FROM other;
 INSERT INTO catbird_departures SELECT convo, past FROM other;
 INSERT INTO catbird_rosters SELECT convo, zeroblob(32), zeroblob(100) FROM other UNION ALL SELECT 'aa01', zeroblob(32), zeroblob(100);

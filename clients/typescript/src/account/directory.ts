@@ -128,6 +128,7 @@ export class Directory {
   async #publishedKeys(did: string): Promise<DeviceKey[]> {
     const { api, engine } = this.context
     const found = await api
+      .background()
       .call('getKeyPackages', { dids: [did], cipherSuite: engine.cipherSuite }, 2)
       .catch(() => undefined)
     return (found?.keyPackages ?? []).flatMap(({ deviceId, keyPackage }) => {

@@ -770,7 +770,9 @@ export interface Methods {
       /** A device's signature of the roster. The server does not read it. At most 1 KiB before encoding. */
       bookmark: Bytes
       /** The members and roles that the device has verified. The server does not read it. At most 256 KiB before encoding. */
-      roster: Bytes
+      roster?: Bytes
+      /** In place of roster: its SHA-256, if another member has already stored it. */
+      rosterHash?: Bytes
     }
     output: Record<string, never>
   }

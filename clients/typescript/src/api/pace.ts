@@ -3,6 +3,7 @@ import { Lane, type Priority, type Turn } from '../base/lane.js'
 
 // A browser opens six connections to an HTTP/1.1 server, so background work leaves two to the user.
 const REQUESTS = { user: 8, background: 4 }
+const LOOKUPS = { user: Infinity, background: 8 }
 const STEPS = { user: Infinity, background: 4 }
 /** The share of the account's rate limit that each priority leaves unused, also for the account's other devices. */
 const RESERVE = { user: 0.15, background: 0.5 }
@@ -32,6 +33,7 @@ export class Pace {
     this.#isBefore(Math.max(this.#rateAt[priority], priority === 'user' ? 0 : Math.max(this.#retryAt, this.#pauseEnd))),
   )
   readonly #steps = new Lane(STEPS, priority => priority === 'background' && this.#isBefore(this.#pauseEnd))
+  readonly #lookups = new Lane(LOOKUPS, priority => priority === 'background' && this.#isBefore(this.#pauseEnd))
   readonly #alarm = new Task(
     () => {
       this.#advance()
@@ -82,6 +84,11 @@ export class Pace {
   /** Returns the turn of a conversation's step to compute and write. */
   step(convoId: string): Turn {
     return this.#steps.enter(this.#priorityOf(convoId), convoId)
+  }
+
+  /** Returns the turn of a conversation to look up a member's key, outside the server. */
+  lookup(convoId: string): Turn {
+    return this.#lookups.enter(this.#priorityOf(convoId), convoId)
   }
 
   /** Reports whether a running step should give up its turn. */
@@ -163,10 +170,12 @@ export class Pace {
   #promote(convoId: string): void {
     this.#requests.promote(convoId)
     this.#steps.promote(convoId)
+    this.#lookups.promote(convoId)
   }
 
   #advance(): void {
     this.#requests.advance()
     this.#steps.advance()
+    this.#lookups.advance()
   }
 }

@@ -7,6 +7,8 @@ import { getBytes, getJson, XrpcError, xrpcPath } from './xrpc.js'
 
 export const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
 
+const MAX_PAUSE_MS = 3_600_000
+
 type Json = Record<string, unknown>
 type Query = (method: string, params: Record<string, string>) => Promise<Json>
 
@@ -39,6 +41,8 @@ export class Documents {
   readonly #allowed: Allowed
   readonly #fetch?: typeof fetch
   readonly #resolver?: (handle: string) => Promise<string | undefined>
+  /** The directory's last request for a pause. */
+  #pause?: { until: number; error: XrpcError }
 
   constructor({
     plcDirectory = 'https://plc.directory',
@@ -107,13 +111,24 @@ export class Documents {
       .find(isHandle)
   }
 
+  async #askDirectory(did: string): Promise<Json> {
+    if (this.#pause && performance.now() < this.#pause.until) throw this.#pause.error
+    try {
+      return await getJson(new URL(`/${did}`, this.#plcDirectory), this.#fetch)
+    } catch (error) {
+      if (error instanceof XrpcError && error.retryAfter && (error.status === 429 || error.status === 503)) {
+        const ms = Number(error.retryAfter) * 1000 || Date.parse(error.retryAfter) - Date.now()
+        this.#pause = { until: performance.now() + Math.min(ms, MAX_PAUSE_MS), error }
+      }
+      throw error
+    }
+  }
+
   async #document(did: string): Promise<Json | undefined> {
     const [, method, host = ''] = RESOLVABLE_DID.exec(did) ?? []
     const webUrl = `https://${host}/.well-known/did.json`
     if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowed))) return undefined
-    const document = await (method === 'plc'
-      ? getJson(new URL(`/${did}`, this.#plcDirectory), this.#fetch)
-      : this.getForeign(webUrl))
+    const document = await (method === 'plc' ? this.#askDirectory(did) : this.getForeign(webUrl))
     if (!document.id) throw new Error(`the response for ${did} is not a DID document`)
     return document.id === did ? document : undefined
   }

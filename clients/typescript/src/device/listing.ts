@@ -4,7 +4,7 @@ import type { Input, Output } from '../api/http.js'
 import { Task } from '../base/async.js'
 import { ignore } from '../base/errors.js'
 import type { Listed } from '../send/invitation.js'
-import { isEstablished } from '../state/standing.js'
+import { isEstablished, isInvited } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
 import type { Actors } from './actors.js'
 import { isLinked, Links, MAX_PREDECESSORS } from './links.js'
@@ -55,7 +55,8 @@ export class Listing {
       let allKnown = changed !== undefined
       if (!changed) await this.#listAll()
       for (const convoId of changed ?? []) {
-        await this.#fetchPage({ convoId, members: this.#isEstablished(convoId) ? false : undefined })
+        const hasMembers = this.#isEstablished(convoId) || this.#isInvited(convoId)
+        await this.#fetchPage({ convoId, members: hasMembers ? false : undefined })
         allKnown &&= this.actors.find(convoId) !== undefined
       }
       if (!allKnown) await this.#findPastInvitations()
@@ -81,9 +82,10 @@ export class Listing {
   async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {
     const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
     const page = await this.context.api.background(query.convoId).call('getConvos', query)
-    // The account has been invited again, or the conversation has changed its kind.
+    // The account has been invited again or has accepted, or the conversation has changed its kind.
     const isUsual = ({ id, accepted, protected: guarded }: ConvoView) =>
-      accepted && this.#isEstablished(id) && guarded === this.actors.get(id).state.current.guarded
+      (accepted ? this.#isEstablished(id) : this.#isInvited(id)) &&
+      guarded === this.actors.get(id).state.current.guarded
     if (query.members === false && !page.conversations.every(isUsual))
       return this.#fetchPage({ convoId: query.convoId }, depth)
     page.conversations = await this.actors.forgetting.admit(page.conversations, asOf.time)
@@ -96,6 +98,11 @@ export class Listing {
   #isEstablished(convoId: string): boolean {
     const actor = this.actors.find(convoId)
     return actor !== undefined && isEstablished(actor.state.current, this.context.signer.did)
+  }
+
+  #isInvited(convoId: string): boolean {
+    const actor = this.actors.find(convoId)
+    return actor !== undefined && isInvited(actor.state.current)
   }
 
   async #observe({ view, asOf }: Listed, depth: number): Promise<void> {

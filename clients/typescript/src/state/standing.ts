@@ -58,3 +58,11 @@ export function isEstablished(snapshot: Snapshot, self: string): boolean {
   const hasStanding = !(guarded === true || isNeverPlain(snapshot)) || hasBasis(snapshot, self)
   return group !== undefined && info.status === 'active' && info.accepted && !info.replacedBy && !locked && hasStanding
 }
+
+/** Reports whether the device shows an unanswered invitation, so that it needs no list of members from getConvos. */
+export const isInvited = ({ info, locked, offer }: Snapshot) =>
+  locked === true &&
+  !info.accepted &&
+  info.status === 'active' &&
+  offer?.kind === 'invitation' &&
+  offer.endedAt === undefined

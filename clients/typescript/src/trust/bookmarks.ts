@@ -13,11 +13,13 @@ import { rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 
 const MAX_DELAY_MS = 3_600_000
+/** A longer roster is uploaded only if no other member has done that. */
+const MAX_INLINE_BYTES = 1024
 const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'NotAccepted']
 
 const hashOf = (bytes: Uint8Array) => toHex(sha256(bytes)).slice(0, 32)
 
-/** Every member uploads the whole roster, so the changes of a large group are collected for longer. */
+/** Every member stores a bookmark, so the changes of a large group are collected for longer. */
 const delayFor = (grants: number) => Math.min(grants ** 2 * 50, MAX_DELAY_MS) * (0.5 + Math.random() / 2)
 
 /** Returns the account's bookmark, if a device of the account has signed it. Throws if that cannot be checked now. */
@@ -91,9 +93,17 @@ export class Bookmarks {
     }
     const bookmark = await signBookmark(engine, signer, convoId, bytes)
     if (!bookmark) return
-    const input = { convoId, bookmark: { $bytes: toBase64(bookmark) }, roster: { $bytes: toBase64(bytes) } }
-    if (await (early ? api : api.background(convoId)).call('putBookmark', input).catch(ignore(...NO_ACCESS)))
-      await this.#store(next)
+    const caller = early ? api : api.background(convoId)
+    const put = (field: 'roster' | 'rosterHash', value: Uint8Array) =>
+      caller.call('putBookmark', {
+        convoId,
+        bookmark: { $bytes: toBase64(bookmark) },
+        [field]: { $bytes: toBase64(value) },
+      })
+    const upload = async () =>
+      (bytes.length > MAX_INLINE_BYTES && (await put('rosterHash', sha256(bytes)).catch(ignore('BookmarkNotFound')))) ||
+      put('roster', bytes)
+    if (await upload().catch(ignore(...NO_ACCESS))) await this.#store(next)
   }
 
   #store(bookmarked: Snapshot['bookmarked']): Promise<void> {

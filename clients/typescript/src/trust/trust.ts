@@ -146,6 +146,15 @@ export class Trust implements KeyHolder {
     }
   }
 
+  /** A new device has the members of all conversations to look up. A slow host keeps its turn only briefly. */
+  async #verifyInTurn(leaf: Leaf): Promise<boolean | undefined> {
+    const turn = this.context.api.pace.lookup(this.state.id)
+    if (turn.ready) await turn.ready
+    const answer = this.context.lifetime.reason || !this.mayLookUp ? Promise.resolve(undefined) : this.#verify(leaf)
+    await within(PATIENCE_MS, answer, () => undefined).finally(turn.end)
+    return answer
+  }
+
   /** Returns the Identity's answer, which may be a recent one from another conversation, or undefined if there is none. */
   async #verify(leaf: Leaf): Promise<boolean | undefined> {
     const { lookups } = this.context
@@ -177,7 +186,7 @@ export class Trust implements KeyHolder {
     const queue = round.peers.filter(leaf => !this.has(leaf))
     const lookUp = async () => {
       for (let leaf; this.#round === round && this.mayLookUp && (leaf = queue.pop());) {
-        const trusted = await this.#verify(leaf)
+        const trusted = await this.#verifyInTurn(leaf)
         if (trusted) this.#keys.add(fingerprint(leaf))
         else doubts[trusted === false ? 'rejected' : 'unknown'].push(leaf)
       }
