@@ -130,7 +130,7 @@ var errorTexts = map[string]string{
 	"WelcomeNotFound":        "The device has no welcome.",
 	"KeyPackageNotFound":     "A key package is used or expired, or an invited account is inactive.",
 	"GroupInfoNotFound":      "The last commit had no `groupInfo`.",
-	"BookmarkNotFound":       "Your account has no bookmark in this conversation.",
+	"BookmarkNotFound":       "Your account has no bookmark in this conversation, or no other account's bookmark has the `rosterHash`.",
 	"PushUnavailable":        "Web Push is turned off.",
 	"PushKeyChanged":         "The subscription is for another key. Call getPushKey, and subscribe again.",
 	"MethodNotFound":         "Unknown method.",
