@@ -30,7 +30,8 @@ PROCESS_TESTS     := TestNodeFailures TestNodeStoppedInTheMiddleOfAnAppend TestR
 SLOW_SERVER_TESTS := TestTwoServersOnOneDatabase TestEventsAcrossNodes TestConcurrentChangesAreNumberedConsecutively \
 	TestDatabaseOutage TestStalledDatabaseAndLostResponses TestOwnerHintAvoidsForwarding TestTraceAcrossNodes \
 	TestPushSurvivesTheKillOfASingleNode TestClusterInAdminAPI TestRedisOutageInAdminAPI TestHangingCollector \
-	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted TestWebPushAndWebhookOnASingleNode
+	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted TestWebPushAndWebhookOnASingleNode \
+	TestDisallowedAccountGetsNoWebPush
 pattern = '^($(subst $() ,|,$(strip $(1))))$$'
 # This is the slowest of the other packages, so it starts next.
 FIRST := catbird/persistence/postgres

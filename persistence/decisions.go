@@ -6,7 +6,8 @@ import (
 )
 
 // Decisions lists the last ban or unban, and the last erasure, of each account. Triggers add them, so the list
-// includes those of nodes of an earlier release. Package server/decisions keeps a copy outside the database.
+// includes those of nodes of an earlier release. It also has the entries of the [AllowList]. Package server/decisions
+// keeps a copy outside the database.
 type Decisions interface {
 	// ListDecisions returns up to limit decisions, ordered by account and subject, that come after a key.
 	ListDecisions(ctx context.Context, after DecisionKey, limit int) ([]Decision, error)
@@ -32,12 +33,15 @@ const (
 	// ActionEarlierErase is an erasure that began before the database listed decisions. The migration infers it
 	// from the revocation that an erasure leaves, so a database that has this revocation does not need it.
 	ActionEarlierErase Action = "erase-before-upgrade"
+	ActionAllow        Action = "allow"
+	ActionDisallow     Action = "disallow"
 )
 
 // The subjects of decisions.
 const (
 	SubjectBan     = "ban"
 	SubjectErasure = "erasure"
+	SubjectAccess  = "access"
 )
 
 // Subject returns what the action decides, or "" if the action is unknown.
@@ -47,12 +51,27 @@ func (a Action) Subject() string {
 		return SubjectBan
 	case ActionErase, ActionEarlierErase:
 		return SubjectErasure
+	case ActionAllow, ActionDisallow:
+		return SubjectAccess
 	default:
 		return ""
 	}
 }
 
-// Decision is a ban, the end of a ban, or an erasure.
+// Locks has the accounts that are locked out because the database lacks a decision, each with the strictest one.
+type Locks map[string]Action
+
+// strictness is 0 for the actions that lock nobody out. ActionDisallow is the weakest, because a public service ignores it.
+var strictness = map[Action]int{ActionDisallow: 1, ActionErase: 2, ActionEarlierErase: 2, ActionBan: 3}
+
+// Add locks an account out, unless the action lets it in or it has a stricter lock.
+func (l Locks) Add(account string, action Action) {
+	if strictness[action] > strictness[l[account]] {
+		l[account] = action
+	}
+}
+
+// Decision is a ban, the end of a ban, an erasure, or a change of the [AllowList].
 type Decision struct {
 	Account string    `json:"did"`
 	Action  Action    `json:"action"`

@@ -27,6 +27,7 @@ type Store interface {
 	Deletions
 	Reports
 	Bans
+	AllowList
 	Usage
 	Contacts
 	AccessTokens

@@ -86,7 +86,7 @@ func refuseInactive(inactive []string) error {
 	if len(inactive) == 0 {
 		return nil
 	}
-	return conversation.NewError(conversation.KeyPackageNotFound, "%s cannot be invited: the account is inactive", inactive[0])
+	return conversation.NewError(conversation.KeyPackageNotFound, "%s cannot be invited: the account is inactive, or may not use this service", inactive[0])
 }
 
 // execute passes a valid change to the dispatcher, unless it invites an inactive account. The retry

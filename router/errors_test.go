@@ -130,16 +130,20 @@ var errorTests = map[conversation.Code]errorTest{
 		call:      postCall(alice, "putPushSubscription", obj{"deviceId": "phone", "endpoint": "x", "p256dh": "AA", "auth": "AA==", "serverKey": "AA"}),
 	},
 	conversation.InvalidReport: {setUp: createTwoMemberConvo, call: postCall(bob, "reportMessage", obj{"convoId": group, "seq": 1, "content": []byte("x")})},
-	conversation.AccountBanned: {configure: func(c *Config) { c.Gate = moderation.NewGate(c.Store.(persistence.Bans), nil, func() {}) }, call: func(e *env) response {
+	conversation.AccountBanned: {configure: func(c *Config) {
+		c.Gate = moderation.NewGate(c.Store.(moderation.GateStore), moderation.Policy{}, func() {})
+	}, call: func(e *env) response {
 		if err := e.rt.config.Gate.Ban(e.t.Context(), alice, ""); err != nil {
 			e.t.Fatal(err)
 		}
 		return getEpochCall(alice, group)(e)
 	}},
-	conversation.AccountNotAllowed: {configure: func(c *Config) { c.Gate = moderation.NewGate(nil, []string{bob}, nil) }, call: getEpochCall(alice, group)},
-	conversation.UploadTooLarge:    {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
-	conversation.QuotaExceeded:     {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
-	conversation.UploadNotFound:    {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},
+	conversation.AccountNotAllowed: {configure: func(c *Config) {
+		c.Gate = moderation.NewGate(nil, moderation.Policy{Private: true, Allowed: []string{bob}}, nil)
+	}, call: getEpochCall(alice, group)},
+	conversation.UploadTooLarge: {configure: limitFiles(1, 1<<20), call: createUploadCall(2 + encryptionOverhead)},
+	conversation.QuotaExceeded:  {configure: limitFiles(1<<20, 1), call: createUploadCall(2)},
+	conversation.UploadNotFound: {call: func(e *env) response { return e.get(alice, "getDownload", "id", conversation.NewUploadID()) }},
 
 	conversation.EpochMismatch:      {setUp: createTwoMemberConvo, call: func(e *env) response { return e.send(alice, 1, "x") }},
 	conversation.AlreadyMember:      {setUp: createTwoMemberConvo, call: postCall(alice, "addMembers", obj{"convoId": group, "didList": []string{bob}})},

@@ -45,6 +45,7 @@ func (n adminNode) Status(ctx context.Context) admin.Status {
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),
 		RingVersion: n.cluster.Ring.Table().Version(),
 		Checks:      admin.Checks{Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster, Files: checks.Files},
+		Private:     n.moderator.gate.Private(),
 	}
 }
 

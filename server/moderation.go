@@ -20,6 +20,8 @@ import (
 // reportRetryRounds is the number of rounds after which the webhook gets a report again: 30 seconds.
 const reportRetryRounds = 6
 
+var errNoLookups = errors.New("a node with DEV_TOKENS looks up no accounts")
+
 // moderator holds the parts of a node that apply bans and quotas, and deliver reports.
 type moderator struct {
 	store    Store
@@ -38,7 +40,8 @@ func (s *Server) buildModerator(o Options) error {
 		return err
 	}
 	m := &moderator{store: s.store, interval: cmp.Or(o.ModerationInterval, moderation.Interval), log: s.log}
-	m.gate = moderation.NewGate(recordedBans{s.store, s.record}, allowed, func() { s.events.EndRefused(m.gate.Check) })
+	policy := moderation.Policy{Private: bool(c.Private) || len(allowed) > 0, Allowed: allowed, Contact: c.OperatorContact()}
+	m.gate = moderation.NewGate(recordingStore{s.store, s.record}, policy, func() { s.events.EndRefused(m.gate.Check) })
 	m.gate.Restore = s.record.Compare
 	m.quotas = moderation.NewQuotas(s.store, c.MaxConvos, c.MaxBytes)
 	if c.WebhookURL != "" {
@@ -51,14 +54,36 @@ func (s *Server) buildModerator(o Options) error {
 }
 
 func (s *Server) adminModeration() admin.Moderation {
-	return admin.Moderation{Store: s.store, Gate: s.moderator.gate, Files: s.blobs, ResolveHandle: s.moderator.resolveHandle}
+	m := s.moderator
+	return admin.Moderation{Store: s.store, Gate: m.gate, Files: s.blobs, ResolveHandle: m.resolveHandle, FindHandle: m.findHandle}
+}
+
+// logPolicy logs who may use the service. The gate must have read the allowed accounts.
+func (m *moderator) logPolicy() {
+	switch allowed := len(m.gate.Allowed()); {
+	case !m.gate.Private() && allowed > 0:
+		m.log.Warn("the service is public: the list of allowed accounts applies only with PRIVATE_SERVICE=true", "accounts", allowed)
+	case !m.gate.Private():
+		m.log.Info("the service is public: every account can use it, unless you set PRIVATE_SERVICE=true")
+	case allowed == 0:
+		m.log.Warn("the service is private, and no account is allowed: run catbirdctl allow HANDLE")
+	default:
+		m.log.Info("the service is private: only allowed accounts can use it", "accounts", allowed)
+	}
 }
 
 func (m *moderator) resolveHandle(ctx context.Context, handle syntax.Handle) (string, error) {
 	if m.resolver == nil {
-		return "", errors.New("a node with DEV_TOKENS looks up no accounts")
+		return "", errNoLookups
 	}
 	return m.resolver.ResolveHandle(ctx, handle)
+}
+
+func (m *moderator) findHandle(ctx context.Context, did string) (string, error) {
+	if m.resolver == nil {
+		return "", errNoLookups
+	}
+	return m.resolver.FindHandle(ctx, did)
 }
 
 // run does the background work until ctx is done. Each kind has its own goroutine, so that a slow

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -49,7 +50,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 	}
 	if s.cfg.Push.Web {
 		cfg := base
-		cfg.Send, cfg.Wanted = s.buildWebPush(base.Logger).Send, s.push.subscribed.Load
+		cfg.Send, cfg.Wanted = s.toAdmitted(s.buildWebPush(base.Logger)), s.push.subscribed.Load
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
 		notifiers = append(notifiers, push.Start(cfg))
 	}
@@ -76,6 +77,13 @@ func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {
 		return nil
 	})
 	return sender
+}
+
+// toAdmitted returns a Send that leaves out the accounts that the node refuses.
+func (s *Server) toAdmitted(sender *webpush.Sender) func(context.Context, string, []push.Notification) error {
+	return func(ctx context.Context, id string, batch []push.Notification) error {
+		return sender.Send(ctx, id, slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return s.moderator.gate.Check(n.DID) != nil }))
+	}
 }
 
 // beginPush is called when the node has a session, before it serves clients.

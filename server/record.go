@@ -13,6 +13,7 @@ import (
 	"catbird/persistence/postgres"
 	"catbird/persistence/redis"
 	"catbird/persistence/sqlite"
+	"catbird/router/moderation"
 	"catbird/server/decisions"
 )
 
@@ -125,20 +126,26 @@ func (s *Server) erasureRequested() {
 	s.record.Sync(context.Background(), recordSaveTimeout)
 }
 
-// recordedBans records each change before it returns.
-type recordedBans struct {
-	persistence.Bans
+// recordingStore records each change before it returns.
+type recordingStore struct {
+	moderation.GateStore
 	record *decisions.Keeper
 }
 
 // Ban implements [persistence.Bans].
-func (b recordedBans) Ban(ctx context.Context, account, reason string) error {
-	defer b.record.Sync(ctx, recordSaveTimeout)
-	return b.Bans.Ban(ctx, account, reason)
+func (r recordingStore) Ban(ctx context.Context, account, reason string) error {
+	defer r.record.Sync(ctx, recordSaveTimeout)
+	return r.GateStore.Ban(ctx, account, reason)
 }
 
 // Unban implements [persistence.Bans].
-func (b recordedBans) Unban(ctx context.Context, account string) error {
-	defer b.record.Sync(ctx, recordSaveTimeout)
-	return b.Bans.Unban(ctx, account)
+func (r recordingStore) Unban(ctx context.Context, account string) error {
+	defer r.record.Sync(ctx, recordSaveTimeout)
+	return r.GateStore.Unban(ctx, account)
+}
+
+// SetAccess implements [persistence.AllowList].
+func (r recordingStore) SetAccess(ctx context.Context, account string, action persistence.Action) error {
+	defer r.record.Sync(ctx, recordSaveTimeout)
+	return r.GateStore.SetAccess(ctx, account, action)
 }

@@ -103,6 +103,7 @@ func (s *Server) join(ctx context.Context) error {
 	if err := s.loadBans(ctx); err != nil {
 		return err
 	}
+	s.moderator.logPolicy()
 	s.databaseReady.Store(true)
 	s.beginPush(ctx)
 	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining

@@ -103,6 +103,30 @@ func TestWebPushAndWebhookOnASingleNode(t *testing.T) {
 	}
 }
 
+func TestDisallowedAccountGetsNoWebPush(t *testing.T) {
+	t.Parallel()
+	const inviter, stays, leaves = "did:plc:anybody", "did:plc:stays", "did:plc:leaves"
+	service := newPushService(t, http.StatusCreated)
+	allowed := "ALLOWED_ACCOUNTS=" + inviter + "," + stays + "," + leaves
+	c := harness.StartProcesses(t, harness.Config{Env: []string{"DATA_DIR=" + sqlitetest.Dir(t), allowLoopback, allowed}}, "a")
+	api := c.Client(t, "a")
+	invite(t, api.As(inviter), stays, leaves)
+	for _, did := range []string{stays, leaves} {
+		succeeds(t, api.As(did).AcceptConvo(t.Context(), "c0ffee"))
+		service.subscribe(t, c, "a", did, pushKey(t, api))
+	}
+	_, err := c.Admin("a").Disallow(t.Context(), leaves)
+	succeeds(t, err)
+	_, err = api.As(inviter).SendMessage(t.Context(), catbird.SendMessage{ConvoID: "c0ffee", Ciphertext: []byte("hello")})
+	succeeds(t, err)
+	harness.Await(t, "the push", func() bool { return service.has(stays) })
+	_, err = c.Stop(t.Context(), "a") // sends what is queued
+	succeeds(t, err)
+	if service.has(leaves) {
+		t.Error("the disallowed account was notified")
+	}
+}
+
 // The nodes that store the changes have never seen a subscription being made, and their webhook is down.
 func TestWebPushAcrossNodes(t *testing.T) {
 	if testing.Short() {

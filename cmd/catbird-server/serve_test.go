@@ -195,7 +195,7 @@ func TestLogLines(t *testing.T) {
 		actorsOn: {
 			"Using actor system for send_message", "Using actor system for add_members", "Using actor system for get_epoch",
 			"Sending AddMembers message to actor", "Members added, new epoch: 1", "ConversationActor ", " starting at epoch 0",
-			"Removing actor for conversation ", "processing a batch",
+			"Removing actor for conversation ", "processing a batch", "the service is public",
 		},
 		actorsOff: {
 			"Using legacy database approach for send_message", "Using legacy database approach for leave_convo",

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"catbird/persistence"
 	"catbird/router/admin"
 )
+
+const unknownAccount = "the account %s is unknown to this service, so check the spelling; the ban applies if it ever signs in"
 
 type banCmd struct {
 	Account string `arg:"" help:"The account's DID, handle or profile URL."`
@@ -19,7 +22,14 @@ type banCmd struct {
 func (c *banCmd) Run(ctx context.Context, t *tool) error {
 	return query(ctx, t, func(node *admin.Client) (admin.BanChange, error) {
 		change, err := node.Ban(ctx, c.Account, c.Reason)
-		return change, cmp.Or(err, t.warn(change.Warnings))
+		if err != nil {
+			return change, err
+		}
+		// This is only a warning, because an account can be banned before its first request.
+		if known, failure := hasRecords(ctx, node, change.DID); failure == nil && !known {
+			change.Warnings = append(change.Warnings, fmt.Sprintf(unknownAccount, change.DID))
+		}
+		return change, t.warn(change.Warnings)
 	}, writeBanChange)
 }
 

@@ -64,6 +64,10 @@ type cli struct {
 	Unban   unbanCmd   `cmd:"" help:"End the ban of an account."`
 	Bans    bansCmd    `cmd:"" help:"List the banned accounts."`
 
+	Allow    allowCmd    `cmd:"" help:"Let accounts use a private service, on all nodes."`
+	Disallow disallowCmd `cmd:"" help:"Remove accounts from a private service on all nodes, and close their connections."`
+	Allowed  allowedCmd  `cmd:"" help:"Show whether the service is public or private, and list the allowed accounts."`
+
 	Decisions decisionsCmd `cmd:"" help:"After a restore: list the bans and erasures that another database has recorded, and repeat or discard them."`
 
 	Completion kongcompletion.Completion `cmd:"" help:"Print how to enable tab completion in a shell."`

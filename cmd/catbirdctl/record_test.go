@@ -47,11 +47,11 @@ func TestCommandsWarnUnlessTheRecordIsSafe(t *testing.T) {
 			t.Parallel()
 			node := harness.Start(t, harness.Postgres(servers.Postgres(t)), harness.DataDir(os.DevNull), c.place(t),
 				func(c *config.Config) { c.Cluster.Secret = harness.ClusterSecret })
-			for _, command := range []string{"ban did:plc:a", "unban did:plc:a", "erase did:plc:a --yes"} {
+			for _, command := range []string{"ban did:plc:a", "unban did:plc:a", "disallow did:plc:a", "erase did:plc:a --yes"} {
 				var out, warning bytes.Buffer
 				args := append(strings.Fields(command), "--node", "https://"+node.InternalAddr(), "--secret", harness.ClusterSecret)
 				code := run(args, streams{out: &out, err: &warning}, func(int) {})
-				if code != exitOK || !strings.Contains(warning.String(), c.warning) || (warning.Len() == 0) != (c.warning == "") {
+				if code != exitOK || !strings.Contains(warning.String(), c.warning) || strings.Contains(warning.String(), "restore") != (c.warning != "") {
 					t.Errorf("%s: exit code %d and %q, want the warning %q", command, code, &warning, c.warning)
 				}
 			}

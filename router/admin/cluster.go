@@ -29,10 +29,12 @@ type Status struct {
 	// the same members.
 	RingVersion uint64 `json:"ringVersion"`
 	Checks      Checks `json:"checks"`
+	// Private is true if the node admits only the accounts of GET /allowed. Older nodes omit it.
+	Private bool `json:"private,omitempty"`
 }
 
-// Member is a node as another node sees it. The last three fields come from the node
-// itself, and are nil if it did not respond.
+// Member is a node as another node sees it. The last four fields come from the node
+// itself, and are unset if it did not respond.
 type Member struct {
 	Name           string `json:"name"`
 	Address        string `json:"address"`                 // host:port of the internal port
@@ -46,6 +48,7 @@ type Member struct {
 	ActiveActors *int    `json:"activeActors"`
 	RingVersion  *uint64 `json:"ringVersion"`
 	Checks       *Checks `json:"checks"`
+	Private      bool    `json:"private,omitempty"`
 }
 
 // Ring describes the hash ring that assigns conversations to nodes.

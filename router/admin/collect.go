@@ -60,7 +60,7 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 
 // setStatus sets the fields that only the node itself can provide.
 func (m *Member) setStatus(s Status) {
-	m.ActiveActors, m.RingVersion, m.Checks = &s.ActiveActors, &s.RingVersion, &s.Checks
+	m.ActiveActors, m.RingVersion, m.Checks, m.Private = &s.ActiveActors, &s.RingVersion, &s.Checks, s.Private
 }
 
 // ownership returns the owner of a conversation according to the ring, the lease and the

@@ -30,6 +30,8 @@ type Moderation struct {
 	Files blob.Store
 	// ResolveHandle returns the verified DID of a handle.
 	ResolveHandle func(ctx context.Context, handle syntax.Handle) (string, error)
+	// FindHandle returns the verified handle of a DID.
+	FindHandle func(ctx context.Context, did string) (string, error)
 }
 
 // ReportsPage is a page of reports without their content, oldest first.

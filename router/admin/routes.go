@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"catbird/conversation"
+	"catbird/persistence"
 	_ "catbird/router/ginmode" // no debug output
 )
 
@@ -40,6 +41,9 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /bans", limited(a.getBans))
 	a.route(engine, "PUT /bans/{account}", limited(a.putBan))
 	a.route(engine, "DELETE /bans/{account}", limited(a.deleteBan))
+	a.route(engine, "GET /allowed", limited(a.getAllowed))
+	a.route(engine, "PUT /allowed/{account}", limited(a.setAccess(persistence.ActionAllow)))
+	a.route(engine, "DELETE /allowed/{account}", limited(a.setAccess(persistence.ActionDisallow)))
 	a.route(engine, "GET /decisions", a.getDecisions)
 	a.route(engine, "POST /decisions", a.resolveDecisions)
 	a.route(engine, "GET /files", a.getFiles)

@@ -31,4 +31,7 @@ func TestHandleIsVerifiedInBothDirections(t *testing.T) {
 	if got, err := r.ResolveHandle(t.Context(), "mallory.example.org"); err == nil {
 		t.Errorf("a handle that names the account of another resolves to %s", got)
 	}
+	if got, err := r.FindHandle(t.Context(), did); got != "alice.example.org" {
+		t.Errorf("got the handle %q, %v", got, err)
+	}
 }

@@ -1,10 +1,12 @@
 package moderation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync/atomic"
 
 	"catbird/conversation"
@@ -14,16 +16,20 @@ import (
 const (
 	// MaxBans is the number of bans that each node can keep in memory.
 	MaxBans  = 100_000
-	bansPage = 10_000
+	pageSize = 10_000
 )
 
-var (
-	errBanned     = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
-	errNotAllowed = conversation.NewError(conversation.AccountNotAllowed, "this is a private service: ask its operator to allow the account")
-)
+var errBanned = conversation.NewError(conversation.AccountBanned, "the operator of this service has banned the account")
 
 // ErrErasing refuses an account whose erasure is unfinished, or waits to be repeated after a restore.
 var ErrErasing = conversation.NewError(conversation.Unavailable, "the account is being erased; it can start anew when that has finished")
+
+// GateStore is the database of a [Gate].
+type GateStore interface {
+	persistence.Bans
+	persistence.AllowList
+	DecisionsVersion(ctx context.Context) (persistence.DecisionsVersion, error)
+}
 
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
 // every account.
@@ -31,27 +37,31 @@ type Gate struct {
 	// Restore runs before each reading of the bans, to repeat those that a restore has undone. It returns the
 	// accounts whose ban or erasure the database still lacks, or has not finished. It may be nil, and must be set
 	// before Refresh.
-	Restore func(context.Context) (map[string]persistence.Action, error)
+	Restore func(context.Context) (persistence.Locks, error)
 
-	store    persistence.Bans
-	allowed  map[string]bool // empty on a public service
-	onChange func()
-	banned   atomic.Pointer[map[string]bool]
-	locked   atomic.Pointer[map[string]persistence.Action] // the result of Restore
+	store         GateStore
+	policy        Policy
+	errNotAllowed error
+	onChange      func()
+	allowed       atomic.Pointer[accounts]
+	banned        atomic.Pointer[map[string]bool]
+	locked        atomic.Pointer[persistence.Locks] // the result of Restore
 
-	refreshing chan struct{} // full during Refresh, which alone uses version
-	version    persistence.BansVersion
+	refreshing     chan struct{} // full during Refresh, which alone uses the versions
+	version        persistence.BansVersion
+	allowedVersion persistence.DecisionsVersion
 }
 
-// NewGate returns a Gate that has no bans until its first Refresh. If allowed is not empty, it admits
-// only these accounts. onChange is called after the bans have changed.
-func NewGate(store persistence.Bans, allowed []string, onChange func()) *Gate {
-	g := &Gate{store: store, allowed: map[string]bool{}, onChange: onChange, refreshing: make(chan struct{}, 1)}
-	for _, account := range allowed {
-		g.allowed[account] = true
-	}
+// NewGate returns a Gate that applies only policy until its first Refresh. onChange is called after the bans or
+// the allowed accounts have changed.
+func NewGate(store GateStore, policy Policy, onChange func()) *Gate {
+	g := &Gate{store: store, policy: policy, onChange: onChange, refreshing: make(chan struct{}, 1)}
+	g.errNotAllowed = conversation.NewError(conversation.AccountNotAllowed,
+		"only allowed accounts can use this service: ask %s to allow yours", cmp.Or(policy.Contact, "its operator"))
+	allowed := accounts(slices.Compact(slices.Sorted(slices.Values(policy.Allowed))))
+	g.allowed.Store(&allowed)
 	g.banned.Store(&map[string]bool{})
-	g.locked.Store(&map[string]persistence.Action{})
+	g.locked.Store(&persistence.Locks{})
 	return g
 }
 
@@ -64,10 +74,10 @@ func (g *Gate) Check(did string) error {
 	switch locked := (*g.locked.Load())[account]; { // first, because Refresh adds a ban before it drops the lock
 	case locked == persistence.ActionBan, (*g.banned.Load())[account]:
 		return errBanned
-	case locked != "":
+	case locked.Subject() == persistence.SubjectErasure:
 		return ErrErasing
-	case len(g.allowed) > 0 && !g.allowed[account]:
-		return errNotAllowed
+	case g.policy.Private && (locked == persistence.ActionDisallow || !g.allowed.Load().has(account)):
+		return g.errNotAllowed
 	}
 	return nil
 }
@@ -81,8 +91,8 @@ func (g *Gate) Admit(ctx context.Context, did string) error {
 	return g.Check(did)
 }
 
-// Refresh reads the bans if they have changed. It reads the version first, so a change between two
-// pages causes another reading next time.
+// Refresh reads the bans and the allowed accounts if they have changed. It reads each version first, so a change
+// between two pages causes another reading next time.
 func (g *Gate) Refresh(ctx context.Context) error {
 	select {
 	case g.refreshing <- struct{}{}:
@@ -91,24 +101,33 @@ func (g *Gate) Refresh(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if g.Restore == nil {
-		return g.readBans(ctx)
+		return g.read(ctx)
 	}
 	locked, err := g.Restore(ctx)
 	if err != nil {
 		return err
 	}
 	if before := *g.locked.Load(); !maps.Equal(before, locked) {
-		both := map[string]persistence.Action{} // an account whose ban moves must never be admitted in between
+		both := persistence.Locks{} // an account whose ban moves must never be admitted in between
 		maps.Copy(both, before)
-		maps.Copy(both, locked)
+		for account, action := range locked {
+			both.Add(account, action)
+		}
 		g.locked.Store(&both)
 		defer g.onChange()
 	}
-	if err := g.readBans(ctx); err != nil {
+	if err := g.read(ctx); err != nil {
 		return err
 	}
 	g.locked.Store(&locked)
 	return nil
+}
+
+func (g *Gate) read(ctx context.Context) error {
+	if err := g.readBans(ctx); err != nil {
+		return err
+	}
+	return g.readAllowList(ctx)
 }
 
 func (g *Gate) readBans(ctx context.Context) error {
@@ -118,14 +137,14 @@ func (g *Gate) readBans(ctx context.Context) error {
 	}
 	banned := map[string]bool{}
 	for after := ""; ; {
-		page, err := g.store.ListBans(ctx, after, bansPage)
+		page, err := g.store.ListBans(ctx, after, pageSize)
 		if err != nil {
 			return fmt.Errorf("read the bans: %w", err)
 		}
 		for _, b := range page {
 			banned[b.Account], after = true, b.Account
 		}
-		if len(page) < bansPage {
+		if len(page) < pageSize {
 			break
 		}
 	}

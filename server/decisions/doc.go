@@ -1,4 +1,5 @@
-// Package decisions keeps a record of bans and erasures outside the database, so that a restore undoes none.
+// Package decisions keeps a record of bans and erasures outside the database, so that a restore undoes none. Changes
+// of the list of allowed accounts are decisions too.
 //
 // The database lists the last decisions about each account. A [Keeper] compares that list with the record in each
 // [Place], and gives both what they lack. Of two decisions with the same key, the later one wins. A decision that

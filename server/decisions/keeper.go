@@ -56,7 +56,7 @@ type Keeper struct {
 	brought  Set    // see [broughtName]
 	revision int    // rises when own or stored changes
 	settled  bool
-	locked   map[string]persistence.Action
+	locked   persistence.Locks
 	failure  error // of repeating a decision
 }
 
@@ -100,7 +100,7 @@ func New(cfg Config) *Keeper {
 // Compare gives the database the own decisions that it has lost. It returns the accounts that must be locked out
 // because the database still lacks their ban or erasure, or has not finished their erasure. It uses no place,
 // so a slow one does not delay it.
-func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Action, err error) {
+func (k *Keeper) Compare(ctx context.Context) (locked persistence.Locks, err error) {
 	if err := k.comparing.acquire(ctx); err != nil {
 		return nil, err
 	}
@@ -130,15 +130,15 @@ func (k *Keeper) Compare(ctx context.Context) (locked map[string]persistence.Act
 }
 
 // lockedOut returns the result of Compare. The caller holds comparing and the lock.
-func (k *Keeper) lockedOut() map[string]persistence.Action {
+func (k *Keeper) lockedOut() persistence.Locks {
 	if len(k.erasing) == 0 {
 		return k.locked
 	}
-	all := map[string]persistence.Action{}
-	for _, account := range k.erasing {
-		all[account] = persistence.ActionErase
-	}
+	all := persistence.Locks{}
 	maps.Copy(all, k.locked)
+	for _, account := range k.erasing {
+		all.Add(account, persistence.ActionErase)
+	}
 	return all
 }
 
@@ -179,11 +179,9 @@ func (k *Keeper) settle(ctx context.Context) error {
 		pending.Merge(lost)
 		k.setUnapplied(p, len(lost))
 	}
-	locked := map[string]persistence.Action{}
+	locked := persistence.Locks{}
 	for _, d := range pending {
-		if d.Action != persistence.ActionUnban && locked[d.Account] != persistence.ActionBan {
-			locked[d.Account] = d.Action
-		}
+		locked.Add(d.Account, d.Action)
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

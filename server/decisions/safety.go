@@ -57,7 +57,7 @@ func (k *Keeper) Unsaved(ctx context.Context, account string) []string {
 	if problems := k.unsaved(); len(problems) > 0 {
 		return problems
 	}
-	for _, subject := range []string{persistence.SubjectBan, persistence.SubjectErasure} {
+	for _, subject := range []string{persistence.SubjectBan, persistence.SubjectErasure, persistence.SubjectAccess} {
 		d, decided := k.stored[persistence.DecisionKey{Account: account, Subject: subject}]
 		for _, p := range k.places {
 			if decided && !k.own.lacks(d) && p.Write != nil && p.saved.lacks(d) {

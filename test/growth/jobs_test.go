@@ -115,7 +115,9 @@ var jobSteps = []step{
 		return err
 	}),
 
-	again("read bans", func(w *world) func(context.Context) error { return moderation.NewGate(w.store, nil, func() {}).Refresh }),
+	again("read bans", func(w *world) func(context.Context) error {
+		return moderation.NewGate(w.store, moderation.Policy{}, func() {}).Refresh
+	}),
 	again("record.Run", func(w *world) func(context.Context) error {
 		keeper := decisions.New(decisions.Config{Store: w.store, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
 		return func(ctx context.Context) error { return errorOf(keeper.Compare(ctx)) }

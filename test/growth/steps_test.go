@@ -338,6 +338,9 @@ var adminSteps = []step{
 	route("GET /bans", 0, "/bans", ""),
 	route("PUT /bans/{account}", data, "/bans/{newcomer}", `{}`),
 	route("DELETE /bans/{account}", data, "/bans/{newcomer}", ""),
+	route("PUT /allowed/{account}", data, "/allowed/{newcomer}", ""),
+	route("GET /allowed", 0, "/allowed", ""),
+	route("DELETE /allowed/{account}", data, "/allowed/{newcomer}", ""),
 	route("GET /decisions", data, "/decisions", ""),
 	call("POST /decisions", data, func(ctx context.Context, w *world) error {
 		return wantInvalid(errorOf(w.admin.ResolveDecisions(ctx, admin.Resolution{Repeat: 1}))) // none is waiting

@@ -25,11 +25,12 @@ test('a banned client reports that, asks rarely, and sends its queue after the b
 })
 
 test('open() rejects at once on a private service', { skip: !LONG && 'runs with LONG=1' }, async t => {
-  const server = await Cluster.start({ ALLOWED_ACCOUNTS: newDid() }, 1)
+  const server = await Cluster.start({ PRIVATE_SERVICE: 'true', OPERATOR_CONTACT: '@operator.example' }, 1)
   t.after(() => server.close())
   const did = newDid()
   await assert.rejects(open(t, { did, service: server.url, token: () => server.token(did) }), {
     code: 'AccountNotAllowed',
+    message: /ask @operator\.example to allow/,
     temporary: false,
   })
 })

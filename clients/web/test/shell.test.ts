@@ -239,6 +239,15 @@ test('an account that the server refuses gets a screen with the reason', async (
   await page.context().close()
 })
 
+test('a private service says whom to ask', async t => {
+  const closed = await Demo.start({ PRIVATE_SERVICE: 'true', OPERATOR_CONTACT: '@operator.example' })
+  t.after(() => closed.close())
+  const page = await closed.visit('carol')
+  await heading(page, 'This service is private')
+  await page.getByText('ask @operator.example to allow yours.').waitFor()
+  await screenshots(page, 'private')
+})
+
 test('an account is exported and deleted', async () => {
   await openSettings(bob)
   const [download] = await Promise.all([bob.waitForEvent('download'), press(bob, /^Export/)])

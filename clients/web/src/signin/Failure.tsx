@@ -9,7 +9,7 @@ import { Problem } from '../ui/Form.js'
 import { Screen } from './Screen.js'
 import { confirmSignOut } from './signout.js'
 
-const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
+const EXPLANATIONS: Partial<Record<string, [title: string, text?: string]>> = {
   SignedOut: ['Your session has expired', 'Sign in again to continue. Your messages are still on this device.'],
   TooManyDevices: ['You have too many devices', 'Remove one that you no longer use, to make room for this one.'],
   DeviceRemoved: [
@@ -20,7 +20,7 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text: string]>> = {
     'Your account is banned',
     'The operator of this service has banned it. Contact them if that is a mistake.',
   ],
-  AccountNotAllowed: ['This service is private', 'Ask its operator to allow your account.'],
+  AccountNotAllowed: ['This service is private'], // The server's message says whom to ask.
   AccountInactive: [
     'Your account is not active',
     'Its server reports it as deactivated, suspended or deleted. Activate it there, and then try again.',
@@ -46,7 +46,7 @@ interface Props {
 /** Explains why the client is not running, and offers the way out. */
 export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props) {
   const code = codeOf(error)
-  const [title, text] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start', describe(error)]
+  const [title, text = describe(error)] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start']
   const action = useAction()
   const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {
     SignedOut: [

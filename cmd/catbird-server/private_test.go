@@ -1,0 +1,94 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/router/admin"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/servers"
+	"catbird/test/sqlitetest"
+)
+
+const staying, leaving, joining = "did:plc:staying", "did:plc:leaving", "did:plc:joining"
+
+func private(c *config.Config) { c.Moderation.Private, c.Moderation.Contact = true, "the operator" }
+
+// expectAdmitted does not wait: the list must apply to the first request.
+func expectAdmitted(t *testing.T, n *harness.Node, want map[string]bool) {
+	t.Helper()
+	for did, admitted := range want {
+		_, err := harness.Client(t, nil, n.URL).As(did).GetConvos(t.Context(), 1, "")
+		if admitted && err != nil || !admitted && catbird.NameOf(err) != conversation.AccountNotAllowed {
+			t.Errorf("%s gets %v; should be admitted: %v", did, err, admitted)
+		}
+	}
+}
+
+func changeList(t *testing.T, n *harness.Node, list map[string]bool) {
+	t.Helper()
+	for did, allowed := range list {
+		change := n.Admin(t).Disallow
+		if allowed {
+			change = n.Admin(t).Allow
+		}
+		_, err := change(t.Context(), did)
+		check(t, err)
+	}
+}
+
+func TestAllowedAccountsSurviveRestoreAndTransfer(t *testing.T) {
+	dir, backup := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "backup.db")
+	check(t, os.Rename(sqlitetest.Dir(t), dir))
+	n := harness.Start(t, harness.DataDir(dir), private)
+	changeList(t, n, map[string]bool{staying: true, leaving: true})
+	expectExit(t, nil, exitOK, "Saved", "backup", "--data-dir", dir, backup)
+	changeList(t, n, map[string]bool{leaving: false, joining: true})
+	n.Server.Kill()
+	want := map[string]bool{staying: true, leaving: false, joining: true}
+
+	check(t, os.Rename(dir, dir+".old"))
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", dir, backup)
+	n = harness.Start(t, harness.DataDir(dir), private)
+	expectAdmitted(t, n, want)
+	stop(t, n)
+
+	url := servers.Postgres(t)
+	expectExit(t, nil, exitOK, "", "transfer", "--data-dir", dir, "--database-url", url)
+	expectAdmitted(t, harness.Start(t, harness.Postgres(url), private), want)
+}
+
+func TestLogSaysThatTheServiceIsPrivate(t *testing.T) {
+	c := harness.StartProcesses(t, harness.Config{Env: append(nodeEnv(harness.SQLite(t)), "PRIVATE_SERVICE=true", "OPERATOR_CONTACT=me")}, "a")
+	n, err := c.Node("a")
+	check(t, err)
+	harness.Await(t, "the log line", func() bool {
+		return strings.Contains(n.LastLines(), "the service is private, and no account is allowed")
+	})
+}
+
+// At another address, the backup counts as another database, which repeats nothing by itself.
+func TestUnconfirmedDisallowLocksOut(t *testing.T) {
+	url, dir := servers.Postgres(t), harness.DataDir(t.TempDir())
+	n := harness.Start(t, harness.Postgres(url), dir, private)
+	changeList(t, n, map[string]bool{staying: true, leaving: true})
+	stop(t, n)
+	backup := harness.Postgres(servers.CopyPostgres(t, url))
+	n = harness.Start(t, harness.Postgres(url), dir, private)
+	changeList(t, n, map[string]bool{leaving: false, joining: true})
+	stop(t, n)
+
+	n = harness.Start(t, backup, dir)
+	expectAdmitted(t, n, map[string]bool{leaving: true})
+	stop(t, n)
+	n = harness.Start(t, backup, dir, private)
+	expectAdmitted(t, n, map[string]bool{staying: true, leaving: false, joining: false})
+	_, err := n.Admin(t).ResolveDecisions(t.Context(), admin.Resolution{Repeat: 2})
+	check(t, err)
+	expectAdmitted(t, n, map[string]bool{staying: true, leaving: false, joining: true})
+}

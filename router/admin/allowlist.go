@@ -1,0 +1,146 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/bluesky-social/indigo/atproto/identity"
+	"golang.org/x/sync/errgroup"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// The limits of looking up handles, which are only for display.
+const (
+	handlesTimeout   = 5 * time.Second
+	maxHandleLookups = 8
+)
+
+const publicWarning = "the service is public, so the list of allowed accounts has no effect: " +
+	"set PRIVATE_SERVICE=true to apply it, or use ban to keep one account out"
+
+// Account is a DID with its verified handle, if that was found.
+type Account struct {
+	DID    string `json:"did"`
+	Handle string `json:"handle,omitempty"`
+}
+
+// AllowedPage is a page of the allowed accounts, ordered by DID.
+type AllowedPage struct {
+	// Private is false if the node admits every account.
+	Private  bool      `json:"private"`
+	Accounts []Account `json:"accounts"`
+	Cursor   string    `json:"cursor,omitempty"`
+	// Warnings names the nodes that ignore the list. Only the first page has them.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// AccessChange is the result of allowing or disallowing an account.
+type AccessChange struct {
+	Account
+	Allowed    bool `json:"allowed"`
+	WasAllowed bool `json:"wasAllowed"`
+	// Warnings says why the change may have no effect, or why a restore could undo it.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+func (a *API) getAllowed(ctx context.Context, r *http.Request) (AllowedPage, error) {
+	gate, cursor := a.cfg.Moderation.Gate, r.URL.Query().Get("cursor")
+	if cursor != "" && !conversation.IsValidDID(cursor) {
+		return AllowedPage{}, invalid("cursor: was not returned by this service")
+	}
+	if err := gate.Refresh(ctx); err != nil {
+		return AllowedPage{}, err
+	}
+	page, dids := AllowedPage{Private: gate.Private()}, gate.Allowed()
+	start, _ := slices.BinarySearch(dids, cursor)
+	if dids = dids[start:]; len(dids) > moderationPage {
+		dids, page.Cursor = dids[:moderationPage], dids[moderationPage]
+	}
+	if cursor == "" && page.Private {
+		page.Warnings = a.nodesWithoutList(ctx)
+	}
+	page.Accounts = a.withHandles(ctx, dids)
+	return page, nil
+}
+
+func (a *API) withHandles(ctx context.Context, dids []string) []Account {
+	ctx, cancel := context.WithTimeout(ctx, handlesTimeout)
+	defer cancel()
+	accounts := make([]Account, len(dids))
+	var lookups errgroup.Group
+	lookups.SetLimit(maxHandleLookups)
+	for i, did := range dids {
+		lookups.Go(func() error {
+			handle, err := a.cfg.Moderation.FindHandle(ctx, did)
+			accounts[i] = Account{did, handle}
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil {
+		a.log.Debug("handle of an allowed account not found", "error", err)
+	}
+	return accounts
+}
+
+// setAccess returns the handler that stores action for an account.
+func (a *API) setAccess(action persistence.Action) func(context.Context, *http.Request) (AccessChange, error) {
+	return func(ctx context.Context, r *http.Request) (AccessChange, error) {
+		did, err := a.resolveAccount(ctx, r.PathValue("account"))
+		if err != nil {
+			return AccessChange{}, err
+		}
+		gate := a.cfg.Moderation.Gate
+		change := AccessChange{Account: Account{DID: did}, Allowed: action == persistence.ActionAllow}
+		if change.WasAllowed, err = gate.SetAccess(ctx, did, action); err != nil {
+			return AccessChange{}, err
+		}
+		a.log.Info("list of allowed accounts changed", "did", did, "action", action)
+		change.Warnings = a.unrecorded(ctx, did)
+		if gate.Private() {
+			change.Warnings = append(change.Warnings, a.nodesWithoutList(ctx)...)
+		} else {
+			change.Warnings = append(change.Warnings, publicWarning)
+		}
+		if refusal := gate.Check(did); change.Allowed && conversation.CodeOf(refusal) == conversation.AccountBanned {
+			change.Warnings = append(change.Warnings, did+" stays out until you unban it")
+		}
+		ctx, cancel := context.WithTimeout(ctx, handlesTimeout)
+		defer cancel()
+		if change.Handle, err = a.cfg.Moderation.FindHandle(ctx, did); errors.Is(err, identity.ErrDIDNotFound) && !change.WasAllowed {
+			change.Warnings = append(change.Warnings, fmt.Sprintf("the account %s is unknown: its DID does not exist, so check the spelling", did))
+		}
+		return change, nil
+	}
+}
+
+// nodesWithoutList returns a warning for each node that responds and does not apply the list.
+func (a *API) nodesWithoutList(ctx context.Context) (warnings []string) {
+	for _, m := range a.collectStatus(ctx).Members {
+		if m.Checks != nil && !m.Private {
+			warnings = append(warnings, fmt.Sprintf("the node %s ignores the list of allowed accounts: it needs release 0.4 and PRIVATE_SERVICE=true", m.Name))
+		}
+	}
+	return warnings
+}
+
+// Allowed returns a page of the allowed accounts.
+func (c *Client) Allowed(ctx context.Context, cursor string) (p AllowedPage, err error) {
+	return p, c.do(ctx, http.MethodGet, "/allowed?"+url.Values{"cursor": {cursor}}.Encode(), nil, &p)
+}
+
+// Allow lets an account use a private service; see [conversation.ParseAccount] for its forms.
+func (c *Client) Allow(ctx context.Context, account string) (a AccessChange, err error) {
+	return a, c.do(ctx, http.MethodPut, "/allowed/"+segment(account), nil, &a)
+}
+
+// Disallow removes an account from the allowed ones.
+func (c *Client) Disallow(ctx context.Context, account string) (a AccessChange, err error) {
+	return a, c.do(ctx, http.MethodDelete, "/allowed/"+segment(account), nil, &a)
+}

@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/bluesky-social/indigo/atproto/identity"
+	"github.com/bluesky-social/indigo/atproto/syntax"
+
+	"catbird/persistence/sqlite"
+	"catbird/router/moderation"
+	"catbird/test/sqlitetest"
+)
+
+// newPrivateAPI returns the API of a private service, in a network whose only account is alice.example.org.
+func newPrivateAPI(t *testing.T, allowed []string) *API {
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	return New(Config{Cluster: &fakeCluster{}, Logger: slog.New(slog.DiscardHandler), Moderation: Moderation{
+		Gate: moderation.NewGate(store, moderation.Policy{Private: true, Allowed: allowed}, func() {}),
+		ResolveHandle: func(_ context.Context, handle syntax.Handle) (string, error) {
+			if handle != "alice.example.org" {
+				return "", identity.ErrHandleNotFound
+			}
+			return "did:plc:alice", nil
+		},
+		FindHandle: func(_ context.Context, did string) (string, error) {
+			if did != "did:plc:alice" {
+				return "", identity.ErrDIDNotFound
+			}
+			return "alice.example.org", nil
+		},
+	}})
+}
+
+func TestAllowByHandle(t *testing.T) {
+	a := newPrivateAPI(t, nil)
+	const alice = `{"did":"did:plc:alice","handle":"alice.example.org"`
+	for _, c := range []struct{ method, account, want string }{
+		{"PUT", " @Alice.Example.org", alice + `,"allowed":true,"wasAllowed":false`},
+		{"PUT", "alice.exmple.org", "cannot resolve the handle"},
+		{"GET", "", `"accounts":[` + alice + `}]`},
+		{"DELETE", "https://bsky.app/profile/alice.example.org/post/1", alice + `,"allowed":false,"wasAllowed":true`},
+		{"GET", "", `"private":true,"accounts":[]`},
+		{"PUT", "did:plc:typo", "did:plc:typo is unknown"},
+	} {
+		if got := request(a, c.method, strings.TrimSuffix("/allowed/"+url.PathEscape(c.account), "/"), "").Body.String(); !strings.Contains(got, c.want) {
+			t.Errorf("%s %s: got %s, want %s", c.method, c.account, got, c.want)
+		}
+	}
+}
+
+func TestAllowedAccountsArePaged(t *testing.T) {
+	var want, got []string
+	for i := range 2*moderationPage + 1 {
+		want = append(want, fmt.Sprintf("did:plc:%03d", i))
+	}
+	a := newPrivateAPI(t, want)
+	for cursor := ""; len(got) == 0 || cursor != ""; {
+		var page AllowedPage
+		if err := json.NewDecoder(request(a, "GET", "/allowed?cursor="+cursor, "").Body).Decode(&page); err != nil || len(page.Accounts) == 0 {
+			t.Fatalf("got %+v, %v", page, err)
+		}
+		for _, account := range page.Accounts {
+			got = append(got, account.DID)
+		}
+		cursor = page.Cursor
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
