@@ -24,11 +24,11 @@ export function App({ me, ...actions }: { me: Catbird } & Omit<Shell, 'show' | '
   return (
     <SessionContext.Provider value={session}>
       <ShellContext.Provider value={{ ...actions, show, hide }}>
-        <div class="app">
+        <main class="app">
           <Notices />
           <Inbox route={route} />
           <Pane route={route} />
-        </div>
+        </main>
         {dialog}
       </ShellContext.Provider>
     </SessionContext.Provider>
@@ -42,7 +42,7 @@ function Pane({ route }: { route: string }) {
   const chat = all.find(({ id }) => routeOf(id) === route)
   const successor = all.find(({ id }) => id === chat?.info.replacedBy)
   const linked = accountInLink(route)
-  const ref = useRef<HTMLElement>(null)
+  const ref = useRef<HTMLDivElement>(null)
   const onBack = () => {
     navigate(LIST)
   }
@@ -53,7 +53,7 @@ function Pane({ route }: { route: string }) {
     if (route !== LIST && !ref.current?.contains(document.activeElement)) ref.current?.focus()
   }, [route])
   return (
-    <main ref={ref} class="pane" tabindex={-1}>
+    <div ref={ref} class="pane" tabindex={-1}>
       <h1 class="visually-hidden narrow-only">Catbird</h1>
       {chat ? (
         <ChatView key={chat.id} chat={chat} onBack={onBack} />
@@ -68,6 +68,6 @@ function Pane({ route }: { route: string }) {
           <p>Messages are end-to-end encrypted.</p>
         </div>
       )}
-    </main>
+    </div>
   )
 }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { appendFileSync } from 'node:fs'
 import type { Catbird } from '@catbird/client'
 import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core'
 import { launch } from '../../typescript/test/support/browser.js'
@@ -107,7 +106,7 @@ export async function screenshots(page: Page, name: string): Promise<void> {
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       await page.screenshot({ path: `build/shots/${name}-${size}-${colorScheme}.png` })
-      if ((size === 'phone') === (colorScheme === 'dark')) await checkAccessibility(page, `${name}-${size}`).catch(e => appendFileSync('/tmp/app-axe.log', e.message + '\n'))
+      if ((size === 'phone') === (colorScheme === 'dark')) await checkAccessibility(page, `${name}-${size}`)
     }
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`)
   }
