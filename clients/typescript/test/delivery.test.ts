@@ -3,7 +3,20 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { backUp } from './support/backups.js'
-import { cluster, gapsOf, joined, open, pair, storedTexts, texts, until, type Client } from './support/clients.js'
+import {
+  cluster,
+  copyableStore,
+  gapsOf,
+  joined,
+  newDid,
+  open,
+  pair,
+  storedTexts,
+  texts,
+  until,
+  type Client,
+} from './support/clients.js'
+import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
 
 async function directPair(t: TestContext) {
@@ -186,4 +199,25 @@ test('a message from before the timer lasts when it is sent again, and a backup 
   await aliceChat.sendAgain()
   const [received] = messagesIn(await showsMessages(chat, 'lasting'))
   assert.deepEqual([chat.info.timer, received?.expiresAt], [3600, undefined])
+})
+
+test('messages that release 0.3 has stored are offered again after the upgrade', async t => {
+  const [bob, did] = [await open(t), newDid()]
+  const options = { ...bob.options, did, store: copyableStore(), token: () => cluster.token(did) }
+  const released = await (await importClient(releasedUrl(RELEASES['0.3']))).Catbird.open(options)
+  t.after(() => released.close())
+  const before = await released.direct(bob.did)
+  await before.post('answered')
+  await (await joined(bob, before.id)).post('answer')
+  await texts(before, 'answer')
+  await bob.signOut()
+  await before.post('one')
+  await before.send('two')
+  await released.close()
+
+  const alice = await open(t, options)
+  const { chat } = await signIn(t, bob, before.id)
+  await offers(alice, alice.conversation(before.id), 2)
+  await alice.conversation(before.id).sendAgain()
+  await showsMessages(chat, 'one', 'two')
 })

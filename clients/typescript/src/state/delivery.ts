@@ -8,7 +8,7 @@ import { patchMessages, type Patch } from './patch.js'
 import type { Delivery, Item, Snapshot } from './snapshot.js'
 
 /** How many messages an offer reaches back, and after how many more it lapses. */
-const MAX_OFFERED = 500
+export const MAX_OFFERED = 500
 
 const NOTHING: Delivery = { lacked: [], sentAgain: 0 }
 

@@ -9,6 +9,7 @@ import type { Change, Options } from '../model/types.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { toParts, WHOLE_GROUP } from './layout.js'
+import { startDelivery } from './startdelivery.js'
 import { startNotices } from './startnotices.js'
 import { startRosters } from './startrosters.js'
 import { emptySnapshot, type Mark, type Pending, type Snapshot } from './snapshot.js'
@@ -45,6 +46,7 @@ export async function migrate(
 async function toVersion3(records: Records, self: string, engine: Engine): Promise<void> {
   await startRosters(records, self, engine)
   await startNotices(records)
+  await startDelivery(records, self)
 }
 
 // Clients of version 1 check no version, but they refuse the store of another device and print its name.
