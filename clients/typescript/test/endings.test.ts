@@ -198,6 +198,35 @@ test('a member removes an admin who is absent, and an active member succeeds', l
   assert.deepEqual([aliceChat.info.admins, bobChat.info.unconfirmed], [[bob.did], undefined])
 })
 
+for (const protection of ['preferred', 'off'] as const) {
+  test(
+    `an invitee takes over a group that has passed to an absent member, with protection ${protection}`,
+    long,
+    async t => {
+      const { clients, chats, id } = await group(t, 2, { protection })
+      const [[, bob], [aliceChat]] = [clients as [Client, Client], chats as [Conversation]]
+      const carol = await open(t, { protection })
+      await aliceChat.add(carol.did)
+      await goAway(bob, 366)
+      await aliceChat.leave()
+      const chat = await joined(carol, id)
+      await until(
+        carol,
+        'change',
+        () => chat.info.admins.join() === bob.did && chat.info.unreachable?.includes(bob.did),
+      )
+      await chat.remove(bob.did)
+      await until(carol, 'change', () => chat.info.admins.join() === carol.did)
+      const dave = await open(t, { protection })
+      await chat.add(dave.did)
+      await chat.send('managed')
+      await assertTexts(await joined(dave, id), 'managed')
+      await chat.remove(dave.did)
+      assert.equal(chat.info.unconfirmed, undefined)
+    },
+  )
+}
+
 test('the sender learns that a device is back after a year, and can send again', long, async t => {
   const [before, bob] = await Promise.all([open(t), open(t)])
   const { id } = await before.direct(bob.did)

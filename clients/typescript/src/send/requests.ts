@@ -213,6 +213,9 @@ export class Requests {
     if (!hasLeft && group.extension && !guard.mayRemove(change.did)) return this.#evictAbsentAdmin(change)
     if (!change.lostAt) await this.state.ensure(guard.noteRemovalOnce(change.did))
     if (hasLeft) return this.#commit(group, remove, change, amendment)
+    // A successor whom the group does not list yet. No commit of this device could name the next one.
+    const isOnlyAdmin = group.extension && roster.admins.join() === change.did
+    if (isOnlyAdmin && !roster.present.includes(change.did)) return this.#evictAbsentAdmin(change)
     const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
     roster.invalidate()
