@@ -1,6 +1,6 @@
 import { backoff, within, type Lifetime } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
-import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
 import { parseObject } from '../base/json.js'
 import type { AccountOptions } from '../model/types.js'
 import { Clock } from './clock.js'
@@ -82,7 +82,8 @@ export class Session {
       this.#accessToken = undefined
       // Without a session the request was not sent, so this error must not count as a refusal of the request.
       const { code, message, cause = failure } = toError(failure, 'NetworkError')
-      throw new CatbirdError(code, `cannot create a session: ${message}`, { cause, temporary: true })
+      const text = refusesAccount(code) ? message : `cannot create a session: ${message}` // Apps show a refusal.
+      throw new CatbirdError(code, text, { cause, temporary: true })
     }))
   }
 
