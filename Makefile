@@ -43,7 +43,7 @@ MORE          := $(addprefix catbird/,test/security test/protected cmd/catbirdct
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
 help: ## List all targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-8s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-18s %s\n", $$1, $$2}'
 
 run: build ## Run a cluster in one process and show what clients notice when nodes fail
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo && exec $(BIN)/demo
@@ -87,11 +87,28 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
-test-long: cc lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds test-unifiedpush test-lexicons ## Also run what CI skips: the models, the release, installing the clients, all combinations of faults, a long chaos run, the soak test (1 hour)
-	$(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 ./...
+# Each of these targets can run alone.
+LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
+	test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
+	soak
+test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
+
+.PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
+LONG_TEST = $(TEST) $(GOTESTFLAGS) -count=1 -timeout 1h
+test-server-long: cc ## Run the Go tests without -short: all combinations of faults, failovers, and the commands of the guides
+	$(SERVERS) $(LONG_TEST) $(filter-out catbird/test/upgrade catbird/test/release,$(shell go list ./...))
+
+test-upgrade: cc ## Open the databases of earlier releases, and upgrade and roll back their clusters under load (FROM=7100726: only that rolling upgrade)
+	$(SERVERS) $(LONG_TEST) -v $(if $(FROM),-run 'TestRollingUpgrade/$(FROM)') ./test/upgrade
+
+test-release: cc ## Test the release build, and install the clients as their users do
+	$(SERVERS) $(LONG_TEST) ./test/release
+
+test-chaos: ## Inject random faults into a cluster for 15 minutes
 	go run ./test/chaos --seconds=900
+
+test-chaos-planned: ## Check that planned changes of a cluster fail no request
 	go run ./test/chaos --planned
-	go run ./test/bench soak
 
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
@@ -167,7 +184,7 @@ bench-catchup: client-js
 	@FIGURES=catchup $(NPM) run --silent bench
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
-test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
+test-chart: cc $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifests, and the alerts and dashboard (3 minutes)
 	cd charts/test && export GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' && \
 		go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -vet=off -short -count=1 ./...
 
@@ -175,7 +192,7 @@ test-chart: $(TOOLS)/staticcheck ## Test the Helm chart, the Kubernetes manifest
 test-kubernetes: ## Install and upgrade the chart with Helm against a real kube-apiserver on loopback (needs micromamba, or TEST_KUBERNETES)
 	cd charts/test && GOFLAGS='$(TOOLFLAGS)' go test -count=1 -parallel 8 -timeout 20m ./install
 
-vet:
+vet: cc
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) $(PACKAGES)
 
