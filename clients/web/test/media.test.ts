@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import type { Locator, Page } from 'playwright-core'
-import { box, button, createGroup, dialog, log, message, say, show } from './chat-support.js'
+import { box, button, choose, createGroup, dialog, log, message, say, show } from './chat-support.js'
 import { animations, HEIC, photo, screenshot, SECRET, sound, video, type Sample } from './samples.js'
 import { Demo, screenshots } from './support.js'
 
@@ -134,6 +134,26 @@ test('pictures, videos and sounds', async t => {
       ],
     )
     await screenshots(bob, 'media-shapes')
+  })
+
+  await t.test('a photo is recognized without a type or an extension', async () => {
+    await send('Nameless', { ...(await photo(alice, 400, 300)), name: 'IMG_1', mimeType: 'application/octet-stream' })
+    assert.equal(await button(message(bob, 'Nameless'), 'Enlarge Picture').count(), 1)
+    assert.deepEqual((await inspect(bob, id, 'Nameless'))[0]?.full.leaks, [])
+  })
+
+  await t.test('a forwarded photo loses the metadata that its sender has left in it', async () => {
+    const given = { id, bytes: [...(await photo(alice, 400, 300, 6)).buffer] }
+    await alice.evaluate(async ({ id, bytes }) => {
+      const file = { data: new Uint8Array(bytes), type: 'image/jpeg', name: 'Berlin.jpg', description: 'Our door' }
+      await me.conversation(id).post({ text: 'From an old app', files: [file] })
+    }, given)
+    await choose(bob, 'From an old app', 'Forward')
+    await dialog(bob, 'Forward to').getByRole('checkbox', { name: 'Climbing' }).check()
+    await button(dialog(bob, 'Forward to'), 'Forward').click()
+    await message(alice, 'From an old app').filter({ hasText: 'Forwarded' }).getByAltText('Our door').waitFor()
+    const [{ name, stated, full } = assert.fail()] = await inspect(alice, id, 'From an old app')
+    assert.deepEqual([name, stated, full.leaks], ['picture.jpg', [300, 400], []])
   })
 
   await t.test('animations keep their frames, and lose their metadata', async () => {

@@ -1,7 +1,10 @@
 import { CatbirdError } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
+import { preparePicture } from '../media/prepare.js'
 import type { Attachment, NewFile } from '../model/types.js'
 import type { MessageEntry } from '../timeline/types.js'
+
+const PICTURE = /^image\/(png|jpeg|gif|webp|avif)$/
 
 /**
  * Returns a draft with the text and the files of a message, and nothing about its author or its conversation.
@@ -14,6 +17,12 @@ export async function copyOf(
   if (!entry || entry.deleted) throw new CatbirdError('MessageNotFound', 'the message is gone, or not on this device')
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
   const files: NewFile[] = []
-  for (const file of entry.files) files.push({ ...file, data: await download(file) })
+  for (const file of entry.files) files.push(await copyFile(file, await download(file)))
   return { text: entry.text, files, forwarded: true }
+}
+
+/** A picture without a preview, as from a bot or an earlier release, still has its metadata. Only browsers remove it. */
+async function copyFile(file: Attachment, data: Blob): Promise<NewFile> {
+  const isOriginal = !file.preview && PICTURE.test(file.type) && typeof OffscreenCanvas === 'function'
+  return { ...file, ...(isOriginal ? await preparePicture(data) : { data }) }
 }

@@ -3,6 +3,17 @@ import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client
 
 /** Some systems state no type for these. */
 const PICTURE_NAME = /\.(a?png|avif|bmp|gif|hei[cf]|jfif|jpe?g|jxl|tiff?|webp|dng|arw|cr[23]|nef|orf|raf|rw2)$/i
+/** The first bytes of JPEG, PNG, GIF, WebP, HEIC and AVIF. */
+const PICTURE_START = /^(\xff\xd8\xff|\x89PNG|GIF8[79]a|RIFF.{4}WEBP|.{4}ftyp(hei[cx]|mif1|avif))/s
+const START_BYTES = 12
+
+async function startsLikePicture(file: File): Promise<boolean> {
+  const start = await file
+    .slice(0, START_BYTES)
+    .arrayBuffer()
+    .catch(() => new ArrayBuffer(0)) // Sending it reports the error.
+  return PICTURE_START.test(String.fromCharCode(...new Uint8Array(start)))
+}
 
 function kindOf({ type, name }: File): 'picture' | 'video' | 'other' {
   if (type === 'image/svg+xml') return 'other'
@@ -11,7 +22,7 @@ function kindOf({ type, name }: File): 'picture' | 'video' | 'other' {
 }
 
 export class Attached {
-  readonly kind: ReturnType<typeof kindOf>
+  kind: ReturnType<typeof kindOf>
   /** Whether the user has chosen to send a picture unchanged. */
   asFile = false
   prepared?: PreparedFile
@@ -40,6 +51,7 @@ export class Attached {
   }
 
   async #prepare(): Promise<void> {
+    if (this.kind === 'other' && (await startsLikePicture(this.file))) this.kind = 'picture'
     const { file, kind } = this
     try {
       this.prepared = kind === 'other' ? { data: file } : await (kind === 'video' ? prepareVideo : preparePicture)(file)
