@@ -156,6 +156,29 @@ test('pictures, videos and sounds', async t => {
     assert.deepEqual([name, stated, full.leaks], ['picture.jpg', [300, 400], []])
   })
 
+  await t.test('black lines on a transparent picture are visible in the dark', async () => {
+    const lines = await alice.evaluate(() => {
+      const canvas = Object.assign(document.createElement('canvas'), { width: 300, height: 100 })
+      canvas.getContext('2d')!.fillRect(50, 48, 200, 4)
+      return canvas.toDataURL().split(',')[1]!
+    })
+    await send('A diagram', { name: 'diagram.png', mimeType: 'image/png', buffer: Buffer.from(lines, 'base64') })
+    await bob.emulateMedia({ colorScheme: 'dark' })
+    const image = message(bob, 'A diagram').getByRole('img', { name: 'Picture' })
+    await image.evaluate((image: HTMLImageElement) => image.decode())
+    const brightest = await bob.evaluate(
+      async bytes => {
+        const shot = await createImageBitmap(new Blob([new Uint8Array(bytes)]))
+        const context = new OffscreenCanvas(300, 100).getContext('2d')!
+        context.drawImage(shot, 0, 0, 300, 100)
+        return Math.max(...context.getImageData(150, 40, 1, 20).data.filter((_, i) => i % 4 === 1))
+      },
+      [...(await image.screenshot())],
+    )
+    assert.ok(brightest >= 90, `the brightest pixel has ${brightest} of 255`)
+    await screenshots(bob, 'media-transparent')
+  })
+
   await t.test('animations keep their frames, and lose their metadata', async () => {
     await send('Moving', ...(await animations(alice)))
     const files = await inspect(bob, id, 'Moving')

@@ -14,6 +14,8 @@ interface Props {
 const altOf = (file: Attachment) =>
   plain(file.description) || (/^(picture\.\w+)?$/.test(file.name) ? 'Picture' : file.name)
 
+const outlineOf = ({ type }: Attachment) => (type === 'image/jpeg' ? undefined : 'outlined')
+
 /** A picture in the conversation. A click shows the full file. */
 export function Photo({ chat, file }: Props) {
   const [enlarged, setEnlarged] = useState(false)
@@ -26,6 +28,7 @@ export function Photo({ chat, file }: Props) {
     <Frame of={file}>
       <button
         ref={button}
+        class={outlineOf(file)}
         aria-label={problem ? `${altOf(file)}: ${problem}` : `Enlarge ${altOf(file)}`}
         onClick={() => {
           if (failure) retry()
@@ -98,6 +101,7 @@ function Enlarged({ chat, file, preview, onClose }: Props & { preview?: string; 
     <Dialog title={altOf(file)} onClose={onClose}>
       <div class={zoomed ? 'enlarged zoomed' : 'enlarged'}>
         <button
+          class={outlineOf(file)}
           aria-label="Full size"
           aria-pressed={zoomed}
           onClick={() => {
