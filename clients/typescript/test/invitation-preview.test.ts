@@ -124,6 +124,16 @@ test('blocking ends a preview, which has a bounded size', async t => {
   assert.equal(stores('Spam'), false)
 })
 
+test('a device that is newer than a request says that it lacks the messages', async t => {
+  const { bob, sent, chat } = await request(t)
+  assert.equal((await follow(t, chat)()).more, false)
+  await sent.send('Hello')
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  assert.equal((await follow(t, await reaches(phone, sent.id, 'active'))()).more, true)
+  await sent.send('Anybody?')
+  await follow(t, chat)('Hello', 'Anybody?')
+})
+
 test('a group has no preview, and the server cannot put the words of another account into one', async t => {
   const { alice, bob, sent, chat, network } = await request(t)
   const group = await alice.create({ members: [bob.did] })

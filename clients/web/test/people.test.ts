@@ -88,8 +88,16 @@ test('people', async t => {
 
   const carol = await demo.open('carol', { tour: true })
 
-  await t.test('declining erases a request', async () => {
+  await t.test('a device that is newer than a request says where to read it', async () => {
     await carol.evaluate(async () => (await me.direct('bob')).post(`${'Hello!\n'.repeat(40)}Buy my rope`))
+    const phone = await demo.open('bob', { device: 'phone' })
+    await row(phone, 'carol').click()
+    await log(phone).getByText('read them on another device').waitFor()
+    await screenshots(phone, 'request-new-device')
+    await phone.context().close()
+  })
+
+  await t.test('declining erases a request', async () => {
     await row(bob, 'carol').click()
     await unverified(bob).getByText('Buy my rope').waitFor()
     await screenshots(bob, 'request-long')

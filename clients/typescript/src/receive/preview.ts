@@ -71,7 +71,7 @@ async function readLog(context: WorkerContext, snapshot: Snapshot): Promise<Read
   const { id, directWith } = snapshot.info
   const start = await openWelcome(context, snapshot)
   const page = start && (await pageAfter(context, id, start.seq, MAX_ENTRIES))
-  if (!start || !page) return NOTHING
+  if (!start || !page) return { ...NOTHING, more: true }
   const items: Item[] = []
   let { group } = start
   for (const entry of page.messages.slice(0, MAX_ENTRIES)) {

@@ -9,6 +9,9 @@ import { useEvents } from '../hooks.js'
 import { useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 
+const UNREADABLE =
+  'This device cannot show their messages. If you signed in here after they wrote, read them on another device.'
+
 /** Follows the preview while the page is visible. */
 function usePreview(chat: Conversation) {
   const [state, setState] = useState<{ preview?: InvitationPreview; error?: string }>({})
@@ -45,7 +48,8 @@ export function Preview({ chat }: { chat: Conversation }) {
     return (
       <p class="chat-notice">{error ?? (me.online ? 'Looking for messages…' : 'Go online to read their messages.')}</p>
     )
-  if (preview.messages.length === 0) return <p class="chat-notice">There is no message to show yet.</p>
+  if (preview.messages.length === 0)
+    return <p class="chat-notice">{preview.more ? UNREADABLE : 'There is no message to show yet.'}</p>
   return (
     <section class="unverified" aria-label="Not yet verified">
       <p class="chat-notice">
