@@ -11,12 +11,13 @@ export function demoAccount(server: DevServer, run: string, user: string, device
   const did = didOf(user)
   const storeName = `${run}/${did}/${device}`
   const displayNames = plain ? {} : { ...DISPLAY_NAMES }
-  Object.assign(window, { displayNames }) // for the browser's console and the tests
+  const handles = Object.fromEntries(USERS.map(name => [name, name]))
+  Object.assign(window, { displayNames, handles }) // for the browser's console and the tests
   const identity: Identity = {
     ...trustOnFirstUse(),
     ...demoProfiles(displayNames),
     resolve: handle => Promise.resolve(USERS.includes(handle) ? didOf(handle) : undefined),
-    handleOf: account => Promise.resolve(USERS.find(name => didOf(name) === account)),
+    handleOf: account => Promise.resolve(Object.entries(handles).find(([name]) => didOf(name) === account)?.[1]),
   }
   function options(): Options {
     // Each browser has its own keys, so it needs its own device ids.

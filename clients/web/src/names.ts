@@ -1,5 +1,6 @@
 import type { Catbird, ConversationInfo, Person } from '@catbird/client'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { lookOf } from './people/lookalike.js'
 import type { Session } from './session.js'
 
 const MAX_NAMES = 10_000
@@ -9,6 +10,8 @@ const ASK_AGAIN_MS = 65_000
 
 interface Entry {
   person: Person
+  /** What its display name looks like. */
+  look?: string
   staleAt: number
   /** The state of the lookup of its handle. */
   lookup?: 'running' | 'done'
@@ -35,10 +38,11 @@ class Names {
     return entry.person
   }
 
-  /** Returns the display name, unless another account has the same one. */
+  /** Returns the display name, unless another account has one that looks the same. */
   shortName(did: string): string {
     const { handle = did, displayName } = this.get(did)
-    const isTwin = ({ person }: { person: Person }) => person.did !== did && person.displayName === displayName
+    const look = this.#known.get(did)?.look
+    const isTwin = (other: Entry) => other.person.did !== did && other.look === look
     return displayName === undefined || [...this.#known.values()].some(isTwin) ? handle : displayName
   }
 
@@ -51,6 +55,7 @@ class Names {
     if (after.handle === before.handle && after.displayName === before.displayName && after.picture === before.picture)
       return
     entry.person = after
+    entry.look = after.displayName && lookOf(after.displayName)
     this.onChange()
   }
 

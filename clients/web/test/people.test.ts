@@ -1,10 +1,11 @@
 // Names and faces, links that start a chat, the names of devices, and reading a request.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Page } from 'playwright-core'
+import type { Locator, Page } from 'playwright-core'
+import { lookOf } from '../src/people/lookalike.js'
 import { heading, list, openSettings, press, problem, row } from './actions.js'
-import { box, button, createGroup, dialog, log, message, say, show } from './chat-support.js'
-import { Demo, screenshots } from './support.js'
+import { box, button, choose, createGroup, dialog, log, message, say, show } from './chat-support.js'
+import { Demo, screenshots, SIZES } from './support.js'
 
 const unverified = (page: Page) => page.getByRole('region', { name: 'Not yet verified' })
 const goTo = (page: Page, hash: string) => page.evaluate(hash => void (location.hash = hash), hash)
@@ -148,5 +149,69 @@ test('people', async t => {
     await carol.getByText(/New on your account: Chrome on Linux \(phone-/).waitFor()
     await phone.context().close()
     await screenshots(carol, 'settings-names')
+  })
+})
+
+/** Reports whether all of an element's text is inside each element around it. */
+const isWhole = (element: Locator) =>
+  element.evaluate(node => {
+    const range = new Range()
+    range.selectNodeContents(node)
+    const text = range.getBoundingClientRect()
+    for (let around: Element | null = node; around; around = around.parentElement) {
+      const { right, bottom } = around.getBoundingClientRect()
+      if (text.right > right + 1 || text.bottom > bottom + 1) return false
+    }
+    return true
+  })
+
+test('names that look the same count as the same', () => {
+  const look = lookOf('Amy Lindqvist')
+  for (const name of ['\u0391m\u0443 Lindq\u03bdist', 'Amy\u200d Lindqvist.', 'Arny L1ndqvíst', 'ＡＭＹ  lindqvist'])
+    assert.equal(lookOf(name), look, name)
+  const others = ['Amy Lindqvist', 'Ann Lindqvist', 'Amy', 'Иван', '山田', '田中', '🐦', '🐈']
+  assert.equal(new Set(others.map(lookOf)).size, others.length)
+})
+
+test('an impostor', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, carol] = await Promise.all([demo.open('alice'), demo.open('carol'), demo.open('bob')])
+  const handle = 'bob-lindqvist.bsky.social.mail-check.example'
+  await alice.evaluate(
+    handle => void Object.assign(Reflect.get(window, 'handles') as object, { carol: handle }),
+    handle,
+  )
+  await giveNames(alice, { bob: 'Bob Lindqvist', carol: 'B\u043eb Lindqvist' })
+  const id = await carol.evaluate(async () => (await me.direct('alice')).id)
+  await show(carol, id)
+  await say(carol, 'It is me, with a new phone')
+
+  await t.test('cannot hide the end of a handle on a phone', async () => {
+    await alice.setViewportSize(SIZES.phone)
+    await show(alice, id)
+    assert.ok(await isWhole(alice.locator('.chat-header').getByText(handle)), 'in the header of a request')
+    await screenshots(alice, 'long-handle-request')
+    await button(alice, 'Accept').click()
+    assert.ok(await isWhole(alice.locator('.chat-header').getByText(`@${handle}`)), 'in the header')
+    await screenshots(alice, 'long-handle')
+    await choose(alice, 'It is me', 'Forward')
+    assert.ok(await isWhole(dialog(alice, 'Forward to').getByText(handle)), 'among the recipients')
+    await screenshots(alice, 'long-handle-forward')
+    await alice.keyboard.press('Escape')
+    await goTo(alice, '')
+    await list(alice).getByRole('searchbox').fill('new phone')
+    assert.ok(await isWhole(list(alice).getByRole('list', { name: 'Search results' }).getByText(handle)), 'in a result')
+    await screenshots(alice, 'long-handle-search')
+  })
+
+  await t.test('cannot take a name with letters that look the same', async () => {
+    await alice.setViewportSize(SIZES.desktop)
+    await list(alice).getByRole('searchbox').fill('')
+    await alice.evaluate(id => me.conversation(id).accept(), id)
+    await row(alice, 'It is me').locator('img').waitFor()
+    await alice.evaluate(async () => (await me.direct('bob')).post('Was that you?'))
+    await row(alice, 'Was that you?').locator('img').waitFor()
+    assert.deepEqual(await list(alice).locator('li strong').allInnerTexts(), ['bob', handle])
   })
 })

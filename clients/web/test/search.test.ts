@@ -1,7 +1,7 @@
 // Searching messages, from a tab that does not run the device.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { list } from './actions.js'
+import { list, row } from './actions.js'
 import { button, createGroup, log, message } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'
 
@@ -69,6 +69,15 @@ test('search', async t => {
     await leader.evaluate(({ trip, sent }) => me.conversation(trip).delete(sent), { trip, sent })
     await status('3 results')
     assert.deepEqual(await results.locator('mark').allInnerTexts(), ['café', 'CAFE', 'Café'])
+    await field.fill('')
+  })
+
+  await t.test('finds the title of a conversation without its accents', async () => {
+    await leader.evaluate(() => me.create({ name: 'Zürich Süd' }).then(() => undefined))
+    await row(page, 'Zürich Süd').waitFor()
+    await field.fill('SUD zurich')
+    await status('No message on this device has these words.')
+    assert.deepEqual(await list(page).locator('li strong').allInnerTexts(), ['Zürich Süd'])
     await field.fill('')
   })
 

@@ -29,11 +29,12 @@ interface Props {
   onBack: () => void
 }
 
-function subtitleOf(info: ConversationInfo): string {
+function subtitleOf(info: ConversationInfo, hasName: boolean): string {
   if (!isMember(info)) return 'Ended'
   if (!info.accepted && !info.acceptedElsewhere)
     return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
-  return info.direct ? 'Direct chat' : count(info.members.length, 'member')
+  if (!info.direct) return count(info.members.length, 'member')
+  return hasName ? '' : 'Direct chat' // The handle needs the room.
 }
 
 /** One conversation. Give it the conversation's id as its key. Below a width of 45rem, it shows a back button. */
@@ -49,6 +50,8 @@ export function ChatView({ chat, onBack }: Props) {
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const { directWith, unconfirmed } = info
+  const hasName = directWith !== undefined && session.personOf(directWith).displayName !== undefined
+  const subtitle = subtitleOf(info, hasName)
 
   // Leaving waits for the server, and the user may have opened another conversation by then.
   const onLeft = () => {
@@ -72,12 +75,13 @@ export function ChatView({ chat, onBack }: Props) {
         </button>
         <ChatFace info={info} />
         <div class="chat-title">
-          <h2 class="ellipsis" tabIndex={-1}>
+          <h2 class={directWith && !hasName ? 'account' : 'ellipsis'} tabIndex={-1}>
             <bdi>{title}</bdi>
           </h2>
-          <small class="ellipsis">
+          <small>
             <Handle did={directWith} />
-            {subtitleOf(info)}
+            {hasName && subtitle && ' · '}
+            {subtitle}
           </small>
         </div>
         <button class="icon-button" aria-label="Search" title="Search" aria-expanded={searching} onClick={toggleSearch}>

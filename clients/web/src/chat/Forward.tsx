@@ -3,7 +3,8 @@ import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { describe } from '../errors.js'
 import { useAction } from '../hooks.js'
-import { ChatFace } from '../people/Person.js'
+import { ChatFace, ChatName } from '../people/Person.js'
+import { hasWords, MAX_QUERY_LENGTH } from '../search/words.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
@@ -44,11 +45,10 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
   const [chosen, setChosen] = useState<Conversation[]>([])
   const action = useAction()
   const title = ({ info }: Conversation) => plain(titleOf(info, session))
-  const handle = ({ info }: Conversation) => (info.directWith ? session.nameOf(info.directWith) : '')
-  const wanted = query.trim().replace(/^@/, '').toLowerCase()
+  const wanted = query.trim().replace(/^@/, '')
   // The order is fixed, so that a new message does not move a row under the pointer.
   const [all] = useState(() => session.me.inbox().filter(({ info }) => canWrite(info) && !isDeserted(info)))
-  const found = all.filter(chat => `${title(chat)} ${handle(chat)}`.toLowerCase().includes(wanted)).slice(0, MAX_SHOWN)
+  const found = all.filter(chat => hasWords(title(chat), wanted)).slice(0, MAX_SHOWN)
   const drop = (chat: Conversation) => {
     setChosen(before => before.filter(other => other !== chat))
   }
@@ -76,6 +76,7 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
           type="search"
           aria-label="Find a conversation"
           placeholder="Search"
+          maxLength={MAX_QUERY_LENGTH}
           value={query}
           onInput={event => {
             setQuery(event.currentTarget.value)
@@ -87,10 +88,7 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
             .map(chat => (
               <label key={chat.id}>
                 <ChatFace info={chat.info} />
-                <span class="ellipsis">
-                  <bdi>{title(chat)}</bdi>
-                  {handle(chat) && handle(chat) !== title(chat) && <small class="ellipsis">{handle(chat)}</small>}
-                </span>
+                <ChatName info={chat.info} />
                 <input
                   type="checkbox"
                   checked={chosen.includes(chat)}

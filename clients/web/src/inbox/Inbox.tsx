@@ -5,7 +5,8 @@ import { setBadge } from '../notifications/badge.js'
 import { countWaiting } from '../notifications/watch.js'
 import { Face, Who } from '../people/Person.js'
 import { LIST, navigate, routeOf, SETTINGS } from '../route.js'
-import { MAX_QUERY_LENGTH, Results } from '../search/Results.js'
+import { Results } from '../search/Results.js'
+import { hasWords, MAX_QUERY_LENGTH } from '../search/words.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
@@ -27,8 +28,8 @@ export function Inbox({ route }: { route: string }) {
   const inbox = me.inbox()
   const ended = new Set(useEnded(me, account, inbox).map(chat => chat.info))
   const all = [...inbox.map(chat => chat.info), ...ended]
-  const wanted = search.trim().replace(/^@/, '').toLowerCase()
-  const found = wanted ? all.filter(info => titleOf(info, session).toLowerCase().includes(wanted)) : all
+  const wanted = search.trim().replace(/^@/, '')
+  const found = wanted ? all.filter(info => hasWords(titleOf(info, session), wanted)) : all
   const hasEnded = (info: ConversationInfo) => ended.has(info)
   const invitations = found.filter(info => !hasEnded(info) && !info.accepted)
   const accepted = found.filter(info => !hasEnded(info) && info.accepted && !info.archived)

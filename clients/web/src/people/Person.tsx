@@ -1,5 +1,6 @@
 import './people.css'
 import type { ConversationInfo } from '@catbird/client'
+import { plain } from '../chat/text.js'
 import { useSession } from '../session.js'
 import { titleOf } from '../titles.js'
 import { Avatar } from '../ui/index.js'
@@ -15,6 +16,13 @@ export function ChatFace({ info }: { info: ConversationInfo }) {
   const session = useSession()
   if (info.directWith) return <Face did={info.directWith} />
   return <Avatar name={titleOf(info, session)} picture={info.picture} />
+}
+
+/** The title of a conversation where the user chooses one. That of a direct one has the whole handle. */
+export function ChatName({ info }: { info: ConversationInfo }) {
+  const session = useSession()
+  if (info.directWith) return <Who did={info.directWith} stacked />
+  return <bdi class="ellipsis">{plain(titleOf(info, session))}</bdi>
 }
 
 /** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */

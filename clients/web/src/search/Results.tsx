@@ -1,17 +1,15 @@
 import type { Conversation } from '@catbird/client'
 import { useEffect, useMemo } from 'preact/hooks'
 import { Name } from '../chat/Name.js'
-import { plain } from '../chat/text.js'
 import { describe } from '../errors.js'
 import { countOf, shortTime } from '../format.js'
+import { ChatName, Who } from '../people/Person.js'
 import { routeOf } from '../route.js'
 import { useRefresh, useSession } from '../session.js'
-import { titleOf } from '../titles.js'
 import { Finder, MAX_RESULTS, type Result } from './finder.js'
 import { showResult } from './jump.js'
 import { Marked } from './Marked.js'
 
-export const MAX_QUERY_LENGTH = 256
 /** A search starts when the user has stopped typing for this long. */
 const DELAY_MS = 150
 
@@ -65,7 +63,6 @@ export function Results({ chat, query }: { chat?: Conversation; query: string })
 }
 
 function Row({ result, query, titled }: { result: Result; query: string; titled: boolean }) {
-  const session = useSession()
   const { chat, id, sender, at, excerpt } = result
   const marked = useMemo(() => <Marked text={excerpt} query={query} />, [excerpt, query])
   const onClick = (event: MouseEvent) => {
@@ -77,9 +74,7 @@ function Row({ result, query, titled }: { result: Result; query: string; titled:
       <a class="inbox-link" href={routeOf(chat.id)} onClick={onClick}>
         <span class="inbox-text">
           <span>
-            <strong class="ellipsis">
-              {titled ? <bdi>{plain(titleOf(chat.info, session))}</bdi> : <Name did={sender} />}
-            </strong>
+            <strong class="result-title">{titled ? <ChatName info={chat.info} /> : <Who did={sender} />}</strong>
             <time dateTime={at}>{shortTime(at)}</time>
           </span>
           <span class="result-text">
