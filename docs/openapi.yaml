@@ -4512,6 +4512,10 @@ components:
           description: The seq of the newest entry that you can read.
           format: int64
           type: integer
+        lateDeletionAt:
+          description: 'In getConvos: when the newest deletion was stored that no message announces. Missing if there is none.'
+          format: date-time
+          type: string
         members:
           description: Missing if getConvos was called with members=false.
           items:

@@ -12,13 +12,39 @@ import (
 // Notices stores signed deletions and timers outside the log. They outlast the retention of messages and the
 // erasure of their sender, and go with their conversation.
 type Notices interface {
-	// PutNotice stores a notice, unless its sender has stored the same before. It returns ConvoNotFound,
-	// NotMember or NotAccepted unless the sender is a member who can read the log.
-	PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n Notice) error
+	// PutNotice stores a notice that [NoticeSender.Admit] admits, unless its sender has stored the same before.
+	// A new late one raises the conversation's revision, and returns it. Otherwise rev is 0.
+	PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n Notice) (rev int64, err error)
 	// Notices returns notices by ID. A former member gets those from before it left.
 	Notices(ctx context.Context, q NoticesQuery) ([]Notice, error)
-	// TimerTimes returns when the newest timer was stored, for those of the conversations that have one.
-	TimerTimes(ctx context.Context, convos []string) (map[string]time.Time, error)
+	// NoticeTimes returns the times of the conversations that have a timer or a late deletion.
+	NoticeTimes(ctx context.Context, convos []string) (map[string]NoticeTimes, error)
+}
+
+// NoticeTimes says when the newest notices of a conversation were stored. A time is nil if there is none.
+type NoticeTimes struct{ Timer, LateDeletion *time.Time }
+
+// NoticeSender is what decides whether a member or a former member can store a notice.
+type NoticeSender struct {
+	Active, Locked, Replaced bool
+	Late                     int // the number of its other late notices
+}
+
+// Admit returns a refusal, or whether the notice is late: a deletion that no message can follow.
+func (s NoticeSender) Admit(kind conversation.NoticeKind) (late bool, err error) {
+	switch {
+	case s.Locked && s.Active:
+		return false, conversation.ErrNotAccepted
+	case s.Active && !s.Replaced:
+		return false, nil
+	case kind == conversation.NoticeDeletion && s.Late < conversation.MaxLateNotices:
+		return true, nil
+	case !s.Active:
+		return false, conversation.NewError(conversation.NotMember, "the caller is not a member of this conversation")
+	case kind == conversation.NoticeTimer:
+		return false, conversation.ErrTimerReplaced
+	}
+	return false, conversation.ErrDeletionReplaced
 }
 
 // Notice is a notice of either kind. The server does not read Data.

@@ -35,11 +35,11 @@ func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput
 		return out, err
 	}
 	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller, "")
-	if err != nil {
+	if err != nil && conversation.CodeOf(err) != conversation.NotMember { // a former member may still delete
 		return out, err
 	}
-	admin := !roster.Direct && slices.Contains(adminsOf(roster), r.caller)
-	err = rt.config.Store.PutNotice(r.ctx, convo, kind, persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice})
+	admin := err == nil && !roster.Direct && slices.Contains(adminsOf(roster), r.caller)
+	_, err = rt.config.Store.PutNotice(r.ctx, convo, kind, persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice})
 	rt.countWrite(r, len(in.Notice), err)
 	return out, err
 }
@@ -89,8 +89,8 @@ func (rt *Router) getNotices(r *request, in *getNoticesInput) (out getNoticesOut
 	return out, rt.inFlight.reserve(r, int64(len(notices))*conversation.MaxNotice*responseCopies)
 }
 
-// addTimerTimes sets the field that tells a device whether it has to call getNotices for the timer.
-func (rt *Router) addTimerTimes(r *request, views []convoView) error {
+// addNoticeTimes sets the fields that tell a device whether it has to call getNotices.
+func (rt *Router) addNoticeTimes(r *request, views []convoView) error {
 	if len(views) == 0 {
 		return nil
 	}
@@ -98,10 +98,14 @@ func (rt *Router) addTimerTimes(r *request, views []convoView) error {
 	for i := range views {
 		ids[i] = views[i].ID
 	}
-	times, err := rt.config.Store.TimerTimes(r.ctx, ids)
+	times, err := rt.config.Store.NoticeTimes(r.ctx, ids)
 	for i := range views {
-		if at, ok := times[views[i].ID]; ok {
-			views[i].TimerAt = new(viewTime(at))
+		at := times[views[i].ID]
+		if at.Timer != nil {
+			views[i].TimerAt = new(viewTime(*at.Timer))
+		}
+		if at.LateDeletion != nil {
+			views[i].LateDeletionAt = new(viewTime(*at.LateDeletion))
 		}
 	}
 	return err

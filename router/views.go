@@ -44,6 +44,7 @@ type convoView struct {
 	Direct         bool          `json:"direct,omitempty"`
 	DirectWith     string        `json:"directWith,omitempty"`
 	TimerAt        *xrpc.Time    `json:"timerAt,omitempty"`
+	LateDeletionAt *xrpc.Time    `json:"lateDeletionAt,omitempty"`
 	ArchivedAt     *xrpc.Time    `json:"archivedAt,omitempty"`
 	Muted          bool          `json:"muted,omitempty"`
 }

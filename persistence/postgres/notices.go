@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -13,17 +12,19 @@ import (
 const (
 	// noticeSenderSQL has one row if the conversation exists. Its columns are the fields of a noticeSender.
 	noticeSenderSQL = `
-SELECT m.member_did IS NOT NULL AND m.left_at IS NULL AS active, ` + memberLocked + ` AS locked,
-	@kind::text = 'timer' AND coalesce(c.catbird_replaced_by, '') <> '' AS ended, ` + currentSeq + ` AS seq
+SELECT m.member_did IS NOT NULL, m.left_at IS NULL, ` + memberLocked + `, coalesce(c.catbird_replaced_by, '') <> '',
+	(SELECT count(*) FROM catbird_notices WHERE convo_id = @convo AND late AND account = @account AND id <> @id)
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = @sender WHERE c.id = @convo`
 
 	insertNoticeSQL = `
-WITH s AS (` + noticeSenderSQL + `), stored AS (
-	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at)
-	SELECT @convo::text, @kind::text, @id::text, @sender::text, @account::text, @admin::boolean, s.seq, @data::bytea, clock_timestamp()
-	FROM s WHERE s.active AND NOT s.locked AND NOT s.ended ON CONFLICT DO NOTHING
+WITH stored AS (
+	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late)
+	SELECT c.id, @kind::text, @id::text, @sender::text, @account::text, @admin::boolean,
+		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END, @data::bytea, clock_timestamp(), @late::boolean
+	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @sender WHERE c.id = @convo
+	ON CONFLICT DO NOTHING RETURNING late
 )
-SELECT active, locked, ended FROM s`
+UPDATE conversations SET catbird_rev = coalesce(catbird_rev, 0) + 1 WHERE id = @convo AND (SELECT late FROM stored) RETURNING catbird_rev`
 
 	trimTimersSQL = `
 DELETE FROM catbird_notices WHERE convo_id = @convo AND kind = 'timer' AND id = ANY(ARRAY(
@@ -38,9 +39,11 @@ FROM h LEFT JOIN LATERAL (
 ) n ON h.known
 ORDER BY n.id`
 
-	timerTimesSQL = `
-SELECT u.convo, t.at FROM unnest(@convos::text[]) u (convo)
-CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND kind = 'timer') t WHERE t.at IS NOT NULL`
+	noticeTimesSQL = `
+SELECT u.convo, t.at, l.at FROM unnest(@convos::text[]) u (convo)
+CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND kind = 'timer') t
+CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND late) l
+WHERE t.at IS NOT NULL OR l.at IS NOT NULL`
 
 	deleteNoticesSQL = `
 DELETE FROM catbird_notices WHERE ctid = ANY(ARRAY(SELECT ctid FROM catbird_notices
@@ -49,35 +52,45 @@ DELETE FROM catbird_notices WHERE ctid = ANY(ARRAY(SELECT ctid FROM catbird_noti
 
 var noticesText = fill(noticesSQL, "head", fill(headSQL, "current_seq", currentSeq, "unread", "0", "legacy_rows", legacyRows))
 
-// noticeSender is what decides whether an account can store a notice.
-type noticeSender struct{ Active, Locked, Ended bool }
+type noticeSender struct {
+	Known bool
+	persistence.NoticeSender
+}
 
 // PutNotice stores a notice. It locks the conversation, so that the sender cannot leave in the meantime.
-func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n persistence.Notice) error {
+func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n persistence.Notice) (rev int64, err error) {
+	if _, err := s.requirePrepared(); err != nil {
+		return 0, err
+	}
 	args := pgx.NamedArgs{
 		"convo": convo, "kind": string(kind), "id": n.ID(), "sender": n.Sender, "account": conversation.Account(n.Sender),
 		"admin": n.Admin, "data": n.Data, "kept": conversation.MaxTimerNotices,
 	}
-	var found []noticeSender
-	err := s.pipeline(ctx, s.main, "store a notice", changes, func(b *pgx.Batch) {
-		found = nil
-		b.Queue(lockSQL, []string{convo})
-		b.Queue(insertNoticeSQL, args).Query(collectInto(&found))
-		b.Queue(trimTimersSQL, args)
+	err = s.transaction(ctx, "store a notice", func(ctx context.Context, conn *pgx.Conn) error {
+		var found []noticeSender
+		err := send(ctx, conn, func(b *pgx.Batch) {
+			b.Queue("BEGIN")
+			b.Queue(lockSQL, []string{convo})
+			b.Queue(noticeSenderSQL, args).Query(collectInto(&found))
+		})
+		switch {
+		case err != nil:
+			return &uncommittedError{reads, err}
+		case len(found) == 0:
+			return convoNotFound()
+		case !found[0].Known:
+			return notMember()
+		}
+		if args["late"], err = found[0].Admit(kind); err != nil {
+			return err
+		}
+		return send(ctx, conn, func(b *pgx.Batch) {
+			b.Queue(insertNoticeSQL, args).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&rev) }))
+			b.Queue(trimTimersSQL, args)
+			b.Queue("COMMIT")
+		})
 	})
-	switch {
-	case err != nil:
-		return err
-	case len(found) == 0:
-		return convoNotFound()
-	case !found[0].Active:
-		return notMember()
-	case found[0].Locked:
-		return conversation.ErrNotAccepted
-	case found[0].Ended:
-		return conversation.ErrTimerReplaced
-	}
-	return nil
+	return rev, err
 }
 
 // Notices returns a page of notices.
@@ -106,16 +119,16 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) ([]pers
 	return notices, nil
 }
 
-// TimerTimes returns when the newest timer of each conversation was stored.
-func (s *Store) TimerTimes(ctx context.Context, convos []string) (map[string]time.Time, error) {
+// NoticeTimes returns when the newest timer and late deletion of each conversation were stored.
+func (s *Store) NoticeTimes(ctx context.Context, convos []string) (map[string]persistence.NoticeTimes, error) {
 	type row struct {
 		Convo string
-		At    time.Time
+		persistence.NoticeTimes
 	}
-	rows, err := selectAll[row](ctx, s, "read the times of timers", reads, timerTimesSQL, pgx.NamedArgs{"convos": convos})
-	times := make(map[string]time.Time, len(rows))
+	rows, err := selectAll[row](ctx, s, "read the times of notices", reads, noticeTimesSQL, pgx.NamedArgs{"convos": convos})
+	times := make(map[string]persistence.NoticeTimes, len(rows))
 	for _, r := range rows {
-		times[r.Convo] = r.At
+		times[r.Convo] = r.NoticeTimes
 	}
 	return times, err
 }

@@ -10,58 +10,66 @@ import (
 )
 
 const (
-	isReplaced = `SELECT coalesce(catbird_replaced_by, '') <> '' FROM conversations WHERE id = ?1`
+	selectNoticeSender = `SELECT coalesce(catbird_replaced_by, '') <> '',
+		(SELECT count(*) FROM catbird_notices INDEXED BY catbird_notices_late WHERE convo_id = ?1 AND late AND account = ?2 AND id <> ?3)
+		FROM conversations WHERE id = ?1`
+
+	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late)
+		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late) ON CONFLICT DO NOTHING RETURNING late`
+
+	trimTimers = `DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
+		WHERE account = ?2 AND convo_id = ?1 AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET ?3)`
 
 	selectNotices = `SELECT sender_did, by_admin, data, created_at FROM catbird_notices
 		WHERE convo_id = @convo AND kind = @kind AND id > @after AND (@active OR seq <= @last) ORDER BY id LIMIT @limit`
 
-	selectTimerTimes = `SELECT j.value, (SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND kind = 'timer') AS at
-		FROM json_each(?1) j WHERE at IS NOT NULL`
+	selectNoticeTimes = `SELECT j.value, (SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND kind = 'timer') AS timer,
+		(SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND late) AS deletion
+		FROM json_each(?1) j WHERE timer IS NOT NULL OR deletion IS NOT NULL`
 
 	deleteNotices = `DELETE FROM catbird_notices WHERE rowid IN (
 		SELECT rowid FROM catbird_notices WHERE kind = 'deletion' AND created_at <= ?1 ORDER BY created_at LIMIT ?2)`
 )
 
-var putNotice = []string{
-	`INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at)
-		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now) ON CONFLICT DO NOTHING`,
-	`DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
-		WHERE account = @account AND convo_id = @convo AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET @kept)`,
-}
-
 // PutNotice stores a notice.
-func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n persistence.Notice) error {
-	return s.write(ctx, "store a notice", func(c *conn) error {
-		seq, err := admitNotice(c, convo, kind, n.Sender)
+func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n persistence.Notice) (rev int64, err error) {
+	account := conversation.Account(n.Sender)
+	err = s.write(ctx, "store a notice", func(c *conn) error {
+		rev = 0
+		seq, late, err := admitNotice(c, convo, kind, n)
 		if err != nil {
 			return err
 		}
 		if err := c.takeRoom(len(n.Data)); err != nil {
 			return err
 		}
-		_, err = execAll(c, putNotice, sql.Named("convo", convo), sql.Named("kind", string(kind)), sql.Named("id", n.ID()),
-			sql.Named("sender", n.Sender), sql.Named("account", conversation.Account(n.Sender)), sql.Named("admin", n.Admin),
-			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("kept", conversation.MaxTimerNotices), namedNow())
+		isNew, err := c.row(insertNotice, sql.Named("convo", convo), sql.Named("kind", string(kind)), sql.Named("id", n.ID()),
+			sql.Named("sender", n.Sender), sql.Named("account", account), sql.Named("admin", n.Admin),
+			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), namedNow()).found(&late)
+		switch {
+		case err != nil || !isNew:
+			return err
+		case late:
+			return c.row(`UPDATE conversations SET catbird_rev = catbird_rev + 1 WHERE id = ?1 RETURNING catbird_rev`, convo).scan(&rev)
+		}
+		_, err = c.exec(trimTimers, convo, account, conversation.MaxTimerNotices)
 		return err
 	})
+	return rev, err
 }
 
-// admitNotice returns the end of the log, or why the sender cannot store a notice.
-func admitNotice(c *conn, convo string, kind conversation.NoticeKind, sender string) (seq int64, err error) {
-	a, err := readAccess(c, convo, sender)
-	switch {
-	case err != nil:
-		return 0, err
-	case !a.active:
-		return 0, notMember()
-	case a.locked:
-		return 0, conversation.ErrNotAccepted
+// admitNotice returns the end of the log as the sender sees it, or why the sender cannot store a notice.
+func admitNotice(c *conn, convo string, kind conversation.NoticeKind, n persistence.Notice) (seq int64, late bool, err error) {
+	a, err := readAccess(c, convo, n.Sender)
+	if err != nil {
+		return 0, false, err
 	}
-	var replaced bool
-	if err = c.row(isReplaced, convo).scan(&replaced); replaced && kind == conversation.NoticeTimer {
-		return 0, conversation.ErrTimerReplaced
+	sender := persistence.NoticeSender{Active: a.active, Locked: a.locked}
+	if err := c.row(selectNoticeSender, convo, conversation.Account(n.Sender), n.ID()).scan(&sender.Replaced, &sender.Late); err != nil {
+		return 0, false, err
 	}
-	return a.last, err
+	late, err = sender.Admit(kind)
+	return a.last, late, err
 }
 
 // Notices returns a page of notices.
@@ -87,17 +95,23 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) (notice
 	return notices, err
 }
 
-// TimerTimes returns when the newest timer of each conversation was stored.
-func (s *Store) TimerTimes(ctx context.Context, convos []string) (map[string]time.Time, error) {
-	times := map[string]time.Time{}
-	err := s.query(ctx, "read the times of timers", func(c *conn) error {
+// NoticeTimes returns when the newest timer and late deletion of each conversation were stored.
+func (s *Store) NoticeTimes(ctx context.Context, convos []string) (map[string]persistence.NoticeTimes, error) {
+	times := map[string]persistence.NoticeTimes{}
+	timeOf := func(at sql.NullInt64) *time.Time {
+		if !at.Valid {
+			return nil
+		}
+		return new(fromMicros(at.Int64))
+	}
+	err := s.query(ctx, "read the times of notices", func(c *conn) error {
 		return c.eachRow(func(rows *sql.Rows) error {
 			var convo string
-			var at int64
-			err := rows.Scan(&convo, &at)
-			times[convo] = fromMicros(at)
+			var timer, deletion sql.NullInt64
+			err := rows.Scan(&convo, &timer, &deletion)
+			times[convo] = persistence.NoticeTimes{Timer: timeOf(timer), LateDeletion: timeOf(deletion)}
 			return err
-		}, selectTimerTimes, jsonList(convos))
+		}, selectNoticeTimes, jsonList(convos))
 	})
 	return times, err
 }

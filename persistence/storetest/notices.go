@@ -13,6 +13,7 @@ import (
 
 var noticeTests = []test{
 	{name: "NoticesAreForMembers", run: noticesAreForMembers},
+	{name: "LateDeletionsAreAnnounced", run: lateDeletionsAreAnnounced},
 	{name: "NoticesComeInPages", run: noticesComeInPages},
 	{name: "NoticesOutlastTheirSender", run: noticesOutlastTheirSender},
 	{name: "DeletionNoticesLastAYear", ownStore: true, run: deletionNoticesLastAYear},
@@ -22,7 +23,8 @@ var noticeTests = []test{
 const deletionNotice, timerNotice = conversation.NoticeDeletion, conversation.NoticeTimer
 
 func (f *fixture) tryPutNotice(convo string, kind conversation.NoticeKind, did, data string) error {
-	return f.Store.PutNotice(f.ctx, convo, kind, persistence.Notice{Sender: did, Data: []byte(data)})
+	_, err := f.Store.PutNotice(f.ctx, convo, kind, persistence.Notice{Sender: did, Data: []byte(data)})
+	return err
 }
 
 func (f *fixture) putNotice(convo string, kind conversation.NoticeKind, did, data string) {
@@ -53,7 +55,7 @@ func noticesAreForMembers(_ *testing.T, f *fixture) {
 	f.failsWith(f.tryPutNotice(convo, deletionNotice, carol, "c"), conversation.NotMember, "notice of an outsider")
 	f.failsWith(f.tryPutNotice(newConvoID(), deletionNotice, alice, "a"), conversation.ConvoNotFound, "notice without a conversation")
 	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
-	f.failsWith(f.tryPutNotice(convo, deletionNotice, bob, "b"), conversation.NotMember, "notice of a former member")
+	f.failsWith(f.tryPutNotice(convo, timerNotice, bob, "b"), conversation.NotMember, "timer of a former member")
 	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
 	f.putNotice(convo, deletionNotice, alice, "second")
 
@@ -65,6 +67,36 @@ func noticesAreForMembers(_ *testing.T, f *fixture) {
 	f.executeDirect(convo, alice, conversation.Replace{NewConvo: f.convo(alice)})
 	f.failsWith(f.tryPutNotice(convo, timerNotice, alice, "late"), conversation.ConvoReplaced, "timer after the replacement")
 	equal(f, f.notices(convo, timerNotice, alice), "timer", "timers")
+}
+
+func lateDeletionsAreAnnounced(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	announces := func(did, data string) bool {
+		rev, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: did, Data: []byte(data)})
+		f.ok(err, "store a deletion")
+		return rev > 0
+	}
+	newest := func() *time.Time {
+		times, err := f.Store.NoticeTimes(f.ctx, []string{convo})
+		f.ok(err, "read the times")
+		return times[convo].LateDeletion
+	}
+	equal(f, announces(bob, "member") || newest() != nil, false, "announced for a member")
+	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
+	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
+	equal(f, announces(bob, "former"), true, "announced for a former member")
+	equal(f, f.notices(convo, deletionNotice, bob), "former member", "notices for their sender")
+	first := *newest()
+	for i := range conversation.MaxLateNotices - 1 {
+		announces(bob, strconv.Itoa(i))
+	}
+	equal(f, announces(bob, "former"), false, "announced again")
+	f.failsWith(f.tryPutNotice(convo, deletionNotice, bob, "more"), conversation.NotMember, "deletion above the limit")
+	equal(f, newest().After(first), true, "the time has advanced")
+
+	f.executeDirect(convo, alice, conversation.Replace{NewConvo: f.convo(alice)})
+	equal(f, announces(alice, "replaced"), true, "announced after the replacement")
 }
 
 func noticesComeInPages(_ *testing.T, f *fixture) {
@@ -92,10 +124,11 @@ func noticesComeInPages(_ *testing.T, f *fixture) {
 func noticesOutlastTheirSender(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo := f.convo(alice, bob)
-	f.ok(f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: alice, Admin: true, Data: []byte("a")}), "store a notice")
+	_, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: alice, Admin: true, Data: []byte("a")})
+	f.ok(err, "store a notice")
 	f.executeDirect(convo, alice, conversation.Leave{Target: alice})
 	f.ok(f.Store.ForgetMember(f.ctx, convo, alice), "forget the sender")
-	_, err := f.Store.EraseAccountRows(f.ctx, alice, 100)
+	_, err = f.Store.EraseAccountRows(f.ctx, alice, 100)
 	f.ok(err, "erase the sender")
 	found, err := f.Store.Notices(f.ctx, persistence.NoticesQuery{Convo: convo, Caller: bob, Kind: deletionNotice, Limit: 1})
 	f.ok(err, "read notices")
@@ -128,10 +161,10 @@ func timerNoticesAreBounded(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo, other := f.convo(alice, bob), f.convo(alice)
 	newest := func() time.Time {
-		times, err := f.Store.TimerTimes(f.ctx, []string{convo, other})
+		times, err := f.Store.NoticeTimes(f.ctx, []string{convo, other})
 		f.ok(err, "read the times")
 		equal(f, len(times), 1, "conversations with a timer")
-		return times[convo]
+		return *times[convo].Timer
 	}
 	f.putNotice(other, deletionNotice, alice, "deletion")
 	f.putNotice(convo, timerNotice, alice, "alice")

@@ -158,6 +158,8 @@ func (e *fixture) checkFormerMember() {
 			if l := e.mustSucceed(carol, name, map[string]any{"convoId": e.victimConvo, "kind": "deletion"})["notices"].([]any); len(l) != 0 {
 				e.t.Errorf("a former member gets the later notices %v", l)
 			}
+		case name == "putNotice": // it can still delete its own messages
+			e.mustFail(carol, name, map[string]any{"convoId": e.victimConvo, "kind": "timer", "notice": b64("after carol has left")}, "NotMember")
 		case name == "reportMessage":
 			e.mustFail(carol, name, map[string]any{"convoId": e.victimConvo, "seq": 4, "content": b64("after carol has left")}, "InvalidReport")
 		default:

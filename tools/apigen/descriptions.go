@@ -182,6 +182,7 @@ var fields = map[string]field{
 	"putNotice.kind":            {text: "deletion or timer."},
 	"getNotices.kind":           {text: "deletion or timer."},
 	"noticeView.admin":          {text: "True if the sender could delete the messages of others when it stored the notice."},
+	".lateDeletionAt":           {text: "In getConvos: when the newest deletion was stored that no message announces. Missing if there is none."},
 	".timerAt":                  {text: "In getConvos: when the newest notice of a timer was stored. Missing if there is none."},
 	".heartbeat":                {text: "Requests #heartbeat events, for clients that cannot see pings."},
 	".heartbeatMs":              {text: "With heartbeat=true: the time between #heartbeat events, in milliseconds."},

@@ -21,6 +21,7 @@ import {
   until,
   type Client,
 } from './support/clients.js'
+import { LONG } from './support/cluster.js'
 import { limitedStore, Network, photo } from './support/files.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
@@ -359,4 +360,31 @@ test('a member who returns keeps no edit of a message from in between', async t 
   await aliceChat.edit(between, 'private')
   await aliceChat.post('last')
   assert.deepEqual((await texts(bobChat, 'last')).filter(Boolean), ['last'])
+})
+
+const exclusions: Record<string, (chat: Conversation, did: string) => Promise<unknown>> = {
+  removed: (chat, did) => chat.remove(did),
+  'left out of a successor': (chat, did) => chat.replace({ without: [did] }),
+}
+for (const [how, exclude] of Object.entries(exclusions)) {
+  const skip = how !== 'removed' && !LONG && 'runs with LONG=1' // The author first waits to be added.
+  test(`a queued deletion reaches everybody although its author was ${how}`, { skip }, async t => {
+    const { bob, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+    await bob.close()
+    await queueDeletion(await open(t, { ...bob.options, fetch: offline }), id, target, 'kept')
+    await exclude(aliceChat, bob.did)
+    const chat = (await open(t, bob.options)).conversation(id)
+    await chat.post('behind the deletion').catch(() => undefined)
+    await showsMessages(aliceChat, '(deleted)', 'kept')
+    await showsMessages(chat, '(deleted)', 'kept', 'behind the deletion (failed)')
+    await expectDeleted((await returns()).conversation(id))
+  })
+}
+
+test('an admin who has left deletes only her own messages', async t => {
+  const { aliceChat, bobChat, target } = await withCarolAway(t)
+  const own = await aliceChat.post('mine')
+  const calls = [aliceChat.leave(), assert.rejects(aliceChat.delete(target), /member|admin/), aliceChat.delete(own)]
+  await Promise.all(calls)
+  await showsMessages(bobChat, 'regretted', 'kept', '(deleted)')
 })

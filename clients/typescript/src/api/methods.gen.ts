@@ -62,6 +62,8 @@ export interface ConvoView {
   directWith?: string
   /** In getConvos: when the newest notice of a timer was stored. Missing if there is none. */
   timerAt?: string
+  /** In getConvos: when the newest deletion was stored that no message announces. Missing if there is none. */
+  lateDeletionAt?: string
   /** When you have archived the conversation. Show it again after a later message, unless it is muted. */
   archivedAt?: string
   /** True if you have muted the conversation. Nodes of release 0.3 omit it. */

@@ -158,7 +158,7 @@ export class Worker {
     const { view, asOf } = entry
     this.#checkReplacement ||= state.current.info.replacedBy !== undefined && view.replacedBy === undefined
     await this.invitation.observe(entry, preview)
-    this.#notices.observe(view)
+    await this.#notices.observe(view)
     this.log.observe(view, asOf.interruptions)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
@@ -291,6 +291,7 @@ export class Worker {
   async #fail(error: CatbirdError, change?: Queued): Promise<void> {
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
       if (!(await this.#departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
+      if (change && (await this.#notices.deleteLate(change))) return void (await this.outbox.finish(change))
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.ensure(membership.broken())
       if (change?.kind === 'remove' && !change.lostAt) {
@@ -322,7 +323,8 @@ export class Worker {
     const isOverdue = performance.now() - (this.#movingSince ??= performance.now()) > SUCCESSOR_PATIENCE_MS
     if (error && (error.temporary || !isOverdue))
       throw new CatbirdError('Unavailable', error.message, { cause: error, temporary: true })
-    if (!(await this.outbox.finish(change, [], error && refusal)) && error) this.context.report(refusal, this.state.id)
+    const failure = error && !(await this.#notices.deleteLate(change)) ? refusal : undefined
+    if (!(await this.outbox.finish(change, [], failure)) && failure) this.context.report(failure, this.state.id)
   }
 
   async #submit(): Promise<void> {

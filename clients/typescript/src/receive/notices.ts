@@ -11,8 +11,8 @@ import type { DeviceKey } from '../mls/engine.js'
 import { adminsIn } from '../protection/grants.js'
 import { openNotice, signNotice, type Notice, type Opened } from '../protection/notice.js'
 import { listedIn } from '../state/info.js'
-import { mayHaveHistory, reviewed, timersRead, type Missed } from '../state/missed.js'
-import type { Item } from '../state/snapshot.js'
+import { mayHaveHistory, noteLateDeletion, reviewed, timersRead, type Missed } from '../state/missed.js'
+import type { Item, Queued } from '../state/snapshot.js'
 import { basisOf, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
@@ -26,13 +26,14 @@ const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 
 type Listed = Opened & Pick<NoticeView, 'admin' | 'createdAt'>
 
-/** Stores a notice on the server, if that keeps any. */
-export async function putNotice(context: TaskContext, convoId: string, notice: Notice): Promise<void> {
+/** Stores a notice on the server, and reports whether that keeps any. */
+export async function putNotice(context: TaskContext, convoId: string, notice: Notice): Promise<boolean> {
   const { api, engine, signer } = context
   const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
-  if (!signed) return
+  if (!signed) return false
   const input = { convoId, kind: notice.kind, notice: { $bytes: signed } }
   await withNotices(context, () => api.call('putNotice', input, 1))
+  return true
 }
 
 /** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */
@@ -68,9 +69,23 @@ export class Notices {
     private readonly timersOf: (convoId: string) => readonly Timer[] | undefined,
   ) {}
 
-  observe({ timerAt }: ConvoView): void {
-    const { timers, timersAt } = this.state.current
-    if (timerAt !== timersAt || (timers && !timerAt)) this.#listed = { timerAt }
+  async observe({ timerAt, lateDeletionAt }: ConvoView): Promise<void> {
+    const { current } = this.state
+    if (timerAt !== current.timersAt || (current.timers && !timerAt)) this.#listed = { timerAt }
+    if (lateDeletionAt !== undefined && lateDeletionAt !== current.lateDeletionAt)
+      await this.state.update(noteLateDeletion(current, this.context.signer.did, lateDeletionAt))
+  }
+
+  /** Carries out the deletion of an own message by its notice alone, when no message can be sent. Reports whether it did. */
+  async deleteLate(change: Queued): Promise<boolean> {
+    const { context, state } = this
+    const target = change.kind === 'send' ? change.typed?.deletes : undefined
+    if (target === undefined) return false
+    const found = await context.wait(async () => state.watcher?.findDeletable([target]))
+    if (found?.[0]?.sender !== context.signer.did) return false
+    if (!(await putNotice(context, state.id, { kind: 'deletion', target }).catch(ignore(...NO_ACCESS)))) return false
+    await this.#storeDeletion({ by: context.signer, createdAt: new Date(state.now()).toISOString() }, target, false)
+    return true
   }
 
   /** Brings the timers up to date. Call it before each entry of the log, so that no message gets an outdated one. */
@@ -211,7 +226,11 @@ export class Notices {
     })
   }
 
-  async #storeDeletion({ by, createdAt }: Listed, target: string, byAdmin: boolean): Promise<void> {
+  async #storeDeletion(
+    { by, createdAt }: Pick<Listed, 'by' | 'createdAt'>,
+    target: string,
+    byAdmin: boolean,
+  ): Promise<void> {
     const { context, state } = this
     // A predecessor can refuse the deletion. With the same salt, the next review recognizes it.
     const salt = toUtf8((await sha256(toUtf8(target))).slice(0, 16))

@@ -24,6 +24,10 @@ export const mayHaveMissed = (before: Snapshot, self: string): Patch => patchNot
 export const noteImport = (before: Snapshot, self: string): Patch =>
   patchNoted({ missed: { ...missedIn(before, self), imported: true }, hasImports: true })
 
+/** The server has a deletion that no message announces. */
+export const noteLateDeletion = (before: Snapshot, self: string, lateDeletionAt: string): Patch =>
+  patchNoted({ missed: missedIn(before, self), lateDeletionAt })
+
 export const reviewed = (): Patch => patchNoted({ missed: undefined })
 
 /** Records the `timerAt` of getConvos up to which the device has read the timers. */

@@ -180,6 +180,8 @@ export interface Noted {
   timers?: readonly Timer[]
   /** The `timerAt` of getConvos when the device last read the timers. */
   timersAt?: string
+  /** The last `lateDeletionAt` of getConvos. */
+  lateDeletionAt?: string
   /** Set while the device may lack a deletion or a timer. */
   missed?: Missed
   hasImports?: true

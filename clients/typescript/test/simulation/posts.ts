@@ -15,6 +15,8 @@ export interface Amendment {
   target: Sent
   by: Device
   resolved: boolean
+  /** Whether its device could no longer send. A deletion then leaves the ciphertext on the server. */
+  mayBeLate?: boolean
 }
 
 interface Target {
@@ -42,7 +44,7 @@ const isAuthor = ({ device, message }: Target) => message.sender === device.acco
 
 export function amend(world: World, target: Target, kind: Amendment['kind'], call: (id: string) => Promise<void>) {
   const { device, chat, message, sent } = target
-  const amendment = { kind, target: sent, by: device, resolved: false }
+  const amendment: Amendment = { kind, target: sent, by: device, resolved: false }
   world.amendments.push(amendment)
   const usual = refusals(world, device, chat)
   const asMessage = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
@@ -57,6 +59,7 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
       throw error
     })
     amendment.resolved = true
+    amendment.mayBeLate = chat.info.status === 'removed' || chat.info.status === 'replaced'
   })
 }
 

@@ -21,7 +21,7 @@ export async function timelineProblems(world: World): Promise<string[]> {
       ...compare(world, sent, complete, amendments),
       ...complete.flatMap(view => [...checkEffects(sent, view, lasting, amendments)]),
       ...checkStores(world, sent, shown),
-      ...(lasting.some(a => a.kind === 'delete') ? await checkServer(world, sent) : []),
+      ...(lasting.some(a => a.kind === 'delete' && !a.mayBeLate) ? await checkServer(world, sent) : []),
       ...(await checkFiles(world, sent, complete)),
     )
   }
