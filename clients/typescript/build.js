@@ -73,6 +73,7 @@ await build({
     'test/unifiedpush.test.ts',
     'test/crash-child.ts',
     'test/push-child.ts',
+    'test/store-child.ts',
     'test/bench.ts',
     'test/bench-child.ts',
     'test/bench-catchup-child.ts',

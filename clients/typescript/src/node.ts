@@ -1,7 +1,10 @@
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errno, lock } from './store/lockfile.js'
+import { move } from './store/move.js'
 import type { Store } from './store/store.js'
+
+export { nodeSqlite } from './store/nodesqlite.js'
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {
@@ -45,4 +48,12 @@ export function fileStore(directory: string): Store {
       }
     },
   }
+}
+
+/**
+ * Moves the device of a fileStore into the empty store `to`, and reports whether there was one. Call it before each
+ * open(): it finishes a move that was interrupted, and otherwise does nothing.
+ */
+export function moveFileStore(directory: string, to: Store): Promise<boolean> {
+  return move(directory, fileStore(directory), to)
 }

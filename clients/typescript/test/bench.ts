@@ -1,6 +1,7 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names.
 import { catchup } from './bench-catchup.js'
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
+import { disk } from './bench-disk.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
 import { timeline } from './bench-timeline.js'
@@ -19,6 +20,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   upload,
   timeline,
   catchup,
+  disk,
   page,
   search,
 }

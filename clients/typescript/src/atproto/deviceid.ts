@@ -4,7 +4,7 @@ import { importKey, randomId } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import type { Signer } from '../mls/engine.js'
 import type { Options } from '../model/types.js'
-import { Records, STORE_TIMEOUT_MS, type OpenStore } from '../store/store.js'
+import { openForDevice, Records, STORE_TIMEOUT_MS, type OpenStore } from '../store/store.js'
 
 type StoreOptions = Pick<Options, 'store' | 'storeKey'>
 
@@ -30,7 +30,7 @@ export async function keepDeviceId(options: StoreOptions, beforeFirst: () => Pro
     await records.set('deviceId', id)
     return id
   }
-  const create = () => withRecords(options, () => store.open(), claim)
+  const create = () => withRecords(options, () => openForDevice(store), claim)
   if (!store.sharedName) return create()
   const signal = AbortSignal.timeout(STORE_TIMEOUT_MS)
   // Opening the store would interrupt a tab that has started in the meantime.

@@ -14,10 +14,10 @@ import type { Signer } from '../mls/engine.js'
 import { tsMls } from '../mls/tsmls.js'
 import type { Options } from '../model/types.js'
 import { migrate } from '../state/migrations.js'
-import { STORE_TIMEOUT_MS, type Records } from '../store/store.js'
+import { openForDevice, STORE_TIMEOUT_MS, type Records } from '../store/store.js'
 
 export async function openStore({ store }: Options) {
-  const opening = store.open()
+  const opening = openForDevice(store)
   try {
     return await within(STORE_TIMEOUT_MS, opening)
   } catch (error) {

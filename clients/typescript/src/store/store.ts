@@ -21,8 +21,26 @@ export interface OpenStore {
   get(key: string): Promise<Uint8Array | undefined>
   /** Replaces the value atomically, and resolves when it is durable. */
   set(key: string, value: Uint8Array): Promise<void>
+  /** @internal Like set for each value, but faster. */
+  setAll?(values: [key: string, value: Uint8Array][]): Promise<void>
   delete(key: string): Promise<void>
   close(): Promise<void>
+}
+
+/** The key of a record, never encrypted, that moveFileStore keeps in a store that must not be used. */
+export const MOVING = 'moving'
+
+/** Opens a store for a device. */
+export async function openForDevice(store: Store): Promise<OpenStore> {
+  const opened = await store.open()
+  try {
+    if (!(await opened.get(MOVING))) return opened
+    const advice = 'let moveFileStore() finish, and open the store that it has moved the device to'
+    throw new CatbirdError('StoreFailed', `the store was moved, or its move was interrupted: ${advice}`)
+  } catch (error) {
+    await opened.close()
+    throw error
+  }
 }
 
 /** Returns a store that is lost when the process ends. */

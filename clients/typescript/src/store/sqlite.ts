@@ -1,0 +1,150 @@
+// A store in one SQLite database, over whichever library the app has.
+import { CatbirdError } from '../base/errors.js'
+import type { OpenStore, Store } from './store.js'
+
+export interface SqliteConnection {
+  /** Runs one statement, and returns its rows as objects. A blob is a Uint8Array or an ArrayBuffer. */
+  query(sql: string, parameters: (string | Uint8Array)[]): unknown[] | Promise<unknown[]>
+  close(): unknown
+}
+
+/** Opens a new connection to the database `name`, never a shared one, and creates the file if it is missing. */
+export type SqliteDriver = (name: string) => SqliteConnection | Promise<SqliteConnection>
+
+const WAIT = 'PRAGMA busy_timeout = 30000'
+const LOCK = ['PRAGMA busy_timeout = 0', 'PRAGMA journal_mode = MEMORY', 'BEGIN EXCLUSIVE']
+const SETUP = [
+  WAIT,
+  'PRAGMA page_size = 512',
+  'PRAGMA auto_vacuum = FULL',
+  // A write-ahead log would keep deleted text.
+  'PRAGMA journal_mode = DELETE',
+  'PRAGMA secure_delete = ON',
+  // With FULL, a power loss could bring the journal back, and undo a write whose key was already used.
+  'PRAGMA synchronous = EXTRA',
+  'PRAGMA fullfsync = ON',
+  'CREATE TABLE IF NOT EXISTS catbird (key TEXT PRIMARY KEY, filler BLOB, value BLOB)',
+]
+/** A page of a table holds at most its size less this many bytes of a row. The rest is in overflow pages. */
+const PAGE_OVERHEAD = 35
+
+const says = (error: unknown, text: RegExp) => text.test(String(error))
+
+/** Returns a store in the database `name`. Its lock is a second, empty database, `name`.lock. */
+export function sqliteStore(name: string, driver: SqliteDriver): Store {
+  if (typeof name !== 'string' || name === '' || name === ':memory:' || typeof driver !== 'function')
+    throw new CatbirdError('InvalidRequest', 'sqliteStore() needs the name of a file and a SqliteDriver')
+
+  async function connect(file: string, statements: string[]): Promise<Database> {
+    const db = new Database(await driver(file))
+    await orClose(db, async () => {
+      for (const sql of statements) await db.run(query => query(sql))
+    })
+    return db
+  }
+
+  /** The transaction ends with its process, and does not stop readers of the store. */
+  async function lock() {
+    try {
+      const db = await connect(`${name}.lock`, LOCK)
+      // Some libraries close a connection only when its statements have been collected.
+      return { close: () => db.close('ROLLBACK') }
+    } catch (cause) {
+      if (!says(cause, /database is locked|SQLITE_BUSY/)) throw cause
+      throw new CatbirdError('StoreLocked', `${name} is open elsewhere`, { cause })
+    }
+  }
+
+  async function open() {
+    const held = await lock()
+    const db = await orClose(held, () => connect(name, SETUP))
+    return { db, close: () => db.close().finally(() => held.close()) }
+  }
+
+  return {
+    async open() {
+      const { db, close } = await open()
+      return { ...(await orClose({ close }, () => writerOf(db))), get: key => read(db, key), close }
+    },
+    async openReadOnly() {
+      const db = await connect(name, [WAIT, 'PRAGMA query_only = ON'])
+      const ifEmpty = (error: unknown) => {
+        if (!says(error, /no such table/)) throw error
+        return undefined
+      }
+      return { get: key => read(db, key).catch(ifEmpty), close: () => db.close() }
+    },
+    async wipe() {
+      const { db, close } = await open()
+      await db.run(query => query('DELETE FROM catbird')).finally(close)
+    },
+  }
+}
+
+async function read(db: Database, key: string): Promise<Uint8Array | undefined> {
+  const [row] = await db.run(query => query('SELECT value FROM catbird WHERE key = ?', key))
+  // Some libraries turn an empty blob into NULL.
+  return row ? new Uint8Array((row as { value: ArrayBuffer | null }).value ?? new ArrayBuffer(0)) : undefined
+}
+
+/**
+ * When SQLite moves rows between the pages of a table, it leaves copies that secure_delete never clears. It does clear
+ * overflow pages, so a filler pushes all of each value into those.
+ */
+async function writerOf(db: Database): Promise<Pick<OpenStore, 'set' | 'setAll' | 'delete'>> {
+  const [{ page_size: pageSize }] = (await db.run(query => query('PRAGMA page_size'))) as [{ page_size: number }]
+  const filler = `zeroblob(${String(pageSize - PAGE_OVERHEAD)} - length(?))`
+  // Some libraries bind the whole buffer of a view, so the value is copied.
+  const put = (query: Query, key: string, value: Uint8Array) =>
+    query(`REPLACE INTO catbird VALUES (?, ${filler}, ?)`, key, key, new Uint8Array(value))
+  return {
+    async set(key, value) {
+      await db.run(query => put(query, key, value))
+    },
+    async delete(key) {
+      await db.run(query => query('DELETE FROM catbird WHERE key = ?', key))
+    },
+    setAll: values =>
+      db.run(async query => {
+        await query('BEGIN IMMEDIATE')
+        try {
+          for (const [key, value] of values) await put(query, key, value)
+          await query('COMMIT')
+        } catch (error) {
+          await query('ROLLBACK').catch(() => undefined) // SQLite may have done that itself.
+          throw error
+        }
+      }),
+  }
+}
+
+async function orClose<T>(opened: { close(): Promise<void> }, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work()
+  } catch (error) {
+    await opened.close().catch(() => undefined)
+    throw error
+  }
+}
+
+type Query = (sql: string, ...parameters: (string | Uint8Array)[]) => Promise<unknown[]>
+
+/** Uses a connection for one thing at a time: a write is not committed while another statement is active. */
+class Database {
+  #last: Promise<unknown> = Promise.resolve()
+  #closed?: Promise<unknown>
+
+  constructor(private readonly connection: SqliteConnection) {}
+
+  run<T>(work: (query: Query) => T | Promise<T>): Promise<T> {
+    if (this.#closed) return Promise.reject(new CatbirdError('Closed', 'the store is closed'))
+    const result = this.#last.then(() => work(async (sql, ...parameters) => this.connection.query(sql, parameters)))
+    this.#last = result.catch(() => undefined)
+    return result
+  }
+
+  async close(lastSql?: string): Promise<void> {
+    this.#closed ??= this.run(async query => lastSql && query(lastSql)).finally(() => this.connection.close())
+    await this.#closed
+  }
+}
