@@ -99,6 +99,18 @@ var jobSteps = []step{
 		check(w.T, w.sendDirectly(w.Context(), idle, 2*week, 0))
 		w.measure(func(ctx context.Context) error { return w.cleanUp(ctx, time.Hour) })
 	}},
+	{"cleaner.run: with an absent device", convos, func(w *world) {
+		w.age(bob)
+		w.measure(func(ctx context.Context) error { return w.cleanUp(ctx, time.Hour) })
+	}},
+	{"createSession: of a device that returns", convos, func(w *world) {
+		present := func() int { return len(must(w.store.PresentDevices(w.Context(), []string{bob}))) }
+		before := present()
+		w.measure(func(ctx context.Context) error { return errorOf(w.client("phone").As(bob).GetEpoch(ctx, live)) })
+		if present() != before+1 {
+			w.Fatal("the device has not returned")
+		}
+	}},
 	call("eraser.Run: one window of a log", members, func(ctx context.Context, w *world) error {
 		from := int64(100 + 20*w.round)
 		return errors.Join(w.store.EraseMessages(ctx, persistence.SentRange{Convo: live, Sender: bob, From: from, To: from + 20}),

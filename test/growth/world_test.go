@@ -76,8 +76,9 @@ type world struct {
 	node    *harness.Node
 	api     *catbird.Client
 	admin   *admin.Client
-	erased  chan struct{} // receives when the node has erased an account
-	collect func() cost   // returns the cost since its last call
+	erased  chan struct{}    // receives when the node has erased an account
+	collect func() cost      // returns the cost since its last call
+	age     func(did string) // makes an account's phone look as if it was not seen for years
 
 	round  int
 	report string // the id of the newest one
@@ -93,6 +94,11 @@ var databases = []struct {
 func startSQLite(t *testing.T, s size, dir string) *world {
 	w := start(t, s, harness.DataDir(dir))
 	w.collect = func() cost { return cost{"": must(w.store.(*sqlite.Store).PagesRead(t.Context()))} }
+	w.age = func(did string) {
+		db := must(sql.Open("sqlite", filepath.Join(dir, server.EmbeddedFile)+"?_pragma=busy_timeout(10000)"))
+		defer db.Close()
+		must(db.ExecContext(t.Context(), "UPDATE catbird_devices SET last_seen_at = ? WHERE did = ? AND id = 'phone'", time.Now().AddDate(-2, 0, 0).UnixMicro(), did))
+	}
 	return w
 }
 
@@ -107,6 +113,9 @@ func startPostgres(t *testing.T, s size, dir string) *world {
 	must(db.Exec(t.Context(), "VACUUM ANALYZE"))
 	// With one connection in each pool, the first round fills all caches of the catalog.
 	w := start(t, s, harness.Postgres(postgres.URL()), harness.DataDir(t.TempDir()), func(c *config.Config) { c.Database.MaxConnections = 3 })
+	w.age = func(did string) {
+		must(db.Exec(t.Context(), "UPDATE catbird_devices SET last_seen_at = $1 WHERE did = $2 AND id = 'phone'", time.Now().AddDate(-2, 0, 0), did))
+	}
 	var before cost // a reset would change the texts of statements, which are normalized only when they are prepared
 	w.collect = func() cost {
 		now, since := cost{}, cost{}
