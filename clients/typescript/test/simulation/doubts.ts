@@ -7,7 +7,7 @@ import type { World } from './world.js'
 export const REASONS = {
   restore: 'the database or the store has gone back to a copy',
   accomplice: 'a hostile member has added somebody',
-  deletedKey: 'the signer was reported stolen, or has lost its record',
+  deletedKey: 'the signer was reported stolen, has lost its record, or has deleted its account',
   expiry: 'commits have expired before the device read them',
   refusedRemoval: 'the user has taken away a member or a role, and the server has not stored that',
   absence: 'members or roles were granted while the account was out of the group',
@@ -60,6 +60,7 @@ function whyDoubted(world: World, device: Device, chat: Conversation, did?: stri
   const grants = all.filter(grant => grant.at <= last)
 
   if (grants.some(grant => ledger.hasLostKey(grant.device))) return 'deletedKey'
+  if (convos.some(convo => ledger.hasErasedFounder(convo))) return 'deletedKey'
   if (ledger.causes.some(cause => cause.kind === 'expiry' && convos.includes(cause.convo))) return 'expiry'
   if (ledger.removals.some(r => r.device === device.name && convos.includes(r.convo) && !r.done))
     return 'refusedRemoval'

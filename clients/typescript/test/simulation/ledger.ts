@@ -61,7 +61,7 @@ export type Cause =
   | { kind: 'rollback'; device: string; at: number }
   | { kind: 'absence' | 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'outage'; account: string }
-  | { kind: 'replace' | 'unfinishedDeletion'; convo: string }
+  | { kind: 'replace' | 'unfinishedDeletion' | 'erasedFounder'; convo: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
 
 /** What one device has of one conversation at the end. */
@@ -117,6 +117,11 @@ export class Ledger {
   /** Reports whether the key of the device, or without one of any device, was deleted instead of retired. */
   hasLostKey(device?: string): boolean {
     return this.#befell('removedDevice', device) || this.#befell('deletedRecord', device)
+  }
+
+  /** An account that is deleted takes the records of its keys with it. */
+  hasErasedFounder(convo: string): boolean {
+    return this.#causes('erasedFounder').some(cause => cause.convo === convo)
   }
 
   /** Reports whether the device has shown its user something as unconfirmed during a call. */
@@ -284,7 +289,7 @@ export class Ledger {
       case 'undecryptable':
         return restored || this.#befell('rollback', view.device) || this.#befell('rollback', sender?.device)
       case 'untrusted':
-        return this.hasLostKey(sender?.device)
+        return this.hasLostKey(sender?.device) || (!sender && this.hasErasedFounder(view.convo))
       case 'unverified':
         return outage(sender?.account)
       case 'withheld':

@@ -104,6 +104,7 @@ function* erasedAuthor(world: World, random: Random): Steps {
     if (!chat || !id) return
     await chat.delete(id)
     guests.set(guest, { convo: chat.id, text })
+    world.ledger.causes.push({ kind: 'erasedFounder', convo: chat.id })
     await client?.deleteAccount()
     while (!(await world.cluster.call(guest.did, 'createSession', {}).catch(() => false))) await sleep(WAIT_MS)
   }
