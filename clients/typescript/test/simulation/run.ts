@@ -176,7 +176,10 @@ async function removeFrom(world: World, id: string, { accounts }: Hostile): Prom
   }
   // A plain group may be broken for good. Mallory stays in a protected one if she has succeeded the last admin.
   if (chat.info.protected) return
-  if (!world.groups.has(id)) world.addGroup(id, device, [], world.ledger.now())
+  // The ledger does not know the successor from a call that was interrupted.
+  const listed = [...new Set(members.map(({ account }) => account))]
+  const deviceless = world.accounts.filter(account => world.devicesOf(account).length === 0)
+  if (!world.groups.has(id)) world.addGroup(id, device, listed, world.ledger.now(), deviceless)
   void replaceGroup(
     world,
     device,

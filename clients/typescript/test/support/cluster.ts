@@ -81,11 +81,13 @@ export class Cluster extends DevServer {
     const isQuery = /^(get|list)/.test(method)
     const url = `${this.url}/xrpc/blue.catbird.mls.${method}?${isQuery ? new URLSearchParams({ ...input }) : ''}`
     const body = isQuery ? undefined : JSON.stringify({ ...input, idempotencyKey: crypto.randomUUID() })
-    const headers = { authorization: `Bearer ${await this.token(did)}` }
-    for (;;) {
+    for (let renewals = 0; ;) {
+      const headers = { authorization: `Bearer ${await this.token(did)}` }
       const response = await fetch(url, { method: isQuery ? 'GET' : 'POST', headers, body })
       const text = await response.text()
       if (response.ok) return JSON.parse(text)
+      // A device of the account may have signed out between the token and the request.
+      if (text.includes('"ExpiredToken"') && renewals++ < 3) continue
       if (response.status <= 500) throw new Error(`${method}: ${text}`)
     }
   }
