@@ -43,11 +43,16 @@ function isMemberSince(world: World, { account }: Device, { convo, from }: Sent)
   return period?.member === true && period.from < from
 }
 
-/** A device that has only imported a message has missed what happened between the export and its joining. */
+/**
+ * A device that has only imported a message has missed what happened between the export and its joining. An edit can
+ * also be in the gap of a successor.
+ */
 const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
   isMemberSince(world, device, sent) &&
   hasReceived(device, sent) &&
-  device.gaps(sent.convo).every(gap => gap.reason === 'newDevice')
+  (device.client?.conversations() ?? [])
+    .filter(({ id }) => world.consent.lineage(id).includes(sent.convo))
+    .every(({ id }) => device.gaps(id).every(gap => gap.reason === 'newDevice'))
 
 /** After a restore, a change lasts only if its device could repeat it. */
 export function isLasting(world: World, { by, target }: Amendment): boolean {
