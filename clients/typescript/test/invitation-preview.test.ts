@@ -6,13 +6,12 @@ import { copyableStore, identity, methodOf, open, reaches, shiftClock, storedTex
 
 const PATIENCE_MS = 60_000
 
+type Edit = (method: string | undefined, body: Record<string, unknown>) => void
+
 /** Alice has started a direct chat. Bob's requests and lookups are recorded. */
 async function request(t: TestContext, aliceOptions: Partial<Options> = {}) {
   const [store, calls] = [copyableStore(), new Array<string | undefined>()]
-  const network = {
-    isDown: false,
-    edit: (_method: string | undefined, _body: Record<string, unknown>): unknown => undefined,
-  }
+  const network: { isDown: boolean; edit?: Edit } = { isDown: false }
   const bobOptions: Partial<Options> = {
     store,
     identity: {
@@ -27,7 +26,7 @@ async function request(t: TestContext, aliceOptions: Partial<Options> = {}) {
       calls.push(methodOf(url))
       const response = await fetch(url, init)
       const body = (await response.json()) as Record<string, unknown>
-      network.edit(methodOf(url), body)
+      network.edit?.(methodOf(url), body)
       return Response.json(body, { status: response.status, headers: { 'x-request-id': 'edited' } })
     },
   }
