@@ -52,7 +52,8 @@ async function write(page: Page, id: string, all: (readonly [string, Uint8Array]
 async function fill(page: Page, id: string): Promise<string[]> {
   const stored = await exchange(page, [], `conversation/${id}`)
   const values = new Map<string, Uint8Array>(stored.map(([key, text]) => [key, Buffer.from(text, 'latin1')]))
-  receive(values, id, MESSAGES)
+  // The server's log lacks these messages, so the app could never mark those of another sender as read.
+  receive(values, id, MESSAGES, await page.evaluate(() => me.did))
   const pages = Array.from({ length: Math.ceil(MESSAGES / PAGE) }, (_, n) => {
     const items = Array.from({ length: PAGE }, (_, i) => values.get(`message/${id}/${n * PAGE + i}`) ?? []).flat()
     return [`messages/${id}/${n}`, encode(items.map(item => decode(item)))] as const
@@ -121,7 +122,8 @@ export async function search(): Promise<void> {
     await page.evaluate(() => me.close())
     const pages = await fill(page, id)
     await report(page, 'together')
-    await write(page, id, pages.map(key => [key, new Uint8Array()]))
+    const deletions = pages.map(key => [key, new Uint8Array()] as const)
+    await write(page, id, deletions)
     await report(page, 'one at a time')
   } finally {
     await browser.close()

@@ -14,15 +14,14 @@ const TARGET = 2
 
 type Origin = 'received' | 'imported'
 
-function message(convoId: string, seq: number): Archived {
-  const sender = `did:plc:${'a'.repeat(24)}`
+function message(convoId: string, seq: number, sender = `did:plc:${'a'.repeat(24)}`): Archived {
   const { data } = composeMessage({ did: sender, convoId }, { text: `message ${String(seq)} of the benchmark` })
   return { seq, sender, deviceId: 'phone', createdAt: new Date(1e12 + seq * 1000).toISOString(), data, typed: true }
 }
 
 /** Writes messages as the device would have received them, which is much faster than sending them. */
-export function receive(values: Map<string, Uint8Array>, id: string, count: number): void {
-  for (let i = 0; i < count; i++) values.set(`message/${id}/${String(i)}`, encode(message(id, i + 1)).slice())
+export function receive(values: Map<string, Uint8Array>, id: string, count: number, sender?: string): void {
+  for (let i = 0; i < count; i++) values.set(`message/${id}/${String(i)}`, encode(message(id, i + 1, sender)).slice())
   const head = decode(values.get(`conversation/${id}`) ?? []) as {
     inline: [string, Uint8Array][]
     slots: Record<string, number>
