@@ -90,7 +90,7 @@ cc:
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
 	test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
-	soak
+	test-phones test-runtimes soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
 .PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
@@ -164,6 +164,15 @@ test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKI
 
 test-unifiedpush: client-js demo-race ## Test Web Push with ntfy as a UnifiedPush server (needs ntfy or micromamba)
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush
+
+.PHONY: test-phones test-runtimes
+test-phones: client-js demo-race ## Test the TypeScript client in Hermes, bundled by Metro for React Native and Expo (installs them into .tools/phones)
+	@sh clients/typescript/test/phones/install.sh phones
+	@$(WITH_DEMO) $(NPM) run --silent test:phones
+
+test-runtimes: client-js demo-race ## Test the TypeScript client in Bun and Deno (installs them into .tools/runtimes)
+	@sh clients/typescript/test/phones/install.sh runtimes
+	@$(WITH_DEMO) $(NPM) run --silent test:runtimes
 
 test-simulation: client ## Check that clients lose no message under random faults, with 200 seeds (SEED=7 or SEED=1-20: only those)
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo

@@ -71,6 +71,8 @@ await build({
     'test/pds/all.ts',
     'test/pds/main.ts',
     'test/unifiedpush.test.ts',
+    'test/phones/phones.test.ts',
+    'test/phones/runtimes.test.ts',
     'test/crash-child.ts',
     'test/push-child.ts',
     'test/store-child.ts',

@@ -11,6 +11,7 @@ import { Reader } from './push/reader.js'
 import { ReadOnlyApi } from './push/readonlyapi.js'
 import type { OpenStore } from './store/store.js'
 
+export { decryptPush, newPushReceiver, type PushReceiver } from './push/encryption.js'
 export { readPerson } from './push/person.js'
 export { parsePush, type Push } from './push/payload.js'
 

@@ -11,27 +11,48 @@ const CONNECT_TIMEOUT_MS = 20_000
 const SILENCE_TIMEOUT_MS = 120_000
 const MISSED_HEARTBEATS = 2.5
 
-/** Delivers live events until the lifetime ends, and reconnects with backoff. */
-export async function subscribe(context: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
-  const { lifetime, registration } = context
-  for (let failures = 0; !lifetime.reason; failures++) {
-    try {
-      // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
-      await registration.check(2)
-      await connect(context, event => {
-        if (event.kind === 'ready') failures = 0
-        if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
-        onEvent(event)
-      })
-    } catch (error) {
-      context.report(error)
+/** The connection for live events. */
+export class Subscription {
+  /** Resolves when the current attempt, or the pause after it, must end. */
+  #restart = new Deferred<'restart'>()
+
+  constructor(private readonly context: WorkerContext) {}
+
+  /** Delivers live events until the lifetime ends, and reconnects with backoff. */
+  async run(onEvent: (event: ServerEvent) => void): Promise<void> {
+    const { context } = this
+    const { lifetime, registration } = context
+    for (let failures = 0; !lifetime.reason; failures++) {
+      const restart = (this.#restart = new Deferred()).promise
+      try {
+        // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
+        if ((await Promise.race([registration.check(2), restart])) !== 'restart')
+          await connect(context, restart, event => {
+            if (event.kind === 'ready') failures = 0
+            if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
+            onEvent(event)
+          })
+      } catch (error) {
+        context.report(error)
+      }
+      onEvent({ kind: 'disconnected' })
+      // A network that has just returned may still refuse the first attempt, so the backoff starts over.
+      if (await Promise.race([lifetime.sleep(backoff(failures + 2)), restart])) failures = -1
     }
-    onEvent({ kind: 'disconnected' })
-    await lifetime.sleep(backoff(failures + 2))
+  }
+
+  /** Drops the connection, and connects without a pause. */
+  restart(): void {
+    this.context.api.pace.noteSuccess()
+    this.#restart.resolve('restart')
   }
 }
 
-async function connect({ api, lifetime }: WorkerContext, onEvent: (event: ServerEvent) => void): Promise<void> {
+async function connect(
+  { api, lifetime }: WorkerContext,
+  restart: Promise<unknown>,
+  onEvent: (event: ServerEvent) => void,
+): Promise<void> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
   const query = 'heartbeat=true&devices=true&bookmarks=true&preferences=true'
   const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?${query}`
@@ -54,7 +75,7 @@ async function connect({ api, lifetime }: WorkerContext, onEvent: (event: Server
   }
   globalThis.addEventListener?.('offline', end)
   try {
-    await lifetime.during(() => ended.promise, end)
+    await lifetime.during(() => Promise.race([ended.promise, restart]), end)
   } finally {
     globalThis.removeEventListener?.('offline', end)
     clearTimeout(timer)

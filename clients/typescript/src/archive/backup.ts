@@ -1,4 +1,5 @@
 // An archive as a file, under a recovery code.
+import { readBinary } from '../base/binary.js'
 import { equal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
@@ -76,7 +77,7 @@ async function* readSource(source: ArchiveSource, offset: number, signal?: Abort
   } else if (source instanceof Blob) {
     // The stream of a Blob may read ahead without a limit.
     for (let at = offset; at < source.size; at += SLICE_BYTES)
-      yield new Uint8Array(await abortable(source.slice(at, at + SLICE_BYTES).arrayBuffer(), signal))
+      yield await abortable(readBinary(source.slice(at, at + SLICE_BYTES)), signal)
   } else if (typeof source === 'function') {
     let skip = offset
     for await (const chunk of chunksOf(await abortable(Promise.resolve(source()), signal), signal)) {

@@ -1,4 +1,5 @@
 // The kept files in an archive. They follow their messages, one piece in each frame.
+import { toBinary } from '../base/binary.js'
 import { equal } from '../base/bytes.js'
 import type { Catbird } from '../client/catbird.js'
 import { meaningOf } from '../content/meaning.js'
@@ -6,6 +7,7 @@ import { countPieces, nameOf, PIECE_BYTES, uploadsIn, type FileRef } from '../fi
 import { digest } from '../files/transfer.js'
 import type { Archived } from '../timeline/types.js'
 import type { FileRecord } from './records.js'
+import { concat } from './streams.js'
 
 /** The files that are left of the latest messages, and the piece at which the first of them continues. */
 export interface FilesLeft {
@@ -45,9 +47,9 @@ export class FileImport {
     if (!endsFile(record)) return
     this.#file = undefined
     const { convoId, sha256, size } = record
-    const bytes = new Blob(file.pieces.splice(0))
+    const bytes = concat(file.pieces.splice(0))
     // The other device may have damaged its copy. The file can then still be downloaded.
-    if (equal(await digest(new Uint8Array(await bytes.arrayBuffer())), sha256))
-      await this.me.link.call('keepFile', { convoId, sha256, size }, bytes, 0)
+    if (equal(await digest(bytes), sha256))
+      await this.me.link.call('keepFile', { convoId, sha256, size }, toBinary(bytes), 0)
   }
 }

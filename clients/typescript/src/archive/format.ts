@@ -5,7 +5,8 @@ import { hkdf } from '@noble/hashes/hkdf.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { equal, importKey, seal, toUtf8, unseal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import { concat, transform, type ByteReader } from './streams.js'
+import { gunzip, gzip } from './gzip.js'
+import { concat, type ByteReader } from './streams.js'
 
 const MAGIC = toUtf8('catbird-history')
 const VERSION = 1
@@ -52,7 +53,7 @@ export class Container {
   /** Each call uses a random nonce, so a writer that resumes may give an index other content than before. */
   async writeFrame(index: number, record: unknown): Promise<Uint8Array> {
     const plain = encode(record, { ignoreUndefined: true })
-    const compressed = await transform(plain, new CompressionStream('gzip'), MAX_FRAME_BYTES)
+    const compressed = await gzip(plain, MAX_FRAME_BYTES)
     const sealed = await seal(this.key, String(index), compressed)
     const frame = concat([new Uint8Array(4), sealed])
     new DataView(frame.buffer).setUint32(0, sealed.length)
@@ -70,7 +71,7 @@ export class Container {
     if (sealed.length < length) throw truncated()
     try {
       const compressed = await unseal(this.key, String(index), sealed)
-      const plain = await transform(compressed, new DecompressionStream('gzip'), MAX_FRAME_BYTES)
+      const plain = await gunzip(compressed, MAX_FRAME_BYTES)
       return { record: decode(plain), size: 4 + length }
     } catch (cause) {
       throw damaged(problem, cause)

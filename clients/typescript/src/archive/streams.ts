@@ -41,20 +41,6 @@ export async function* chunksOf(stream: ReadableStream<Uint8Array>, signal?: Abo
   }
 }
 
-/** Compresses or decompresses. Throws if the result has more than `maxBytes`. */
-export async function transform(bytes: Uint8Array, stream: GenericTransformStream, maxBytes: number) {
-  const writer = (stream.writable as WritableStream<Uint8Array>).getWriter()
-  Promise.all([writer.write(bytes), writer.close()]).catch(() => undefined) // The reader gets the same error.
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of chunksOf(stream.readable as ReadableStream<Uint8Array>)) {
-    length += chunk.length
-    if (length > maxBytes) throw new Error(`more than ${String(maxBytes)} bytes`)
-    chunks.push(chunk)
-  }
-  return concat(chunks)
-}
-
 /** Reads exact numbers of bytes from chunks of any size. */
 export class ByteReader {
   readonly #chunks: AsyncIterator<Uint8Array>

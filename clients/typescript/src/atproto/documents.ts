@@ -1,4 +1,5 @@
 import { CatbirdError } from '../base/errors.js'
+import { checkPlatform } from '../base/platform.js'
 import { trim } from '../model/input.js'
 import { checkAddresses, isLoopback, isPermitted, type Allowed } from './addresses.js'
 import type { RepositoryOptions } from './repository.js'
@@ -50,6 +51,7 @@ export class Documents {
     fetch,
     ...rest
   }: Omit<RepositoryOptions, 'putRecord'>) {
+    checkPlatform({ fetch })
     this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
     this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate !== false }
     this.#fetch = fetch

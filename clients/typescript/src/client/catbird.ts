@@ -162,6 +162,14 @@ export class Catbird {
     return this.#online
   }
 
+  /**
+   * Replaces the connection at once, and then catches up. Call it when the app returns to the foreground or the network
+   * changes, because a broken connection otherwise goes unnoticed for a while. It does nothing on a closed client.
+   */
+  reconnect(): void {
+    this.#backend.call('reconnect').catch(() => undefined)
+  }
+
   /** Returns all conversations in the store, including removed and replaced ones. */
   conversations(): Conversation[] {
     return [...this.#conversations.values()]

@@ -1,6 +1,7 @@
 import { CallOrder } from '../atproto/callorder.js'
 import type { Handles } from '../atproto/handles.js'
 import { Deferred } from '../base/async.js'
+import { hasBinaryBlobs } from '../base/binary.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import {
@@ -14,7 +15,15 @@ import {
   type Draft,
 } from '../content/compose.js'
 import type { Backend } from '../device/operations.js'
-import { discardUpload, download, stage, upload, type FileLink, type UploadOptions } from '../files/files.js'
+import {
+  discardUpload,
+  download,
+  downloadBytes,
+  stage,
+  upload,
+  type FileLink,
+  type UploadOptions,
+} from '../files/files.js'
 import type { FileRef } from '../files/ref.js'
 import type { TransferOptions } from '../files/transfer.js'
 import {
@@ -141,7 +150,8 @@ export class Conversation {
    */
   async forward(id: string, to: Conversation, options: WriteOptions & { id?: string } = {}): Promise<string> {
     if (!(to instanceof Conversation)) throw new CatbirdError('InvalidRequest', 'forward() needs a conversation')
-    return to.post(await copyOf(await this.entry(id), file => this.download(file)), options)
+    const read = (file: Attachment) => (hasBinaryBlobs() ? this.download(file) : this.downloadBytes(file))
+    return to.post(await copyOf(await this.entry(id), read), options)
   }
 
   /** Replaces the text of one of your messages. Its files stay. */
@@ -312,6 +322,11 @@ export class Conversation {
   /** Returns a file of a message from the device, or else fetches and keeps it. It never fetches a foreign URL. */
   download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
     return download(this.#owner.link, file, options)
+  }
+
+  /** Like download(), but returns bytes. Use it in React Native, whose Blob cannot hold a file. */
+  downloadBytes(file: Attachment, options: TransferOptions = {}): Promise<Uint8Array<ArrayBuffer>> {
+    return downloadBytes(this.#owner.link, file, options)
   }
 
   /** Returns what the files of the conversation and its predecessors take on this device. */

@@ -1,3 +1,4 @@
+import type { Binary } from '../base/binary.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
 import { preparePicture } from '../media/prepare.js'
@@ -12,7 +13,7 @@ const PICTURE = /^image\/(png|jpeg|gif|webp|avif)$/
  */
 export async function copyOf(
   entry: MessageEntry | undefined,
-  download: (file: Attachment) => Promise<Blob>,
+  download: (file: Attachment) => Promise<Binary>,
 ): Promise<Draft> {
   if (!entry || entry.deleted) throw new CatbirdError('MessageNotFound', 'the message is gone, or not on this device')
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
@@ -22,7 +23,7 @@ export async function copyOf(
 }
 
 /** A picture without a preview, as from a bot or an earlier release, still has its metadata. Only browsers remove it. */
-async function copyFile(file: Attachment, data: Blob): Promise<NewFile> {
+async function copyFile(file: Attachment, data: Binary): Promise<NewFile> {
   const isOriginal = !file.preview && PICTURE.test(file.type) && typeof OffscreenCanvas === 'function'
-  return { ...file, ...(isOriginal ? await preparePicture(data) : { data }) }
+  return { ...file, ...(isOriginal && data instanceof Blob ? await preparePicture(data) : { data }) }
 }

@@ -105,7 +105,7 @@ export const nextOrder = ({ edits = [] }: MessageRow, now: number) =>
  * each follows the edits that the server received before it.
  */
 export function inOrder<Edit extends Pick<Source, 'at' | 'seq' | 'signed'>>(edits: Edit[]): Edit[] {
-  const byTime = edits.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
+  const byTime = [...edits].sort((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
   let highest = 0
   const ranked = byTime.map(edit => {
     highest = Math.max(highest, edit.signed?.order ?? 0)

@@ -1,10 +1,11 @@
 import type { WorkerContext } from '../account/context.js'
 import { findReachable } from '../account/invitees.js'
-import { subscribe, type ServerEvent } from '../account/subscription.js'
+import { Subscription, type ServerEvent } from '../account/subscription.js'
 import { WebPush } from '../account/webpush.js'
 import { listBlocks } from '../api/blocks.js'
 import type { Input } from '../api/http.js'
 import { Deferred, Lifetime, within } from '../base/async.js'
+import type { Binary } from '../base/binary.js'
 import { importKey } from '../base/bytes.js'
 import { CatbirdError, forApp, hasCode, toData, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
@@ -44,6 +45,7 @@ export class Device implements Operations, Backend {
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
   readonly #push: WebPush
+  readonly #subscription: Subscription
   #closed?: Promise<void>
   /** The conversation whose timeline was read last. */
   #shown?: string
@@ -61,6 +63,7 @@ export class Device implements Operations, Backend {
     this.#keeper = new Keeper(context, this.#timelines.follower)
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#push = new WebPush(context, renewPush)
+    this.#subscription = new Subscription(context)
   }
 
   static async open(options: Options, emit: (event: DeviceEvent) => void): Promise<Device> {
@@ -109,6 +112,10 @@ export class Device implements Operations, Backend {
     for (const { id: convoId } of this.#actors.all()) this.context.emit({ kind: 'timeline', convoId })
     this.context.emit({ kind: 'online', online: this.context.online })
     this.context.emit({ kind: 'signedOut', signedOut: this.context.api.session.signedOut })
+  }
+
+  async reconnect() {
+    this.#subscription.restart()
   }
 
   change(convoId: string, change: Change) {
@@ -261,7 +268,7 @@ export class Device implements Operations, Backend {
     await this.context.api.call('deleteUpload', input)
   }
 
-  keepFile(file: FileRef, bytes: Blob, reserveMs: number) {
+  keepFile(file: FileRef, bytes: Binary, reserveMs: number) {
     return this.#keeper.keep(file, bytes, reserveMs)
   }
 
@@ -416,7 +423,7 @@ export class Device implements Operations, Backend {
     this.context.connecting = within(CONNECT_PATIENCE_MS, this.#connected.promise, () => undefined).then(() => {
       this.context.connecting = undefined
     })
-    void subscribe(this.context, event => this.#receive(event))
+    void this.#subscription.run(event => this.#receive(event))
     registration.repairRecord.wake()
     registration.withdrawals.task.wake()
     registration.expiry.wake()

@@ -1,5 +1,6 @@
 import type { Context } from '../account/context.js'
 import { backoff, Task } from '../base/async.js'
+import { readBinary, type Binary } from '../base/binary.js'
 import { equal } from '../base/bytes.js'
 import { hasCode, toError } from '../base/errors.js'
 import { damaged } from '../files/exchange.js'
@@ -64,12 +65,11 @@ export class Keeper {
   }
 
   /** Stores bytes that the caller has verified. */
-  async keep(file: FileRef, bytes: Blob, reserveMs: number): Promise<void> {
+  async keep(file: FileRef, bytes: Binary, reserveMs: number): Promise<void> {
     const history = this.follower.histories.get(file.convoId)
     if (!history) return
     await this.#indexed(history)
-    const source: Source = async index =>
-      new Uint8Array(await bytes.slice(index * PIECE_BYTES, (index + 1) * PIECE_BYTES).arrayBuffer())
+    const source: Source = index => readBinary(bytes.slice(index * PIECE_BYTES, (index + 1) * PIECE_BYTES))
     await this.#write(file, source, reserveMs)
   }
 

@@ -62,12 +62,13 @@ async function watch<T>(outer: Exchange, patience: number, work: (exchange: Exch
 
 /** Sends the bytes, and returns the status of the response. */
 export function put(exchange: Exchange, headers: Headers, bytes: Uint8Array<ArrayBuffer>): Promise<number> {
-  // In browsers, only XMLHttpRequest reports the progress of an upload.
+  // In browsers and React Native, only XMLHttpRequest reports the progress of an upload.
   if (!exchange.fetch && typeof XMLHttpRequest === 'function')
     return watch(exchange, SILENCE_TIMEOUT_MS, inner => putWithXhr(inner, headers, bytes))
   // S3 needs the length, which browsers do not allow for a stream.
   const length = { 'content-length': String(bytes.length) }
-  const streamed = new Request(exchange.url, { headers: length }).headers.has('content-length')
+  const probe = new Request(exchange.url, { headers: length })
+  const streamed = 'body' in probe && probe.headers.has('content-length') // React Native's requests have no streams.
   const patience = SILENCE_TIMEOUT_MS + (streamed ? 0 : bytes.length / UPLOAD_BYTES_PER_MS)
   return watch(exchange, patience, async ({ url, fetch = globalThis.fetch, signal, onProgress }) => {
     const content = streamed

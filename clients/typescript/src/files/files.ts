@@ -1,5 +1,6 @@
 // The calling tab's side of files: it encrypts, transfers, verifies and decrypts them, and the device keeps them.
 import { within } from '../base/async.js'
+import { copyToBinary, hasBinaryBlobs, readBinary, sizeOf, toBinary, type Binary } from '../base/binary.js'
 import { equal, importKey } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { checkAppearance } from '../content/appearance.js'
@@ -28,7 +29,7 @@ export interface UploadOptions extends TransferOptions, Omit<NewFile, 'data'> {}
 /** The operations of a device that concern kept files. Each can be repeated safely. */
 export interface FileOperations {
   /** Keeps verified ciphertext if a message has it, or else for `reserveMs`. Throws StoreFull. */
-  keepFile(file: FileRef, bytes: Blob, reserveMs: number): Promise<void>
+  keepFile(file: FileRef, bytes: Binary, reserveMs: number): Promise<void>
   /** Returns a piece of a kept file. With `claim`, the caller downloads the file if it is missing. */
   readFile(file: FileRef, index: number, claim: boolean): Promise<Uint8Array | undefined>
   /** Removes reserved files, unless a message has them by now. */
@@ -49,7 +50,7 @@ export interface FileLink extends Link {
 }
 
 /** A file whose arguments are checked. */
-type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & Appearance & { blob: Blob }
+type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & Appearance & { content: Binary }
 
 export async function upload(
   link: FileLink,
@@ -63,7 +64,7 @@ export async function upload(
   signal?.throwIfAborted()
   const { file, ref, bytes } = await encrypt(convoId, checked)
   const id = await putBytes(link, bytes, { ...forPlaintext(options), convoId, sha256: ref.sha256, patient: true })
-  await link.call('keepFile', ref, new Blob([bytes]), UPLOADED_MS).catch(ignore('StoreFull'))
+  await link.call('keepFile', ref, toBinary(bytes), UPLOADED_MS).catch(ignore('StoreFull'))
   return { ...file, url: fileUrl(convoId, id) }
 }
 
@@ -76,18 +77,26 @@ export function stage(link: FileLink, convoId: string, files: (NewFile | Attachm
   const store = async (checked: Checked) => {
     const { file, ref, bytes } = await encrypt(convoId, checked)
     reserved.push(ref)
-    await link.call('keepFile', ref, new Blob([bytes]), STAGED_MS)
+    await link.call('keepFile', ref, toBinary(bytes), STAGED_MS)
     return file
   }
   return link.staging.run(async () => {
     const staged: Attachment[] = []
-    for (const file of all) if ('blob' in file) await checkSize(link, convoId, file)
-    for (const file of all) staged.push('blob' in file ? await store(file) : file)
+    for (const file of all) if ('content' in file) await checkSize(link, convoId, file)
+    for (const file of all) staged.push('content' in file ? await store(file) : file)
     return staged
   })
 }
 
 export async function download(link: FileLink, file: Attachment, options: TransferOptions): Promise<Blob> {
+  if (!hasBinaryBlobs())
+    throw new CatbirdError('PlatformUnsupported', "React Native's Blob cannot hold a file: call downloadBytes()")
+  const bytes = await downloadBytes(link, file, options)
+  const type = mediaType(file.type)
+  return new Blob([bytes], { type: PASSIVE_TYPE.test(type) ? type : BINARY })
+}
+
+export async function downloadBytes(link: FileLink, file: Attachment, options: TransferOptions) {
   placeOf(file)
   const upload = uploadOf(file)
   if (!upload) throw damaged('has no usable hash')
@@ -99,10 +108,9 @@ export async function download(link: FileLink, file: Attachment, options: Transf
     throw damaged('cannot be decrypted with the key in its message')
   })
   if (kept) queueMicrotask(() => options.onProgress?.(file.size, file.size))
-  else await link.call('keepFile', upload, new Blob([bytes]), 0).catch(ignore('StoreFull'))
+  else await link.call('keepFile', upload, toBinary(bytes), 0).catch(ignore('StoreFull'))
   options.signal?.throwIfAborted()
-  const type = mediaType(file.type)
-  return new Blob([plaintext], { type: PASSIVE_TYPE.test(type) ? type : BINARY })
+  return new Uint8Array(plaintext)
 }
 
 export async function discardUpload(link: FileLink, file: Attachment): Promise<void> {
@@ -123,30 +131,32 @@ async function readKept(link: FileLink, file: FileRef, { signal }: TransferOptio
 }
 
 function check({ data, name, type, description, ...appearance }: NewFile): Checked {
-  const blob = checkFile(data)
-  if (blob.size > MAX_BYTES - TAG_BYTES) throw new CatbirdError('UploadTooLarge', 'a file must be smaller than 2 GiB')
+  const content = checkFile(data)
+  if (sizeOf(content) > MAX_BYTES - TAG_BYTES)
+    throw new CatbirdError('UploadTooLarge', 'a file must be smaller than 2 GiB')
   return {
-    blob,
+    content,
     name: safeName(checkText('name', name ?? (data as Partial<File>).name)),
-    type: mediaType(checkText('type', type ?? blob.type)),
+    type: mediaType(checkText('type', type ?? (data as Partial<Blob>).type)),
     description: checkText('description', description),
     ...checkAppearance(appearance),
   }
 }
 
 /** If the server cannot be asked, the upload finds out. */
-async function checkSize(link: Link, convoId: string, { blob }: Checked, signal?: AbortSignal): Promise<void> {
-  if (blob.size <= USUAL_MAX_BYTES) return
-  const asked = checkRoom(link, convoId, blob.size + TAG_BYTES, signal).catch((error: unknown) => {
+async function checkSize(link: Link, convoId: string, { content }: Checked, signal?: AbortSignal): Promise<void> {
+  const size = sizeOf(content)
+  if (size <= USUAL_MAX_BYTES) return
+  const asked = checkRoom(link, convoId, size + TAG_BYTES, signal).catch((error: unknown) => {
     if (!toError(error).temporary) throw error
   })
   await within(ROOM_TIMEOUT_MS, asked, () => undefined)
 }
 
-async function encrypt(convoId: string, { blob, ...fields }: Checked) {
+async function encrypt(convoId: string, { content, ...fields }: Checked) {
   const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES))
   const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
-  const plaintext = await blob.arrayBuffer().catch(unreadable)
+  const plaintext = await readBinary(content).catch(unreadable)
   const bytes = new Uint8Array(await crypto.subtle.encrypt(gcm(nonce), await importKey(key), plaintext))
   const ref: FileRef = { convoId, sha256: await digest(bytes), size: bytes.length }
   const file: Attachment = {
@@ -179,9 +189,11 @@ function forPlaintext({ signal, onProgress }: TransferOptions): TransferOptions 
   }
 }
 
-function checkFile(file: unknown): Blob {
+function checkFile(file: unknown): Binary {
   if (file instanceof Blob) return file
-  if (ArrayBuffer.isView(file) || file instanceof ArrayBuffer) return new Blob([file as BufferSource])
+  if (file instanceof ArrayBuffer) return copyToBinary(new Uint8Array(file))
+  if (ArrayBuffer.isView(file))
+    return copyToBinary(new Uint8Array(file.buffer as ArrayBuffer, file.byteOffset, file.byteLength))
   throw new CatbirdError('InvalidRequest', 'a file must be a Blob or a Uint8Array')
 }
 

@@ -1,6 +1,7 @@
 // Checks the arguments of the public API before they are stored. The limits are those of the server.
 import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
+import { checkPlatform } from '../base/platform.js'
 import { ACTIONS, MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from './limits.js'
 import { toLabel } from './person.js'
 import type { AccountOptions, Options, Picture, Policy, ProfileChange, RemoveDeviceOptions } from './types.js'
@@ -114,6 +115,7 @@ export function checkCount(name: string, value: unknown): number {
 
 /** Returns a copy, because the app's object may be frozen or have getters. */
 export function checkAccountOptions(options: AccountOptions): AccountOptions {
+  checkPlatform(options)
   const given: unknown = options.service // JavaScript apps may pass anything, such as a URL object.
   const service = trim(String(given))
   if (!/^https?:/i.test(service) || !URL.canParse(service))

@@ -2,6 +2,7 @@ import { PeopleCache, toPerson } from '../account/peoplecache.js'
 import { Lifetime, within } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
+import { checkPlatform } from '../base/platform.js'
 import { checkDid } from '../model/input.js'
 import type { Person } from '../model/person.js'
 import type { Options } from '../model/types.js'
@@ -14,6 +15,7 @@ export async function readPerson(
   did: string,
 ): Promise<Person> {
   const account = checkDid(did, { fragment: true })
+  checkPlatform()
   try {
     const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
     const opened = await within(STORE_TIMEOUT_MS, store.openReadOnly?.() ?? store.open())

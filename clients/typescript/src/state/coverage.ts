@@ -8,7 +8,7 @@ const MAX_RANGES = 200
 
 function merged(ranges: readonly Covered[]): Covered[] {
   const all: Covered[] = []
-  for (const range of ranges.toSorted((a, b) => a.fromSeq - b.fromSeq)) {
+  for (const range of [...ranges].sort((a, b) => a.fromSeq - b.fromSeq)) {
     const last = all.at(-1)
     if (!last || range.fromSeq > last.toSeq + 1) all.push(range)
     else if (range.toSeq > last.toSeq) all[all.length - 1] = { ...range, fromSeq: last.fromSeq }

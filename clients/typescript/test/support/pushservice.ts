@@ -46,15 +46,16 @@ export async function startPushService() {
     const waiting: Delivery[] = []
     mailboxes.set(path, waiting)
     /** Waits for the oldest push that it has not returned yet. */
-    const next = async (): Promise<Delivery & { text: string }> => {
+    const nextBody = async (): Promise<Delivery> => {
       const signal = AbortSignal.timeout(90_000)
       for (;;) {
         const delivery = waiting.shift()
-        if (delivery) return { ...delivery, text: decrypt(delivery.body) }
+        if (delivery) return delivery
         await once(arrivals, 'push', { signal })
       }
     }
-    return { subscription: { endpoint: origin + path, keys }, next, waiting }
+    const next = () => nextBody().then(delivery => ({ ...delivery, text: decrypt(delivery.body) }))
+    return { subscription: { endpoint: origin + path, keys }, next, nextBody, waiting }
   }
 
   function close() {

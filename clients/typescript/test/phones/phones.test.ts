@@ -1,0 +1,42 @@
+// Run by `make test-phones`, which installs React Native, Expo and Hermes.
+import assert from 'node:assert/strict'
+import { before, test } from 'node:test'
+import { within } from '../../src/base/async.js'
+import { cluster, newDid } from '../support/clients.js'
+import { bundle, prepareProject } from './bundles.js'
+import { startApp } from './host.js'
+import { checkFeatures } from './scenario.js'
+
+before(prepareProject)
+
+test('Expo', async t => {
+  const hermes = await bundle('expo')
+
+  await t.test('without a crypto library, the error says what to install', async t => {
+    const app = await startApp(t, hermes)
+    await assert.rejects(app.call('open', cluster.url, cluster.url, newDid(), 'phone'), {
+      code: 'PlatformUnsupported',
+      message: /lacks:\n- Web Crypto.*react-native-quick-crypto.*\n(?!-)/,
+    })
+  })
+
+  const { app, chat, photoId } = await checkFeatures(t, async () => {
+    const app = await startApp(t, hermes)
+    await app.call('installCrypto')
+    return app
+  })
+
+  await t.test('after a restart, reconnect() replaces a silent connection', async () => {
+    await app.call('reopen')
+    await app.call('join', chat.id)
+    app.silence()
+    const id = await chat.post('Back again?')
+    await app.call('reconnect')
+    assert.equal(await within(40_000, app.call('read', id)), 'Back again?')
+  })
+
+  await t.test('download() names its replacement', async () => {
+    await assert.rejects(app.call('download', photoId), { code: 'PlatformUnsupported', message: /downloadBytes/ })
+  })
+  assert.deepEqual(app.logs, [])
+})
