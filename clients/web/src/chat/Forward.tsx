@@ -1,5 +1,5 @@
 import './forward.css'
-import type { Conversation } from '@catbird/client'
+import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { describe } from '../errors.js'
 import { useAction } from '../hooks.js'
@@ -37,8 +37,14 @@ const queueCopy = (from: Conversation, id: string, to: Conversation) =>
       .then(resolve, reject)
   })
 
-/** Asks to which conversations the message `id` goes. */
-export function ForwardDialog({ from, id }: { from: Conversation; id: string }) {
+/** A conversation may be replaced while the dialog is open. */
+function latest(me: Catbird, chat: Conversation): Conversation {
+  const successor = me.conversations().find(({ id }) => id === chat.info.replacedBy)
+  return successor ? latest(me, successor) : chat
+}
+
+/** Asks to which conversations a message goes. */
+export function ForwardDialog({ from, entry }: { from: Conversation; entry: MessageEntry }) {
   const session = useSession()
   const { hide } = useShell()
   const [query, setQuery] = useState('')
@@ -57,7 +63,9 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
     if (!first) throw new Error(NONE_CHOSEN)
     for (const chat of chosen) {
       if (signal.aborted) return
-      await queueCopy(from, id, chat).catch((cause: unknown) => {
+      const to = latest(session.me, chat)
+      if (!canWrite(to.info)) throw new Error(`Not forwarded to ${title(chat)}. You can no longer write there.`)
+      await queueCopy(from, entry.id, to).catch((cause: unknown) => {
         throw new Error(`Not forwarded to ${title(chat)}. ${describe(cause)}`, { cause })
       })
       drop(chat) // Another attempt leaves it out.
@@ -72,6 +80,9 @@ export function ForwardDialog({ from, id }: { from: Conversation; id: string }) 
         label="Forward"
         onSubmit={submit}
       >
+        {entry.expiresAt && (
+          <p class="muted">This message disappears. A copy stays, unless its conversation has a timer.</p>
+        )}
         <input
           type="search"
           aria-label="Find a conversation"

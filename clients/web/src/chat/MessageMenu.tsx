@@ -85,7 +85,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
         <MenuItem
           icon="forward"
           onClick={() => {
-            show(<ForwardDialog from={chat} id={entry.id} />)
+            show(<ForwardDialog from={chat} entry={entry} />)
           }}
         >
           Forward
