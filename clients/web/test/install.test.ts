@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openSettings, press } from './actions.js'
-import { box, button, createGroup, dialog, message, say } from './chat-support.js'
+import { box, button, choose, createGroup, dialog, message, say } from './chat-support.js'
 import { Demo, screenshots, watchedContext } from './support.js'
 import { setWindow } from './worker-support.js'
 
@@ -106,7 +106,7 @@ test('the installed app', async t => {
     await screenshots(page, 'update')
     await setWindow(page, 'hidden')
     await press(page, 'Update')
-    await page.getByText('First send or discard your draft.').waitFor()
+    await button(dialog(page, 'Update now?'), 'Cancel').click()
     await button(page, 'Remove list.txt').click()
     await setWindow(page, 'hidden').catch(() => undefined) // The page reloads at once.
     await runs(2)
@@ -114,11 +114,14 @@ test('the installed app', async t => {
     assert.equal(await offer.count(), 0)
   })
 
-  await t.test('updates on request, and keeps one version', async () => {
+  await t.test('updates on request, also over a quote that the user gives up, and keeps one version', async () => {
+    await choose(page, 'Buy chalk', 'Reply')
     await upload('main.js', 3)
     await upload('sw.js', 3)
     await setWindow(page, 'focused')
     await press(page, 'Update')
+    await screenshots(page, 'update-draft')
+    await button(dialog(page, 'Update now?'), 'Update').click()
     await runs(3)
     assert.equal(await box(page).inputValue(), 'Half a thought')
     assert.equal((await page.evaluate(() => caches.keys())).length, 1)

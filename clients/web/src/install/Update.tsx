@@ -2,14 +2,15 @@ import { useLayoutEffect } from 'preact/hooks'
 import { hasFragileDraft } from '../chat/draft.js'
 import { Notice } from '../inbox/Notice.js'
 import { useRefresh } from '../session.js'
-import { toast } from '../ui/index.js'
+import { confirm } from '../ui/index.js'
 import { isOutdated, OUTDATED } from './register.js'
 
 const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, video')].some(media => !media.paused)
 
-function reload(): void {
-  if (hasFragileDraft()) toast('First send or discard your draft. It would lose its files or its quote.')
-  else location.reload()
+/** It asks rather than refuses, because the draft may be in a conversation that no longer has a message field. */
+async function reload(): Promise<void> {
+  const text = 'An unsent message would lose its files or its quote. To keep them, send it first.'
+  if (!hasFragileDraft() || (await confirm({ title: 'Update now?', text, action: 'Update' }))) location.reload()
 }
 
 /** Starts a new version when the page is hidden and nothing would be lost. Until then, it offers that. */
@@ -36,7 +37,7 @@ export function Update() {
     }
   }, [])
   return isOutdated() ? (
-    <Notice icon="download" action={['Update', reload]}>
+    <Notice icon="download" action={['Update', () => void reload()]}>
       A new version of Catbird is ready.
     </Notice>
   ) : null
