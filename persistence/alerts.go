@@ -21,6 +21,9 @@ type Alerts interface {
 	// Badges returns the total of each of dids: its unread messages, but 1 for an invitation. Muted and
 	// replaced conversations do not count. It reads at most [BadgeDepth] memberships of each.
 	Badges(ctx context.Context, dids []string) ([]Badge, error)
+	// Settled returns those of recipients who need no notification any more: they have left, muted or read the
+	// conversation, or blocked their inviter.
+	Settled(ctx context.Context, recipients []Recipient) ([]Recipient, error)
 }
 
 const (
@@ -42,6 +45,9 @@ type Invitee struct {
 	DID, Convo  string
 	Seq, Unread int64
 }
+
+// Recipient is an account that is to be notified of a conversation.
+type Recipient struct{ DID, Convo string }
 
 // Badge is the number that an account's app shows on its icon.
 type Badge struct {

@@ -32,7 +32,10 @@ type pushState struct {
 // buildPush starts reporting unread messages. The webhook and Web Push each have a notifier, so that a
 // failing webhook does not delay Web Push.
 func (s *Server) buildPush(log *slog.Logger) error {
-	base := push.Config{Store: s.store, LatestMessages: s.store.LatestMessages, Invitations: s.store, Logger: log.With("component", "events")}
+	base := push.Config{
+		Store: s.store, LatestMessages: s.store.LatestMessages, Invitations: s.store, Settled: s.store.Settled,
+		Logger: log.With("component", "events"),
+	}
 	var notifiers []*push.Notifier
 	if s.cfg.Push.URL != "" {
 		webhook, err := push.NewWebhook(s.cfg.Push.URL.Reveal(), s.cfg.Push.Secret.Reveal())

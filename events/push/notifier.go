@@ -73,6 +73,8 @@ type Config struct {
 	// LatestMessages finds out which messages still exist; see [persistence.Deletions].
 	LatestMessages func(ctx context.Context, convos []string, seqs []int64) ([][]persistence.RecentMessage, error)
 	Invitations    Invitations
+	// Settled finds out which notifications are no longer needed; see [persistence.Alerts].
+	Settled func(ctx context.Context, recipients []persistence.Recipient) ([]persistence.Recipient, error)
 	// Wanted reports whether anybody can receive a notification. If not, the Notifier reads nothing.
 	Wanted func() bool
 }
@@ -108,7 +110,8 @@ type recipient struct{ did, convo string }
 
 type waitingNotification struct {
 	Notification
-	since time.Time // its message is not older
+	since  time.Time // its message is not older
+	readAt time.Time // of its conversation
 }
 
 // convo is a conversation with new messages.
@@ -308,11 +311,11 @@ func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, found au
 	for _, u := range found.counts {
 		messages := due[u.Convo]
 		if seq := messages.lastSeqFromOthers(u.DID); seq > 0 {
-			n.wait(Notification{DID: u.DID, ConvoID: u.Convo, Seq: seq, Unread: u.Count}, messages.since)
+			n.wait(Notification{DID: u.DID, ConvoID: u.Convo, Seq: seq, Unread: u.Count}, messages.since, now)
 		}
 	}
 	for _, i := range found.invitees {
-		n.wait(Notification{DID: i.DID, ConvoID: i.Convo, Seq: i.Seq, Unread: i.Unread, Invitation: true}, due[i.Convo].since)
+		n.wait(Notification{DID: i.DID, ConvoID: i.Convo, Seq: i.Seq, Unread: i.Unread, Invitation: true}, due[i.Convo].since, now)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -328,11 +331,11 @@ func (n *Notifier) enqueue(ids []string, due map[string]newestMessages, found au
 }
 
 // wait replaces the waiting notification of an account and a conversation.
-func (n *Notifier) wait(next Notification, since time.Time) {
+func (n *Notifier) wait(next Notification, since, now time.Time) {
 	to := recipient{next.DID, next.ConvoID}
 	old := n.waiting[to]
 	next.Seq = max(next.Seq, old.Seq) // a retry may have added an older message again
-	n.waiting[to] = waitingNotification{next, earliest(old.since, since)}
+	n.waiting[to] = waitingNotification{next, earliest(old.since, since), now}
 }
 
 // send repeats the request that failed, and then sends the waiting notifications of the accounts
@@ -351,6 +354,7 @@ func (n *Notifier) send(ctx context.Context, now time.Time) error {
 		}
 		reported = retry.batch
 	}
+	n.dropSettled(ctx, now)
 	if err := n.dropWithdrawn(ctx, now); err != nil {
 		return err
 	}

@@ -45,6 +45,14 @@ SELECT u.did, (
 	CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
 	WHERE m.left_at IS NULL
 ) FROM unnest(@dids::text[]) u (did)`
+
+	settledSQL = `
+SELECT u.did, u.convo FROM unnest(@dids::text[], @convos::text[]) u (did, convo) WHERE (
+	SELECT CASE WHEN m.left_at IS NOT NULL OR ` + memberMuted + ` THEN false
+		WHEN ` + memberAsked + ` THEN ` + notHidden("c.id", "u.did") + ` ELSE ` + shownUnread + ` > 0 END
+	FROM (SELECT * FROM members m WHERE m.convo_id = u.convo AND m.member_did = u.did OFFSET 0) m
+	CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
+) IS NOT TRUE`
 )
 
 // Mute sets whether a member has muted a conversation.
@@ -78,4 +86,13 @@ func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit in
 // Badges returns the total of unread messages and invitations of each DID.
 func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
 	return selectAll[persistence.Badge](ctx, s, "read badges", reads, badgesSQL, pgx.NamedArgs{"dids": dids, "depth": persistence.BadgeDepth})
+}
+
+// Settled returns the recipients who need no notification any more.
+func (s *Store) Settled(ctx context.Context, recipients []persistence.Recipient) ([]persistence.Recipient, error) {
+	dids, convos := make([]string, len(recipients)), make([]string, len(recipients))
+	for i, r := range recipients {
+		dids[i], convos[i] = r.DID, r.Convo
+	}
+	return selectAll[persistence.Recipient](ctx, s, "read settled notifications", reads, settledSQL, pgx.NamedArgs{"dids": dids, "convos": convos})
 }

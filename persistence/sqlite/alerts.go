@@ -36,6 +36,12 @@ var (
 			WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE ` + shownUnread + ` END), 0)
 		FROM (SELECT * FROM members WHERE member_did = u.value AND left_at IS NULL LIMIT ?2) m CROSS JOIN conversations c ON c.id = m.convo_id
 	) FROM json_each(?1) u`
+
+	selectSettled = `
+	SELECT ?1, ?2 WHERE NOT EXISTS (
+		SELECT 1 FROM members m CROSS JOIN conversations c ON c.id = m.convo_id
+		WHERE m.member_did = ?1 AND m.convo_id = ?2 AND m.left_at IS NULL AND NOT ` + memberMuted + `
+			AND CASE WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE ` + shownUnread + ` > 0 END)`
 )
 
 // Mute sets whether a member has muted a conversation.
@@ -77,4 +83,19 @@ func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit in
 func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
 	return queryAll(ctx, s, "read badges", func(b *persistence.Badge) []any { return []any{&b.DID, &b.Total} },
 		selectBadges, jsonList(dids), persistence.BadgeDepth)
+}
+
+// Settled returns the recipients who need no notification any more.
+func (s *Store) Settled(ctx context.Context, recipients []persistence.Recipient) (out []persistence.Recipient, err error) {
+	err = s.snapshot(ctx, "read settled notifications", func(c *conn) error {
+		for _, r := range recipients {
+			found, err := selectAll(c, func(r *persistence.Recipient) []any { return []any{&r.DID, &r.Convo} }, selectSettled, r.DID, r.Convo)
+			if err != nil {
+				return err
+			}
+			out = append(out, found...)
+		}
+		return nil
+	})
+	return out, err
 }

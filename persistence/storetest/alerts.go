@@ -18,6 +18,7 @@ var alertTests = []test{
 	{name: "InviteesWhoAreNotNotified", run: inviteesWhoAreNotNotified},
 	{name: "RecentInvitations", ownStore: true, run: recentInvitations},
 	{name: "Badges", run: badges},
+	{name: "Settled", run: settled},
 }
 
 func (f *fixture) mute(convo, did string, muted bool) {
@@ -163,4 +164,35 @@ func badges(_ *testing.T, f *fixture) {
 	expect(2, "after muting")
 	f.executeDirect(first, bob, conversation.Leave{})
 	expect(0, "after leaving")
+}
+
+func settled(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	expect := func(convo string, want bool, when string) {
+		f.t.Helper()
+		recipients := []persistence.Recipient{{DID: f.did("nobody"), Convo: convo}, {DID: bob, Convo: convo}}
+		found, err := f.Store.Settled(f.ctx, recipients)
+		f.ok(err, "read settled notifications")
+		if !want {
+			recipients = recipients[:1]
+		}
+		equal(f, fmt.Sprint(found), fmt.Sprint(recipients), "settled "+when)
+	}
+	chat, spam := f.convo(alice, bob), f.convo(f.did("spammer"), bob)
+	expect(spam, false, "with an invitation")
+	f.block(bob, f.did("spammer"))
+	expect(spam, true, "after a block")
+	f.ok(f.Store.Accept(f.ctx, chat, bob), "accept")
+	expect(chat, true, "after accepting")
+	f.executeDirect(chat, alice, send(0, "hello"))
+	expect(chat, false, "with a message")
+	f.mute(chat, bob, true)
+	expect(chat, true, "after muting")
+	f.mute(chat, bob, false)
+	expect(chat, false, "after unmuting")
+	f.resetUnread(chat, bob, 1)
+	expect(chat, true, "after reading")
+	f.executeDirect(chat, alice, send(0, "hello"))
+	f.executeDirect(chat, bob, conversation.Leave{})
+	expect(chat, true, "after leaving")
 }

@@ -29,6 +29,9 @@ var pushSteps = []step{
 		return errors.Join(errorOf(w.store.RecentInvitations(ctx, since, 100)),
 			errorOf(w.store.Invitees(ctx, []persistence.Window{{Convo: live, Since: since, Until: time.Now()}})))
 	}),
+	call("push: settled", 0, func(ctx context.Context, w *world) error {
+		return errorOf(w.store.Settled(ctx, []persistence.Recipient{{DID: alice, Convo: live}}))
+	}),
 	call("push: badges", convos, func(ctx context.Context, w *world) error {
 		return errorOf(w.store.Badges(ctx, []string{alice, "did:plc:member3"}))
 	}),
