@@ -1,4 +1,4 @@
-// Runs the examples of the guide, exactly as they are printed.
+// Runs the examples of the guide, exactly as they are printed. The bot is in bot.test.ts.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import type { TimelineEntry } from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
-import { open, pair, texts, until } from './support/clients.js'
+import { pair, until } from './support/clients.js'
 
 const sections = readFileSync('README.md', 'utf8').split(/^## /m)
 
@@ -67,22 +67,7 @@ test('the examples of the guide', async t => {
     assert.equal(shown[shown.indexOf('Are you coming?') - 1], bob.did)
   })
 
-  await t.test('a bot', async t => {
-    const bot = await open(t)
-    await run('A bot', { me: bot })
-    const chat = await bob.direct(bot.did)
-    const asked = await chat.post('/ping')
-    await texts(chat, 'pong')
-    await bot.close()
-
-    // After a restart, it answers only the new message.
-    await run('A bot', { me: await open(t, bot.options) })
-    const again = await chat.post('/ping')
-    await until(bob, 'change', () => chat.info.messageCount >= 4)
-    const answers = messagesIn((await chat.timeline()).entries).filter(entry => !entry.own)
-    assert.deepEqual(
-      answers.map(entry => entry.replyTo?.id),
-      [asked, again],
-    )
+  await t.test('your own content', async () => {
+    assert.deepEqual(await run('Your own content', names), [{ options: ['Tuesday', 'Thursday'] }])
   })
 })

@@ -42,13 +42,13 @@ export function equal(a: Uint8Array, b: Uint8Array): boolean {
 export const sha256 = async (bytes: Uint8Array) =>
   toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes.slice())))
 
-export const importKey = (raw: Uint8Array) =>
+export const importKey = (raw: Uint8Array): Promise<Key> =>
   crypto.subtle.importKey('raw', raw.slice(), 'AES-GCM', false, ['encrypt', 'decrypt'])
 
 export const NONCE_BYTES = 12
 
 /** Encrypts with AES-GCM and a random nonce. Decryption requires the same context. */
-export async function seal(key: CryptoKey, context: string, data: Uint8Array): Promise<Uint8Array> {
+export async function seal(key: Key, context: string, data: Uint8Array): Promise<Uint8Array> {
   const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
   const ciphertext = await crypto.subtle.encrypt(
     { name: 'AES-GCM', iv, additionalData: toUtf8(context) },
@@ -61,7 +61,10 @@ export async function seal(key: CryptoKey, context: string, data: Uint8Array): P
   return sealed
 }
 
-export async function unseal(key: CryptoKey, context: string, sealed: Uint8Array): Promise<Uint8Array> {
+export async function unseal(key: Key, context: string, sealed: Uint8Array): Promise<Uint8Array> {
   const params = { name: 'AES-GCM', iv: sealed.slice(0, NONCE_BYTES), additionalData: toUtf8(context) }
   return new Uint8Array(await crypto.subtle.decrypt(params, key, sealed.slice(NONCE_BYTES)))
 }
+
+/** A CryptoKey. Node's types have no global of that name. */
+export type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>

@@ -26,13 +26,14 @@ export type ClientErrorCode =
   | 'StoreFull' // The store has no room for a file. The client continues. See Catbird.freeFiles.
   | 'StoreLocked' // Another process uses the store.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed.
-  | 'TimedOut' // readNotification or readPush has reached its time limit.
+  | 'TimedOut' // loadInbox, readNotification or readPush has reached its time limit.
   | 'TokenUnavailable' // Options.token threw an error or did not return.
   | 'TooManyTransfers' // The device has answered 20 history requests within a day.
   | 'TransferEnded' // The history request was rejected, canceled or answered elsewhere, or has expired.
   | 'TransferTampered' // A key or the archive of a transfer is not from the other device.
   | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'
+  | 'UnknownField' // Only an event: post() has ignored a field of its draft, and sends the rest.
   | 'UntrustedDevice' // Identity.verify has rejected a device.
   | 'UploadFailed' // The server responds, but the bytes of a file have not reached its store for ten minutes.
   | 'WrongAccount' // The archive belongs to another account.

@@ -40,6 +40,7 @@ import type {
 import type { MessageEntry } from '../timeline/types.js'
 import { Conversation, type Owner } from './conversation.js'
 import { inboxOf } from './inbox.js'
+import { newMessages, type NewMessage, type NewMessageOptions } from './incoming.js'
 import { search, type SearchOptions } from './search.js'
 
 const MAX_INVITED = 99
@@ -115,6 +116,7 @@ export class Catbird {
     this.#owner = {
       did,
       handles: this.#handles,
+      ignoredFields: new Set(),
       link: this.link,
       call,
       conversation: id => this.conversation(id),
@@ -178,6 +180,23 @@ export class Catbird {
   /** Returns the conversations and invitations to show, the most recently active first. Call it again after `change`. */
   inbox(): Conversation[] {
     return inboxOf(this.#conversations)
+  }
+
+  /**
+   * Returns inbox() once it has all conversations that the server has listed since open(). On a new device, inbox() is
+   * empty until then. Offline, it throws a temporary error.
+   */
+  async loadInbox(): Promise<Conversation[]> {
+    await this.#backend.call('loadInbox')
+    return this.inbox()
+  }
+
+  /**
+   * Yields what other accounts write in all accepted conversations, and continues after a restart. A message counts as
+   * handled when you ask for the next one, so the one in hand comes again after a crash, an exception or `break`.
+   */
+  messages(options: NewMessageOptions = {}): AsyncGenerator<NewMessage, void> {
+    return newMessages(this, this.#owner, options)
   }
 
   /** Returns a conversation from the store, or throws ConvoNotFound. */

@@ -12,8 +12,10 @@ import {
   checkTimer,
   composeMessage,
   limitedBy,
+  unknownFieldsOf,
   type Draft,
 } from '../content/compose.js'
+import { checkCustom } from '../content/custom.js'
 import type { Backend } from '../device/operations.js'
 import {
   discardUpload,
@@ -39,6 +41,7 @@ import type { InvitationPreview } from '../model/preview.js'
 import type {
   Attachment,
   ConversationInfo,
+  Custom,
   FileUsage,
   Intent,
   MemberDevice,
@@ -56,6 +59,7 @@ import { search, type SearchOptions } from './search.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
+const MAX_IGNORED_FIELDS = 20
 
 export interface WriteOptions {
   /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
@@ -68,6 +72,8 @@ export interface Owner {
   call: Backend['call']
   link: FileLink
   handles: Handles
+  /** The unknown fields of drafts that were reported. */
+  ignoredFields: Set<string>
   conversation(id: string): Conversation
   report(error: CatbirdError, conversation: Conversation): void
 }
@@ -122,6 +128,7 @@ export class Conversation {
   async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
     const { did, link, call } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
+    this.#reportIgnored(unknownFieldsOf(draft))
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
     const named = options.id !== undefined
@@ -154,10 +161,11 @@ export class Conversation {
     return to.post(await copyOf(await this.entry(id), read), options)
   }
 
-  /** Replaces the text of one of your messages. Its files stay. */
-  async edit(id: string, text: string, options: WriteOptions = {}): Promise<void> {
+  /** Replaces the text of one of your messages. Its files stay, and so does its custom content unless you pass one. */
+  async edit(id: string, text: string, options: WriteOptions & { custom?: Custom } = {}): Promise<void> {
+    const custom = options.custom && checkCustom(options.custom)
     const [action, changeId] = [
-      { kind: 'edit', target: checkMessageId(id), text: checkText(text) } as const,
+      { kind: 'edit', target: checkMessageId(id), text: checkText(text), custom } as const,
       randomId(),
     ]
     await this.#write(`${changeId}/0`, options, () => this.#act(action, changeId))
@@ -277,8 +285,7 @@ export class Conversation {
           const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed', 'ConvoNotFound'))
           for (const message of page ?? []) {
             if (signal?.aborted) return
-            from++
-            yield toMessage(message, this.id)
+            yield toMessage(message, this.id, from++)
           }
         } else if ((this.#info.status === 'removed' || this.#info.status === 'replaced') && !this.#info.held) {
           return
@@ -470,6 +477,17 @@ export class Conversation {
   /** @internal */
   entriesChanged(): void {
     for (const wake of this.#timelines) wake()
+  }
+
+  /** Earlier releases have ignored such fields, so they must not make the call fail. */
+  #reportIgnored(names: string[]): void {
+    const { ignoredFields } = this.#owner
+    for (const name of names) {
+      if (ignoredFields.has(name) || ignoredFields.size >= MAX_IGNORED_FIELDS) continue
+      ignoredFields.add(name)
+      const message = `post() does not send the field ${JSON.stringify(name.slice(0, 80))}: put your own data in custom`
+      this.#owner.report(new CatbirdError('UnknownField', message), this)
+    }
   }
 
   #timed<D extends Pick<Draft, 'expiresIn'>>(draft: D): D {

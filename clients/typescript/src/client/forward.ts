@@ -19,7 +19,7 @@ export async function copyOf(
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
   const files: NewFile[] = []
   for (const file of entry.files) files.push(await copyFile(file, await download(file)))
-  return { text: entry.text, files, forwarded: true }
+  return { text: entry.text, custom: entry.custom, files, forwarded: true }
 }
 
 /** A picture without a preview, as from a bot or an earlier release, still has its metadata. Only browsers remove it. */

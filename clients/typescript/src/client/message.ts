@@ -3,10 +3,11 @@ import type { Message } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 
 /** Returns a stored message as messages() yields it. */
-export function toMessage(item: Item, convoId: string): Message {
+export function toMessage(item: Item, convoId: string, index: number): Message {
   const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
   const { text, order: _order, targetSent: _sent, ...typed } = meaningOf(item)
   const message = {
+    index,
     seq,
     createdAt,
     sender,

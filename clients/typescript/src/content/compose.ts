@@ -3,9 +3,10 @@ import { fromUtf8, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { checkContent, trim } from '../model/input.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
-import type { Attachment, NewFile, Sending, Setting } from '../model/types.js'
+import type { Attachment, Custom, NewFile, Sending, Setting } from '../model/types.js'
 import { checkAppearance, withAppearances } from './appearance.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
+import { checkCustom, customPart } from './custom.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
 import {
   asForwarded,
@@ -33,6 +34,16 @@ export interface Draft<File = Blob | NewFile | Attachment> {
   expiresIn?: number
   /** Marks it as a copy of another message, as forward() does. */
   forwarded?: boolean
+  /** Content of the app's own type. It needs `text`, which is shown where the type is unknown. */
+  custom?: Custom
+}
+
+const DRAFT_FIELDS = ['text', 'replyTo', 'files', 'expiresIn', 'forwarded', 'custom'] satisfies (keyof Draft)[]
+
+/** Returns the fields of a draft that are set, and that post() does not send. */
+export function unknownFieldsOf(draft: string | Draft): string[] {
+  const fields = typeof draft === 'string' ? [] : Object.entries(draft)
+  return fields.flatMap(([name, value]) => (value === undefined || DRAFT_FIELDS.some(f => f === name) ? [] : [name]))
 }
 
 export interface Author {
@@ -76,7 +87,7 @@ export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normal
 export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Attachment> {
   if (typeof value === 'string') return { text: checkText(value) }
   if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
-  const { text, replyTo, files, expiresIn, forwarded } = value as Record<string, unknown>
+  const { text, replyTo, files, expiresIn, forwarded, custom } = value as Record<string, unknown>
   const isSet = (field: unknown) => field !== undefined && field !== null
   return {
     text: checkText(text ?? ''),
@@ -84,6 +95,7 @@ export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Att
     ...(isSet(replyTo) && { replyTo: checkMessageId(replyTo) }),
     ...(isSet(expiresIn) && { expiresIn: checkExpiresIn(expiresIn) }),
     ...(forwarded === true && { forwarded }),
+    ...(isSet(custom) && { custom: checkCustom(custom) }),
   }
 }
 
@@ -128,8 +140,10 @@ export function composeMessage(
   draft: Draft<Attachment>,
   edit?: { replaces: string; order: number; sent?: number },
 ): Composed {
-  const { text = '', files = [], replyTo, expiresIn } = draft
-  const parts = [...(text === '' ? [] : [textPart(text)]), ...files.map(file => toPart(file))]
+  const { text = '', files = [], replyTo, expiresIn, custom } = draft
+  if (custom && text.trim() === '') throw invalid('custom content needs a text, for apps that do not know its type')
+  const body = custom ? customPart(custom, textPart(text)) : textPart(text)
+  const parts = [...(text === '' ? [] : [body]), ...files.map(file => toPart(file))]
   const [first] = parts
   if (!first) throw invalid('a message needs text or a file')
   const part: Part =

@@ -4,6 +4,7 @@ import { fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
 import type { Typed } from '../model/types.js'
 import { appearanceOf } from './appearance.js'
 import { fromPart } from './attachment.js'
+import { customIn } from './custom.js'
 import {
   contentId,
   contentOf,
@@ -81,11 +82,13 @@ function classify(content: Content): Meaning {
   if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
     return { kind: 'reaction', target: inReplyTo, text, files: [] }
   const files = externalParts(part).map((external, i) => ({ ...fromPart(external), ...appearanceOf(content, i) }))
+  const custom = customIn(part)
+  const shown = { text, files, ...(custom && { custom }) }
   if (replaces !== undefined)
-    return { kind: 'edit', target: replaces, text, files, order: orderOf(content), targetSent: targetSentOf(content) }
+    return { kind: 'edit', target: replaces, ...shown, order: orderOf(content), targetSent: targetSentOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'
   const forwarded = isForwarded(content) && { forwarded: true as const }
-  return { kind, text, files, ...(inReplyTo !== undefined && { replyTo: inReplyTo }), ...forwarded }
+  return { kind, ...shown, ...(inReplyTo !== undefined && { replyTo: inReplyTo }), ...forwarded }
 }
 
 function expiryOf(raw: Omit<Raw, 'sender'>, { expires }: Partial<Content> = {}): Pick<Typed, 'expiresAt'> {

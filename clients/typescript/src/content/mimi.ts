@@ -67,7 +67,7 @@ const ORDER_EXTENSION = 'blue.catbird.order'
 const SENT_EXTENSION = 'blue.catbird.sent'
 const TIMER_EXTENSION = 'blue.catbird.timer'
 const FORWARDED_EXTENSION = 'blue.catbird.forwarded'
-const CHOOSE_ONE = 0
+export const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
 const RECEIPT_TYPE = 'application/mimi-message-status'

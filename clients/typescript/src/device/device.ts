@@ -18,7 +18,7 @@ import { Records } from '../store/store.js'
 import { scanStarts } from '../timeline/search.js'
 import { Timelines } from '../timeline/timelines.js'
 import { spanOf } from '../timeline/transfer.js'
-import type { Action, Archived, Query, Reacted, Scan } from '../timeline/types.js'
+import type { Action, Archived, Handled, Query, Reacted, Scan } from '../timeline/types.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import { Actors } from './actors.js'
 import { Directs } from './direct.js'
@@ -118,6 +118,11 @@ export class Device implements Operations, Backend {
     this.#subscription.restart()
   }
 
+  async loadInbox() {
+    await this.context.connecting
+    await this.#listing.loaded()
+  }
+
   change(convoId: string, change: Change) {
     return this.#actors.change(convoId, change)
   }
@@ -159,6 +164,14 @@ export class Device implements Operations, Backend {
 
   entry(convoId: string, id: string) {
     return this.#timelines.entry(convoId, id)
+  }
+
+  nextMessage(all: boolean) {
+    return this.#timelines.cursors.next(all)
+  }
+
+  messageHandled(message: Handled) {
+    return this.#timelines.cursors.handled(message)
   }
 
   async scanStarts() {
@@ -405,6 +418,7 @@ export class Device implements Operations, Backend {
     await registration.load()
     await this.#actors.load()
     await this.#timelines.follower.load()
+    this.#timelines.cursors.noteOpen()
   }
 
   /** Without a connection, the last reading of the server's clock says which messages have disappeared. */

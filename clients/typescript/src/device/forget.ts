@@ -6,6 +6,7 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import { copyKeysOf } from '../receive/erasures.js'
 import { Messages } from '../state/messages.js'
 import { readRemnant, writeRemnant } from '../state/remnant.js'
+import { cursorKey } from '../timeline/cursors.js'
 import type { Follower } from '../timeline/follower.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
@@ -112,7 +113,11 @@ export class Forgetting {
     this.context.emit({ kind: 'forgotten', convoId: id })
     const indexKeys = await this.follower.release(id)
     const { messageCount } = state.current.info
-    const plan = { id, messageCount, keys: [...keys, ...indexKeys, ...(await copyKeysOf(records, state))] }
+    const plan = {
+      id,
+      messageCount,
+      keys: [...keys, cursorKey(id), ...indexKeys, ...(await copyKeysOf(records, state))],
+    }
     await writeRemnant(records, state.current, this.context.signer.did)
     await records.set(RECORD, plan)
     await this.#carryOut(plan)

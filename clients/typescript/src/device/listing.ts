@@ -1,8 +1,8 @@
 import type { Context } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import type { Input, Output } from '../api/http.js'
-import { Task } from '../base/async.js'
-import { ignore } from '../base/errors.js'
+import { Deferred, Task } from '../base/async.js'
+import { CatbirdError, ignore } from '../base/errors.js'
 import type { Listed } from '../send/invitation.js'
 import { isEstablished, isInvited } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
@@ -11,6 +11,8 @@ import { isLinked, Links, MAX_PREDECESSORS } from './links.js'
 
 // With more changed conversations than this, listing all of them needs fewer requests.
 const MAX_FETCHED_SINGLY = 100
+/** How long loaded() waits without progress. */
+const PATIENCE_MS = { online: 30_000, offline: 10_000 }
 
 /** Fetches the account's conversations from the server, and passes each entry to its actor. */
 export class Listing {
@@ -23,6 +25,10 @@ export class Listing {
   readonly #links: Links
   /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
   #changed?: Set<string>
+  /** Resolves after the first complete listing. Until then, each failure rejects and replaces it. */
+  #listed = new Deferred()
+  #hasListed = false
+  #observed = 0
 
   constructor(
     private readonly context: Context,
@@ -44,6 +50,30 @@ export class Listing {
     await this.#fetchPage({ convoId })
   }
 
+  /** Waits until all conversations have been listed once, and until those that the device is creating exist. */
+  async loaded(): Promise<void> {
+    // A connection starts the listing, but HTTP may work without one.
+    if (!this.#hasListed && !this.context.online) this.refetch()
+    const creations = this.actors.all().flatMap(({ state, outbox }) => {
+      const [first] = state.current.outbox
+      return first?.kind === 'create' ? [outbox.add(first).catch(() => undefined)] : []
+    })
+    const done = Promise.all([this.#listed.promise, ...creations]).then(() => true)
+    for (let observed = -1, online = false; observed < this.#observed || (!online && this.context.online);) {
+      observed = this.#observed
+      online = this.context.online
+      if (
+        await this.context.lifetime.limit(
+          PATIENCE_MS[online ? 'online' : 'offline'],
+          () => done,
+          () => false,
+        )
+      )
+        return
+    }
+    throw new CatbirdError('TimedOut', 'the server has not listed the conversations', { temporary: true })
+  }
+
   stop(): void {
     this.#task.stop()
   }
@@ -62,6 +92,10 @@ export class Listing {
       if (!allKnown) await this.#findPastInvitations()
     } catch (error) {
       this.#changed = undefined
+      if (!this.#hasListed) {
+        this.#listed.reject(error)
+        this.#listed = new Deferred()
+      }
       throw error
     }
   }
@@ -77,6 +111,8 @@ export class Listing {
       cursor = page.cursor
     } while (cursor)
     for (const id of unlisted) this.actors.find(id)?.checkMembers()
+    this.#hasListed = true
+    this.#listed.resolve()
   }
 
   async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {
@@ -106,6 +142,7 @@ export class Listing {
   }
 
   async #observe({ view, asOf }: Listed, depth: number): Promise<void> {
+    if (!this.#hasListed) this.#observed++
     const actor = this.actors.get(view.id)
     // The predecessor's entry binds its successor.
     if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)

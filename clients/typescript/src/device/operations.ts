@@ -12,6 +12,8 @@ export interface Operations extends TimelineOperations, FileOperations {
   /** Emits the state of the connection and of all conversations. */
   announce(): Promise<void>
   reconnect(): Promise<void>
+  /** Waits until the conversations that the server has are announced. */
+  loadInbox(): Promise<void>
   change(convoId: string, change: Change): Promise<void>
   /** Reports whether a change is queued, or its outcome is still known. */
   remembers(convoId: string, changeId: string): Promise<boolean>

@@ -47,6 +47,7 @@ export interface PutOptions extends TransferOptions {
   patient?: boolean
 }
 
+/** @internal */
 export const networkOf = ({ service, fetch, usesDefaultFetch }: Options): Link['options'] => ({
   service,
   fetch: usesDefaultFetch ? undefined : fetch,

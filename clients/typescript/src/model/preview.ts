@@ -18,7 +18,6 @@ export interface InvitationPreview {
   more: boolean
 }
 
-/** @internal */
 export interface Previewed extends InvitationPreview {
   /** The end of the log, and the server's time. */
   lastSeq: number

@@ -1,3 +1,4 @@
+import type { Key } from '../base/bytes.js'
 import type { ErrorData } from '../base/errors.js'
 import type { Engine } from '../mls/engine.js'
 import type { Store } from '../store/store.js'
@@ -20,7 +21,7 @@ export interface Options {
   token(lxm: string): Promise<string>
   store: Store
   /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
-  storeKey?: CryptoKey | Uint8Array
+  storeKey?: Key | Uint8Array
   identity: Identity
   /** Default: tsMls(). */
   engine?: Engine
@@ -114,6 +115,8 @@ export interface MemberDevice {
 }
 
 export interface Message {
+  /** Its place among the conversation's stored messages, from 0. It never changes, but differs between devices. */
+  index: number
   /** The position in the conversation's log. The server uses numbers again after a restore from a backup. */
   seq: number
   /** The DID in the sender's verified MLS credential. */
@@ -149,7 +152,16 @@ export interface Typed {
   /** For a receipt, the ids of the messages that were read. */
   read?: string[]
   files: Attachment[]
+  custom?: Custom
   expiresAt?: string
+}
+
+/** Content of an app's own type. Other apps, previews and the search use the message's text instead. */
+export interface Custom {
+  /** A name under a domain of yours, in reverse order, such as com.example.poll. */
+  type: string
+  /** Anything that JSON can hold, up to 64 KiB. Any member can send any value, so check it. */
+  value: unknown
 }
 
 /** How a picture or a video looks. It is part of the message, so an app can show it without the file. */
@@ -195,7 +207,7 @@ export interface FileUsage {
   bytes: number
 }
 
-export type StoredMessage = Omit<Message, 'text' | 'id' | 'typed'>
+export type StoredMessage = Omit<Message, 'index' | 'text' | 'id' | 'typed'>
 
 /** Messages that this device cannot show. */
 export interface Gap {
@@ -329,7 +341,6 @@ export interface Sending {
   timer?: Setting
 }
 
-/** @internal */
 export type LogEntry = { convoId: string; seq: number; createdAt: string }
 
 /** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */

@@ -19,6 +19,11 @@ export function previewOf({ item, later }: Found, convoId: string, now: number) 
     const signed = change.order === undefined ? undefined : { order: change.order, id: idOf(other, convoId) }
     edits.push({ change, signed, seq: other.seq, at: other.createdAt })
   }
-  const shown = inOrder(edits).at(-1)?.change ?? first
-  return { text: shown.text, files: shown.files.length, ...(first.expiresAt && { expiresAt: first.expiresAt }) }
+  const { text, files, custom } = inOrder(edits).at(-1)?.change ?? first
+  return {
+    text,
+    files: files.length,
+    ...(custom && { custom }),
+    ...(first.expiresAt && { expiresAt: first.expiresAt }),
+  }
 }

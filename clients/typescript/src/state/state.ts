@@ -257,9 +257,9 @@ export class State {
     return { ...message, messageId: idOf(message, this.id), data: new Uint8Array(), erased }
   }
 
-  async history(from: number): Promise<Item[]> {
+  async history(from: number, count = HISTORY_PAGE): Promise<Item[]> {
     const page: Item[] = []
-    const end = Math.min(from + HISTORY_PAGE, this.stored.info.messageCount)
+    const end = Math.min(from + count, this.stored.info.messageCount)
     for (let i = from, bytes = 0; i < end && bytes < HISTORY_PAGE_BYTES; i++) {
       const message = await this.readMessage(i)
       const expired = !message.erased && hasExpired(meaningOf(message, 0), this.context.api.session.clock.estimate())

@@ -1,6 +1,6 @@
 import { decode, encode } from '@msgpack/msgpack'
 import { within, type Lifetime } from '../base/async.js'
-import { seal, unseal } from '../base/bytes.js'
+import { seal, unseal, type Key } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 
 /** Holds the keys and messages of one device. */
@@ -103,7 +103,7 @@ export class Records {
   constructor(
     private readonly store: OpenStore,
     private readonly lifetime: Lifetime,
-    private readonly secret?: CryptoKey,
+    private readonly secret?: Key,
   ) {}
 
   /** Reads that wait next to each other run together. */

@@ -2,7 +2,7 @@
 import type { Context } from '../account/context.js'
 import { MAX_ATTEMPTS } from '../api/api.js'
 import { CatbirdError } from '../base/errors.js'
-import { compose, composeDeletion, composeMessage, emojiKey, type Composed } from '../content/compose.js'
+import { compose, composeDeletion, composeMessage, emojiKey, type Composed, type Draft } from '../content/compose.js'
 import { nextOrder, sameSource, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
@@ -64,15 +64,16 @@ export async function plan(
   switch (action.kind) {
     case 'edit': {
       if (!isOwn) throw notAllowed('only the author can edit a message')
-      const { text, files } = await view.contentOf(message)
-      if (text === action.text) return []
+      const { text, files, custom: before } = await view.contentOf(message)
+      const { custom = before } = action
+      if (text === action.text && JSON.stringify(custom) === JSON.stringify(before)) return []
       // The device's own clock, because the server must have no say in the order.
       const edit = {
         replaces: row.id,
         order: nextOrder(row, Date.now()),
         sent: change ? undefined : Date.parse(row.source.at),
       }
-      return [composeMessage(author, { text: action.text, files, replyTo: row.replyTo, expiresIn }, edit)]
+      return [composeMessage(author, { text: action.text, custom, files, replyTo: row.replyTo, expiresIn }, edit)]
     }
     case 'delete':
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
@@ -99,14 +100,25 @@ export function isSameAction(change: Queued, action: Action): change is Extract<
   return kind === wanted && target === action.target
 }
 
-/** Returns an unsent message as a new one of `history`, which may be its successor. `text` replaces its own. */
-export async function carryOver(history: History, view: View, message: Message, text?: string): Promise<Composed> {
+/** Returns an unsent message as a new one of `history`, which may be its successor. `edit` changes it. */
+export async function carryOver(
+  history: History,
+  view: View,
+  message: Message,
+  edit?: Pick<Draft, 'text' | 'custom'>,
+): Promise<Composed> {
   const content = await view.contentOf(message)
   const files: Attachment[] = []
   for (const file of content.files) files.push(message.owner === history ? file : await copyFile(history, file))
   const { row, change } = message
-  const draft = { text: text ?? content.text, files, replyTo: row.replyTo, expiresIn: change?.typed?.expiresIn }
-  const forwarded = text === undefined && content.forwarded
+  const draft = {
+    text: edit?.text ?? content.text,
+    custom: edit?.custom ?? content.custom,
+    files,
+    replyTo: row.replyTo,
+    expiresIn: change?.typed?.expiresIn,
+  }
+  const forwarded = !edit && content.forwarded
   return composeMessage({ did: history.did, convoId: history.id }, { ...draft, forwarded })
 }
 

@@ -30,7 +30,7 @@ const PREVIEW_LENGTH = 500
 const MAX_COPIES = 10
 
 /** What the index needs of a message. It is small, however large the message is. */
-export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files'> {
+export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files' | 'custom'> {
   id: string
   files: number
   /** The files that it holds. */
@@ -47,7 +47,7 @@ export const preview = (text: string) =>
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
   const { seq, createdAt, sender, deviceId, late, byAdmin, erased, firstSent } = item
-  const { text, files, read, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
+  const { text, files, read, custom: _custom, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
   const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)

@@ -11,6 +11,7 @@ import { currentName, hasUnsentFiles } from '../state/renames.js'
 import type { Item } from '../state/snapshot.js'
 import { MAX_LEAD_MS, nextSetting } from '../state/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
+import { Cursors } from './cursors.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
@@ -28,6 +29,7 @@ const IMPORT_BATCH = 1024
 /** The device's side of typed messages, timelines and unread counts. */
 export class Timelines {
   readonly follower: Follower
+  readonly cursors: Cursors
   readonly #marks = new WeakMap<History, Marks>()
   /** The order of the last timer that the app has set, which may not be in an outbox yet. */
   #lastOrder = 0
@@ -38,6 +40,12 @@ export class Timelines {
     private readonly readReceipts: boolean,
   ) {
     this.follower = new Follower(context)
+    this.cursors = new Cursors(
+      context.records,
+      this.follower.histories,
+      (history, work) => this.#show(history, work),
+      work => this.follower.exclusive(work),
+    )
   }
 
   async post(convoId: string, id: string, message: Composed, named: boolean): Promise<string> {
@@ -229,7 +237,7 @@ export class Timelines {
     let isDeletion = false
     // A separate edit would be lost if the upload failed, because the message then gets another id.
     if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
-      const revised = await outbox.revise(change, (await carryOver(owner, view, message, action.text)).data)
+      const revised = await outbox.revise(change, (await carryOver(owner, view, message, action)).data)
       if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
       if (revised) return { message, tickets: [revised], isDeletion }
     }

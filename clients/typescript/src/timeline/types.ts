@@ -1,5 +1,6 @@
 import type { Composed } from '../content/compose.js'
-import type { ArchivedConversation, Attachment, Gap } from '../model/types.js'
+import type { ArchivedConversation, Attachment, Custom, Gap } from '../model/types.js'
+import type { Item } from '../state/snapshot.js'
 
 /** A message with its edits, reactions and receipts applied. */
 export interface MessageEntry {
@@ -24,6 +25,7 @@ export interface MessageEntry {
   partlyMissedBy?: string[]
   text: string
   files: Attachment[]
+  custom?: Custom
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
   /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
@@ -143,10 +145,24 @@ export interface ScanStep {
 }
 
 export type Action = { target: string } & (
-  | { kind: 'edit'; text: string }
+  | { kind: 'edit'; text: string; custom?: Custom }
   | { kind: 'react' | 'unreact'; emoji: string }
   | { kind: 'delete' | 'retry' | 'discard' }
 )
+
+/** A message for Catbird.messages(). `continuesIn` is its conversation, or the latest successor of that. */
+export interface Next {
+  item: Item
+  index: number
+  convoId: string
+  continuesIn: string
+}
+
+export interface Handled {
+  convoId: string
+  index: number
+  id: string
+}
 
 /** The operations of a device that concern the timeline. Each can be repeated safely. */
 export interface TimelineOperations {
@@ -159,6 +175,8 @@ export interface TimelineOperations {
   newcomers(convoId: string, id: string): Promise<string[]>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
+  nextMessage(all: boolean): Promise<Next | undefined>
+  messageHandled(message: Handled): Promise<void>
   scanStarts(): Promise<ScanStart[]>
   scan(scan: Scan): Promise<ScanStep>
   reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>

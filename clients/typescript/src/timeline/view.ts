@@ -108,7 +108,7 @@ export class View {
 
   async entryOf(message: Message): Promise<MessageEntry> {
     const { owner, row, change } = message
-    const { kind, text, files, forwarded } = await this.contentOf(message)
+    const { kind, text, files, forwarded, custom } = await this.contentOf(message)
     const sent = row.sender === owner.did && !change && !row.erased && (await owner.contents.read(row.source))
     const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
@@ -127,6 +127,7 @@ export class View {
       ...(sent && sent.partlyMissedBy && { partlyMissedBy: [...sent.partlyMissedBy] }),
       text,
       files,
+      ...(custom && { custom }),
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
       ...(forwarded && { forwarded }),

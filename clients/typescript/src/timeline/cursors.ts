@@ -1,0 +1,131 @@
+// How far Catbird.messages() has come in each conversation. A cursor is an index of the stored messages. Those only
+// grow at their end, also when a held message is released, and imported ones are not among them.
+import { idOf, meaningOf } from '../content/meaning.js'
+import type { Item } from '../state/snapshot.js'
+import { shownInfo } from '../state/standing.js'
+import type { Records } from '../store/store.js'
+import type { History } from './history.js'
+import type { Handled, Next } from './types.js'
+import { View } from './view.js'
+
+/** Once this record exists, a conversation without a cursor is read from its start. */
+const STARTED = 'cursors'
+/** How many messages one step skips, and how many a restart skips again. */
+const MAX_SKIPPED = 100
+
+export const cursorKey = (convoId: string) => `cursor/${convoId}`
+
+interface Cursor {
+  next: number
+  saved: number
+  /** The conversation that has waited longest has the lowest. */
+  turn: number
+}
+
+/** Runs `work` while the conversation's index is up to date and locked, which also keeps it from being forgotten. */
+type Show = <T>(history: History, work: () => Promise<T>) => Promise<T>
+
+const isAccepted = ({ state, did }: History) => shownInfo(state.stored, did).accepted
+
+export class Cursors {
+  readonly #cursors = new WeakMap<History, Cursor>()
+  readonly #countAtOpen = new WeakMap<History, number>()
+  #started?: Promise<void>
+  #turn = 0
+
+  constructor(
+    private readonly records: Records,
+    private readonly histories: ReadonlyMap<string, History>,
+    private readonly show: Show,
+    private readonly exclusive: (work: () => Promise<void>) => Promise<void>,
+  ) {}
+
+  /** Call it after loading the store, and before receiving anything. */
+  noteOpen(): void {
+    for (const history of this.histories.values())
+      this.#countAtOpen.set(history, history.state.stored.info.messageCount)
+  }
+
+  /** Returns the next message, and the same one until it is handled. Conversations take turns. */
+  async next(all: boolean): Promise<Next | undefined> {
+    await (this.#started ??= this.exclusive(() => this.#start()))
+    for (let history; (history = await this.#choose());) {
+      const chosen = history
+      const found = await this.show(chosen, () => this.#find(chosen, all)).catch((error: unknown) => {
+        if (this.histories.get(chosen.id) === chosen) throw error
+      })
+      if (found) return found
+    }
+    return undefined
+  }
+
+  handled({ convoId, index, id }: Handled): Promise<void> {
+    return this.exclusive(async () => {
+      const history = this.histories.get(convoId)
+      // The conversation may have been forgotten, and may have started again.
+      if (!history || index >= history.state.stored.info.messageCount) return
+      if (idOf(await history.state.readMessage(index), convoId) !== id) return
+      const cursor = await this.#cursorOf(history)
+      cursor.next = Math.max(cursor.next, index + 1)
+      cursor.turn = ++this.#turn
+      await this.#save(history, cursor)
+    })
+  }
+
+  /** A program that starts to use the stream must not get its whole history. */
+  async #start(): Promise<void> {
+    if (await this.records.get(STARTED)) return
+    for (const history of [...this.histories.values()]) {
+      const count = this.#countAtOpen.get(history)
+      if (count && !(await this.records.get(cursorKey(history.id))))
+        await this.records.set(cursorKey(history.id), count)
+    }
+    await this.records.set(STARTED, true)
+  }
+
+  async #choose(): Promise<History | undefined> {
+    const waiting = new Map<History, number>()
+    for (const history of this.histories.values()) {
+      const { next, turn } = this.#cursors.get(history) ?? (await this.#cursorOf(history))
+      if (next < history.state.stored.info.messageCount && isAccepted(history)) waiting.set(history, turn)
+    }
+    const [first] = [...waiting].sort((a, b) => a[1] - b[1])[0] ?? []
+    return first?.chain().findLast(earlier => waiting.has(earlier))
+  }
+
+  async #find(history: History, all: boolean): Promise<Next | undefined> {
+    const cursor = await this.#cursorOf(history)
+    const end = Math.min(history.rows.progress.position, cursor.next + MAX_SKIPPED)
+    for (; cursor.next < end; cursor.next++) {
+      const index = cursor.next
+      const [item] = await history.state.history(index, 1)
+      if (!item || !(all || (await isNews(history, item, index)))) continue
+      const latest = history.successors().findLast(isAccepted) ?? history
+      return { item, index, convoId: history.id, continuesIn: latest.id }
+    }
+    cursor.turn = ++this.#turn
+    if (cursor.next - cursor.saved >= MAX_SKIPPED) await this.#save(history, cursor)
+    return undefined
+  }
+
+  async #cursorOf(history: History): Promise<Cursor> {
+    const saved = this.#cursors.has(history) ? 0 : ((await this.records.get<number>(cursorKey(history.id))) ?? 0)
+    const cursor = this.#cursors.get(history) ?? { next: saved, saved, turn: 0 }
+    this.#cursors.set(history, cursor)
+    return cursor
+  }
+
+  #save(history: History, cursor: Cursor): Promise<void> {
+    cursor.saved = cursor.next
+    return this.records.set(cursorKey(history.id), cursor.next)
+  }
+}
+
+/** Reports whether another account has written the message, the timeline shows it, and it is no copy of another. */
+async function isNews(history: History, item: Item, index: number): Promise<boolean> {
+  if (item.erased || item.sender === history.did || meaningOf(item, 0).kind !== 'message') return false
+  const found = await new View(history).find(idOf(item, history.id))
+  if (found?.owner !== history) return false
+  const { erased, source } = found.row
+  return !erased && source.position === index && source.offset === undefined
+}

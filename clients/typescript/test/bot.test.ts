@@ -1,0 +1,220 @@
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { memoryStore, type Catbird, type NewMessageOptions, type Store } from '@catbird/client'
+import { backUp } from './support/backups.js'
+import {
+  cluster,
+  copyableStore,
+  joined,
+  newDid,
+  newDirectory,
+  open,
+  pair,
+  reaches,
+  texts,
+  unreachable,
+  until,
+} from './support/clients.js'
+
+const offline = () => Promise.reject(new TypeError('offline'))
+
+/** Reads the stream of a client step by step. */
+function read(t: TestContext, client: Catbird, options: NewMessageOptions = {}) {
+  const stop = new AbortController()
+  const timer = setTimeout(() => stop.abort(), 90_000)
+  t.after(() => (clearTimeout(timer), stop.abort()))
+  const stream = client.messages({ signal: stop.signal, ...options })
+  const next = async () => (await stream.next()).value ?? assert.fail('the stream has ended')
+  async function upTo(last: string) {
+    const all = [(await next()).text]
+    while (all.at(-1) !== last) all.push((await next()).text)
+    return all
+  }
+  return { stream, next, upTo }
+}
+
+test('the bot of the guide answers each message once, however often it is killed', { timeout: 300_000 }, async t => {
+  const [did, cwd] = [newDid(), newDirectory()]
+  mkdirSync(cwd)
+  async function start() {
+    const child = fork(resolve('build/test/bot-child.js'), [resolve('README.md'), cluster.url, did], { cwd })
+    t.after(() => child.kill())
+    const exit = once(child, 'exit')
+    assert.equal((await Promise.race([once(child, 'message'), exit]))[0], 'open')
+    return () => (child.kill('SIGKILL'), exit)
+  }
+  let kill = await start()
+  const user = await open(t, { identity: { verify: async () => true } })
+  const chats = [await user.direct(did), await user.create({ members: [did] })]
+  const asked: string[] = []
+  const count = () => chats.reduce((sum, chat) => sum + chat.info.messageCount, 0)
+  for (const chat of chats) asked.push(await chat.post('/ping'))
+  await until(user, 'change', () => count() >= 4)
+  const KILLS = 2
+  for (let round = 0; round < KILLS; round++) {
+    await kill()
+    for (let i = 0; i < 6; i++) asked.push(await chats[i % 2]!.post('/ping'))
+    const before = count()
+    kill = await start()
+    await until(user, 'change', () => count() > before)
+  }
+  for (const chat of chats) asked.push(await chat.post('/ping'))
+  await until(user, 'change', () => count() >= 2 * asked.length)
+  await kill()
+
+  const entries = (await Promise.all(chats.map(chat => chat.timeline()))).flatMap(timeline => timeline.entries)
+  const answered = entries.flatMap(entry => (entry.kind === 'message' && !entry.own ? [entry.replyTo?.id] : []))
+  assert.deepEqual(answered.sort(), asked.toSorted())
+  const log = readFileSync(join(cwd, 'log'), 'utf8').trim().split('\n')
+  assert.ok(log.length <= asked.length + KILLS, `${log.length} messages for ${asked.length}`)
+})
+
+test('the stream has what others write and is still there, and only the message in hand comes again', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const first = await bobChat.post('first')
+  const deleted = await bobChat.post('deleted')
+  await bobChat.post({ text: 'expired', expiresIn: 1 })
+  await bobChat.edit(first, 'edited')
+  await bobChat.react(first, '🧗')
+  await aliceChat.post('own')
+  await bobChat.send('plain')
+  await texts(aliceChat, 'plain')
+  await assert.rejects(async () => {
+    for await (const { text } of alice.messages()) throw new Error(text)
+  }, /first/)
+
+  const slow = read(t, alice)
+  const message = await slow.next()
+  assert.deepEqual([message.text, message.index, message.convoId, message.conversation], ['first', 0, id, aliceChat])
+  await assert.rejects(alice.messages().next(), { code: 'InvalidRequest' })
+  await bobChat.delete(deleted)
+  await bobChat.post('later')
+  await bobChat.post('last')
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.text === 'last')
+  const timeline = await aliceChat.timeline()
+  while (timeline.entries.some(entry => entry.kind === 'message' && entry.text === 'expired'))
+    await new Promise<void>(timeline.subscribe)
+  assert.deepEqual(await slow.upTo('last'), ['plain', 'later', 'last'])
+  await alice.close()
+  assert.equal((await slow.stream.next()).done, true)
+
+  await bobChat.react(first, '👍')
+  const again = await open(t, alice.options)
+  const stop = new AbortController()
+  const all = read(t, again, { all: true, signal: stop.signal })
+  assert.deepEqual(await all.upTo('👍'), ['last', '👍'])
+  stop.abort()
+  assert.equal((await all.stream.next()).done, true)
+  await again.conversation(id).post('answer')
+  const own = await read(t, again, { all: true }).next()
+  assert.deepEqual(
+    [own.text, (await again.conversation(id).messages({ from: own.index }).next()).value?.id],
+    ['answer', own.id],
+  )
+  assert.deepEqual([again.errors, bob.errors], [[], []])
+})
+
+test('the stream starts at open(), reads only what is new, and leaves out imported history', async t => {
+  const [inner, reads] = [memoryStore(), [] as string[]]
+  const store: Store = {
+    async open() {
+      const opened = await inner.open()
+      return { ...opened, get: key => (reads.push(key), opened.get(key)) }
+    },
+  }
+  const { alice, aliceChat, bobChat, id } = await pair(t, { store })
+  for (let i = 0; i < 12; i++) await bobChat.post(`old ${i}`)
+  await texts(aliceChat, 'old 11')
+  const restore = await backUp(alice)
+  await alice.close()
+  await bobChat.post('missed')
+  const second = await open(t, alice.options)
+  await until(second, 'change', () => second.conversation(id).info.lastMessage?.text === 'missed')
+  assert.deepEqual(await read(t, second).upTo('missed'), ['missed'])
+  await second.close()
+
+  const third = await open(t, { ...alice.options, fetch: offline })
+  reads.length = 0
+  assert.deepEqual(await read(t, third).upTo('missed'), ['missed'])
+  assert.deepEqual(
+    reads.filter(key => /^message\/.*\/(\d|10|11)$/.test(key)),
+    [],
+  )
+
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await restore(phone)
+  await chat.post('here')
+  await texts(bobChat, 'here')
+  await bobChat.post('new')
+  assert.deepEqual(await read(t, phone).upTo('new'), ['new'])
+})
+
+test('the stream follows invitations, held messages and successors, and forgets with its conversation', async t => {
+  const store = copyableStore()
+  const [bot, alice, bob] = await Promise.all([open(t, { store }), open(t), open(t)])
+  const { next, upTo } = read(t, bot, { accept: async ({ info }) => info.name === 'wanted' })
+  const unwanted = await alice.create({ name: 'unwanted', members: [bot.did] })
+  await unwanted.post('unseen')
+  const group = await alice.create({ name: 'wanted', members: [bot.did] })
+  await group.post('hello')
+  assert.deepEqual(await upTo('hello'), ['hello'])
+  assert.equal((await reaches(bot, unwanted.id, 'active')).info.accepted, false)
+
+  await bot.close()
+  await group.add(bob.did)
+  await (await joined(bob, group.id)).post('held')
+  await texts(group, 'held')
+  await group.post('overtakes')
+  await assert.rejects(next(), /ended/)
+  unreachable.add(bob.did)
+  t.after(() => unreachable.delete(bob.did))
+  const again = await open(t, bot.options)
+  const resumed = read(t, again)
+  assert.deepEqual(await resumed.upTo('overtakes'), ['hello', 'overtakes'])
+  unreachable.delete(bob.did)
+  assert.deepEqual(await resumed.upTo('held'), ['held'])
+
+  await group.post('before')
+  const successor = await group.replace()
+  await successor.post('after')
+  const current = await reaches(again, successor.id, 'active')
+  await texts(current, 'after')
+  const [before, after] = [await resumed.next(), await resumed.next()]
+  assert.deepEqual([before.text, before.convoId, before.conversation], ['before', group.id, current])
+  assert.deepEqual([after.text, after.convoId, after.index], ['after', successor.id, 0])
+
+  await current.leave()
+  await current.forget()
+  const waiting = resumed.next()
+  await again.conversation(unwanted.id).accept()
+  assert.equal((await waiting).text, 'unseen')
+  assert.deepEqual(
+    [...store.values.keys()].filter(key => key.startsWith('cursor/')),
+    [],
+  )
+})
+
+test('loadInbox() waits for the conversations of a new device, and ends offline', async t => {
+  const laptop = await open(t)
+  assert.deepEqual(await laptop.loadInbox(), [])
+  const chat = await laptop.create({ name: 'Climbing' })
+  const phone = await open(t, { did: laptop.did, deviceId: 'phone' })
+  assert.deepEqual(
+    (await phone.loadInbox()).map(({ id }) => id),
+    [chat.id],
+  )
+  await phone.close()
+
+  const away = await open(t, { ...phone.options, fetch: offline })
+  await assert.rejects(away.loadInbox(), { temporary: true })
+  assert.equal(away.inbox().length, 1)
+  const waits = [away.create({ name: 'Queued' }), away.loadInbox()].map(call => assert.rejects(call))
+  await away.pushSubscribed()
+  await Promise.all([away.close(), ...waits])
+  assert.equal((await (await open(t, phone.options)).loadInbox()).length, 2)
+})
