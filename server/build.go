@@ -95,7 +95,10 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Files:      adminFiles{s},
 		Decisions:  adminDecisions{s},
 	})
-	return s.buildAPI(log, o.DIDTransport)
+	if err := s.buildAPI(log, o.DIDTransport); err != nil {
+		return err
+	}
+	return s.buildSite(o.App)
 }
 
 // openStores opens the database, unless Options.Store provides one, and Redis if it is configured.

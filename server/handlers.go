@@ -90,6 +90,9 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		return fmt.Errorf("building the client API: %w", err)
 	}
 	s.api = api
+	if r := s.moderator.resolver; r != nil {
+		s.site.handles = api.HandleResolver(r.LookUpHandle)
+	}
 	if origins := s.cfg.Server.CORSOrigins; len(origins) > 0 {
 		s.api = cors.New(cors.Options{
 			AllowedOrigins: origins, AllowedMethods: []string{http.MethodGet, http.MethodPost},

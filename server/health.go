@@ -152,6 +152,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 		c.Cluster = fmt.Sprintf("%d members", n)
 	}
 	s.checkRestore(&c)
+	s.checkCertificate(&c)
 	return c
 }
 

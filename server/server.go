@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -35,8 +36,10 @@ type Options struct {
 	// Store is an open store shared by several nodes in this process. Stop does not close it. If
 	// nil, the node opens the database in Config.
 	Store Store
-	// Listen opens the client and internal ports. It defaults to net.ListenConfig.Listen.
+	// Listen opens the ports. It defaults to net.ListenConfig.Listen.
 	Listen func(ctx context.Context, network, address string) (net.Listener, error)
+	// App is the chat app that the node serves under SERVICE_DOMAIN. It may be nil.
+	App fs.FS
 	// DIDTransport fetches DID documents. The default connects only to public addresses.
 	DIDTransport http.RoundTripper
 	// UnreadInterval is how often stored unread counts are updated. 0 selects the default.
@@ -83,6 +86,7 @@ type Server struct {
 
 	clients  *listener
 	internal *listener
+	site     siteState
 
 	noMessageRecords atomic.Bool // see awaitNoMessageRecords
 	recordUnread     atomic.Bool // see loadBans
@@ -140,7 +144,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	log := opts.Logger.With("component", "app")
 	s := &Server{
 		cfg: cfg, log: log, version: opts.Version, listen: opts.Listen, store: opts.Store,
-		hooks: shutdown.New(log), ready: make(chan struct{}), failed: make(chan error, 3),
+		hooks: shutdown.New(log), ready: make(chan struct{}), failed: make(chan error, 5),
 	}
 	if s.version == "" {
 		s.version = telemetry.Version()

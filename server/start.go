@@ -21,7 +21,7 @@ const (
 	maxBackoff = 5 * time.Second
 )
 
-// Start opens both ports and returns. The node then migrates the database and joins the cluster in
+// Start opens the ports and returns. The node then migrates the database and joins the cluster in
 // the background, without a time limit; see [Server.Ready]. If Start fails, it stops the node.
 func (s *Server) Start(ctx context.Context) error {
 	if err := s.start(ctx); err != nil {
@@ -62,6 +62,12 @@ func (s *Server) start(ctx context.Context) error {
 		s.clients.http.RegisterOnShutdown(s.transfers.abort)
 	}
 	s.clients.serve(func(err error) { s.failed <- err })
+	if err := s.openSite(ctx); err != nil {
+		return err
+	}
+	if certificates := s.site.certificates; certificates != nil {
+		background.Go(func() { certificates.Run(run) })
+	}
 	if err := s.registerNodeMetrics(); err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Stop drains the node, then stops its components in reverse order: the client port, the internal
+// Stop drains the node, then stops its components in reverse order: the ports for clients, the internal
 // port, background work, the cluster, the stores, and traces. No acknowledged change is lost,
 // because requests finish before the actors stop, the actors stop before the session ends, and the
 // store closes last.
@@ -37,6 +37,8 @@ func (s *Server) Kill() {
 	s.state.Store(int32(Gone))
 	s.clients.closeAll()
 	s.internal.closeAll()
+	s.site.public.closeAll()
+	s.site.redirect.closeAll()
 	s.cluster.Kill()
 	canceled, cancel := context.WithCancelCause(context.Background())
 	cancel(errors.New("node was killed"))

@@ -14,6 +14,7 @@ import (
 
 	"catbird/internal/printable"
 	"catbird/persistence"
+	"catbird/persistence/sqlite"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/server/decisions"
@@ -29,13 +30,15 @@ type databaseFlags struct {
 type bucketFlags struct {
 	Attachments config.Attachments `embed:"" group:"Attachments"`
 	ServiceDID  string             `name:"service-did" env:"SERVICE_DID" hidden:""`
+	Domain      string             `name:"service-domain" env:"SERVICE_DOMAIN" hidden:""`
 }
 
 // settings returns the checked settings of a single node with this bucket and database.
 func (f *bucketFlags) settings(dataDir string, url config.Secret) (*config.Config, error) {
 	cfg := config.Default()
-	cfg.Database.DataDir, cfg.Database.URL, cfg.Attachments, cfg.Auth.ServiceDID = dataDir, url, f.Attachments, f.ServiceDID
-	if err := cmp.Or(cfg.CheckDatabase(), cfg.CheckFiles()); err != nil {
+	did, err := config.ServiceDIDOf(f.ServiceDID, f.Domain)
+	cfg.Database.DataDir, cfg.Database.URL, cfg.Attachments, cfg.Auth.ServiceDID = dataDir, url, f.Attachments, did
+	if err := cmp.Or(err, cfg.CheckDatabase(), cfg.CheckFiles()); err != nil {
 		return nil, &usageError{err}
 	}
 	return &cfg, nil
@@ -75,7 +78,7 @@ func giveToOwner(dataDir string) (err error) {
 	defer func() { err = errors.Join(err, root.Close()) }()
 	return fs.WalkDir(root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
 		top, _, _ := strings.Cut(path, "/")
-		if err == nil && (top == server.FilesDir("") || top == decisions.DirName || strings.HasPrefix(top, "catbird.")) {
+		if err == nil && (top == server.FilesDir("") || top == decisions.DirName || top == sqlite.SecretsDir || strings.HasPrefix(top, "catbird.")) {
 			err = root.Lchown(path, int(owner.Uid), int(owner.Gid))
 		}
 		if errors.Is(err, fs.ErrNotExist) { // a running node has deleted it

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"catbird/clients/web"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/server/telemetry"
@@ -26,7 +27,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams) error {
 	if err != nil {
 		return err
 	}
-	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log})
+	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App()})
 	if err != nil {
 		return err
 	}

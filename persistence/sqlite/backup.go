@@ -19,7 +19,7 @@ var auxiliaryFiles = []string{fileName + "-wal", fileName + "-shm", fileName + "
 // AddFiles gives a backup the files that listed has. live is the database as it is now.
 type AddFiles func(listed, live persistence.LiveUploads, to *Draft) error
 
-// Backup writes one snapshot of the database in dir to a new file. A node may use the database
+// Backup writes one snapshot of the database in dir, and [SecretsDir], to a new file. A node may use the database
 // meanwhile, and its writes do not wait. The file appears only when it is complete, checked and
 // synced to disk. If it exists, Backup returns an error that matches [fs.ErrExist].
 //
@@ -57,6 +57,9 @@ func Backup(ctx context.Context, dir, file string, add ...AddFiles) (err error) 
 	}
 	if err := d.settleFiles(len(add) > 0); err != nil {
 		return err
+	}
+	if err := d.addSecrets(dir); err != nil {
+		return fmt.Errorf("copy the secrets: %w", err)
 	}
 	if err := d.runEach(ctx, resetRecordLocationSQL); err != nil {
 		return err
@@ -107,6 +110,9 @@ func Restore(ctx context.Context, file, dir string, complete ...func(backup *Rea
 	defer func() { err = errors.Join(err, d.discard(ctx, err)) }()
 	if err := d.copyTables(ctx, backup.path); err != nil {
 		return err
+	}
+	if err := d.extractSecrets(dir); err != nil {
+		return fmt.Errorf("restore the secrets: %w", err)
 	}
 	if err := d.check(ctx); err != nil {
 		return fmt.Errorf("check the copy of %s: %w", file, err)

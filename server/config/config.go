@@ -11,6 +11,7 @@ import (
 // Complete and Check before use.
 type Config struct {
 	Server   Server   `embed:"" group:"Listeners"`
+	Site     Site     `embed:"" group:"Domain"`
 	Database Database `embed:"" group:"Database"`
 	Actors   Actors   `embed:"" group:"Actors"`
 	Cluster  Cluster  `embed:"" group:"Cluster"`
@@ -28,7 +29,7 @@ type Config struct {
 
 // Server contains the addresses on which a node listens. With port 0, the system chooses one.
 type Server struct {
-	Host         string `name:"server-host" env:"SERVER_HOST" default:"0.0.0.0" help:"Address of the client API, /health and /metrics."`
+	Host         string `name:"server-host" env:"SERVER_HOST" help:"Address of the client API, /health and /metrics. If empty, 0.0.0.0, or 127.0.0.1 with SERVICE_DOMAIN."`
 	Port         int    `name:"server-port" env:"SERVER_PORT" default:"8080" help:"Port of the client API, /health and /metrics."`
 	InternalHost string `name:"internal-host" env:"INTERNAL_HOST" help:"Address of the internal port. If empty, SERVER_HOST, or 127.0.0.1 without CLUSTER_SECRET."`
 	InternalPort int    `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port for other nodes and the admin API, with mutual TLS."`
@@ -80,7 +81,7 @@ type Policy struct {
 
 // Auth configures the authentication of clients.
 type Auth struct {
-	ServiceDID string `name:"service-did" env:"SERVICE_DID" help:"DID of this service, the audience (aud) of tokens. Required unless DEV_TOKENS is true."`
+	ServiceDID string `name:"service-did" env:"SERVICE_DID" help:"DID of this service, the audience (aud) of tokens. If empty, did:web: and SERVICE_DOMAIN. One of them is required unless DEV_TOKENS is true."`
 	PLCURL     string `name:"plc-url" env:"PLC_URL" help:"Directory of did:plc, such as a mirror, or a local one for development. It may be private and use http. If empty, https://plc.directory."`
 	DevTokens  Switch `name:"dev-tokens" env:"DEV_TOKENS" default:"false" help:"For development and tests only: accept tokens signed with JWT_SECRET (HS256) instead of tokens signed with the keys of DIDs."`
 	JWTSecret  Secret `name:"jwt-secret" env:"JWT_SECRET" help:"Secret of at least 32 bytes for DEV_TOKENS. If empty, a single node creates one and logs it."`
@@ -98,7 +99,7 @@ type Limits struct {
 	RequestTimeout time.Duration `name:"request-timeout" env:"REQUEST_TIMEOUT" default:"30s" help:"Time limit for processing a request, after its body has arrived."`
 	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each public address that sends requests without a valid token. 0 means no limit, and also turns the limits of invitations and commits off."`
 	RateBurst      int           `name:"rate-limit-burst" env:"RATE_LIMIT_BURST" default:"0" help:"How many requests can exceed that rate at once. 0 means four times the rate."`
-	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of proxies whose X-Forwarded-For header is trusted, separated by commas."`
+	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of proxies whose X-Forwarded-For header is trusted, separated by commas. If empty, none, or loopback and private networks with BEHIND_PROXY_PORT."`
 }
 
 // Push configures Web Push, and the webhook that receives reports of unread messages.

@@ -21,6 +21,8 @@ import (
 	"catbird/server/telemetry"
 )
 
+const allAddresses = "0.0.0.0"
+
 // Complete fills in defaults that depend on the machine or on other settings.
 func (c *Config) Complete() error {
 	if c.Cluster.NodeName == "" {
@@ -30,6 +32,10 @@ func (c *Config) Complete() error {
 		}
 		c.Cluster.NodeName = host
 	}
+	if err := c.completeSite(); err != nil {
+		return err
+	}
+	c.Server.Host = cmp.Or(c.Server.Host, allAddresses)
 	if c.Cluster.Secret == "" { // without a secret, the port accepts every client that can connect
 		c.Server.InternalHost = cmp.Or(c.Server.InternalHost, "127.0.0.1")
 	}
@@ -74,7 +80,7 @@ func (c *Config) CheckDatabase() error {
 // a cluster on the embedded database.
 func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
-		c.validateServer, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
+		c.validateServer, c.validateSite, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
 		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {

@@ -77,6 +77,7 @@ var restrictedImports = []struct {
 	{"github.com/hashicorp/memberlist/...", []string{"cluster/membership/..."}, "gossip is used in one place"},
 	{"github.com/fxamacker/cbor/...", []string{"cluster/transport", "events", "internal/mimi"}, "CBOR is for messages between nodes, and for reported content"},
 	{"github.com/gorilla/websocket/...", []string{"router", "clients/go", "test/..."}, "WebSockets are used by the client API only"},
+	{"github.com/mholt/acmez/...", []string{"server/certificate"}, "ACME is used in one place"},
 	{"github.com/buraksezer/consistent/...", []string{"cluster/ring/..."}, "consistent hashing is used in one place"},
 }
 

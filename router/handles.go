@@ -1,0 +1,92 @@
+package router
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/bluesky-social/indigo/atproto/syntax"
+)
+
+const (
+	handleTimeout = 10 * time.Second
+	// A lookup waits for a host that the caller has chosen, so one address gets only a part of all lookups.
+	maxHandleLookups           = 512
+	maxHandleLookupsPerAddress = 32
+)
+
+// handleResolver serves com.atproto.identity.resolveHandle.
+type handleResolver struct {
+	rt     *Router
+	lookUp func(context.Context, syntax.Handle) (syntax.DID, error)
+
+	mu        sync.Mutex
+	running   int
+	byAddress map[[16]byte]int
+}
+
+// HandleResolver returns a handler of com.atproto.identity.resolveHandle for the chat app, because browsers cannot
+// query DNS. Users need it to sign in, so it takes no token, and counts toward the rate limit of the address.
+func (rt *Router) HandleResolver(lookUp func(context.Context, syntax.Handle) (syntax.DID, error)) http.Handler {
+	return &handleResolver{rt: rt, lookUp: lookUp, byAddress: map[[16]byte]int{}}
+}
+
+func (h *handleResolver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	status, body := h.resolve(r)
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	if status == http.StatusTooManyRequests {
+		w.Header().Set("Retry-After", "1")
+	}
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
+}
+
+func (h *handleResolver) resolve(r *http.Request) (status int, body map[string]string) {
+	handle, err := syntax.ParseHandle(r.URL.Query().Get("handle"))
+	if err != nil {
+		return http.StatusBadRequest, map[string]string{"error": "InvalidRequest", "message": "handle must be a handle such as alice.example.org"}
+	}
+	key, limited := h.rt.addressKey(r)
+	if limited && !h.rt.addressLimiter.Take(key).OK || !h.begin(key, limited) {
+		return http.StatusTooManyRequests, map[string]string{"error": "RateLimitExceeded", "message": "too many lookups; try again"}
+	}
+	defer h.end(key)
+	ctx, cancel := context.WithTimeout(r.Context(), handleTimeout)
+	defer cancel()
+	did, err := h.lookUp(ctx, handle.Normalize())
+	// The error is not passed on: it may describe the node's own network.
+	var network net.Error
+	switch {
+	case err == nil:
+		return http.StatusOK, map[string]string{"did": did.String()}
+	case errors.As(err, &network) && network.Timeout():
+		return http.StatusGatewayTimeout, map[string]string{"error": "UpstreamTimeout", "message": "the handle's domain does not respond"}
+	}
+	// The OAuth libraries of the AT Protocol compare this name and this message.
+	return http.StatusBadRequest, map[string]string{"error": "InvalidRequest", "message": "Unable to resolve handle"}
+}
+
+func (h *handleResolver) begin(key [16]byte, limited bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.running >= maxHandleLookups || limited && h.byAddress[key] >= maxHandleLookupsPerAddress {
+		return false
+	}
+	h.running++
+	h.byAddress[key]++
+	return true
+}
+
+func (h *handleResolver) end(key [16]byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.running--
+	if h.byAddress[key]--; h.byAddress[key] == 0 {
+		delete(h.byAddress, key)
+	}
+}

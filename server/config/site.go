@@ -1,0 +1,126 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/bluesky-social/indigo/atproto/syntax"
+	"golang.org/x/net/idna"
+)
+
+// Site configures the public port, which serves the chat app and the client API under one domain.
+type Site struct {
+	Domain    string `name:"service-domain" env:"SERVICE_DOMAIN" help:"Domain of the service, such as chat.example.org. It opens the public port, with the chat app and the client API. Needs ACME_CA or BEHIND_PROXY_PORT."`
+	CA        string `name:"acme-ca" env:"ACME_CA" help:"Certificate authority for SERVICE_DOMAIN: letsencrypt, or the https URL of an ACME directory. By setting it, you accept its terms of service."`
+	ProxyPort int    `name:"behind-proxy-port" env:"BEHIND_PROXY_PORT" default:"0" help:"If your own proxy provides HTTPS: the port to which it forwards all requests for SERVICE_DOMAIN, in plain HTTP. The node then gets no certificate. 0 means no proxy."`
+	Host      string `name:"public-host" env:"PUBLIC_HOST" help:"Address of the public ports. If empty, all addresses."`
+	HTTPSPort int    `name:"public-https-port" env:"PUBLIC_HTTPS_PORT" default:"443" help:"Port to which connections to port 443 of SERVICE_DOMAIN arrive."`
+	HTTPPort  int    `name:"public-http-port" env:"PUBLIC_HTTP_PORT" default:"80" help:"Port to which connections to port 80 of SERVICE_DOMAIN arrive. It redirects to HTTPS."`
+
+	HandleResolver string `name:"app-handle-resolver" env:"APP_HANDLE_RESOLVER" help:"URL of a PDS or another service at which the chat app resolves handles. If empty, the node resolves them."`
+}
+
+const letsEncrypt = "letsencrypt"
+
+// privateNetworks are where a proxy in front of the public port usually is.
+var privateNetworks = []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"}
+
+// Origin returns the origin of the chat app.
+func (s Site) Origin() string { return "https://" + s.Domain }
+
+// Directory returns the URL of the ACME directory, or "" if the node gets no certificate.
+func (s Site) Directory() string {
+	switch {
+	case s.Domain == "" || s.ProxyPort != 0:
+		return ""
+	case strings.EqualFold(s.CA, letsEncrypt):
+		return "https://acme-v02.api.letsencrypt.org/directory"
+	}
+	return s.CA
+}
+
+// ParseDomain returns the lowercase ASCII form of a domain, which may have been copied from an address bar.
+func ParseDomain(text string) (string, error) {
+	name := strings.TrimSpace(text)
+	if scheme, rest, found := strings.Cut(name, "://"); found && (strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "http")) {
+		name = rest
+	}
+	name, err := idna.Lookup.ToASCII(strings.TrimSuffix(strings.TrimRight(name, "/"), ":443"))
+	name = strings.TrimSuffix(name, ".")
+	if _, invalid := syntax.ParseHandle(name); err != nil || invalid != nil { // a handle has the syntax of a domain
+		return "", fmt.Errorf("SERVICE_DOMAIN: %.100q is not a domain such as chat.example.org, without a port or a path", text)
+	}
+	return name, nil
+}
+
+// ServiceDIDOf returns did, or the did:web of domain if did is empty. domain may be empty too.
+func ServiceDIDOf(did, domain string) (string, error) {
+	if did != "" || domain == "" {
+		return did, nil
+	}
+	name, err := ParseDomain(domain)
+	return "did:web:" + name, err
+}
+
+// completeSite derives the settings that are not set from SERVICE_DOMAIN.
+func (c *Config) completeSite() (err error) {
+	s := &c.Site
+	if s.Domain == "" {
+		return nil
+	}
+	if s.Domain, err = ParseDomain(s.Domain); err != nil {
+		return err
+	}
+	if c.Auth.ServiceDID, err = ServiceDIDOf(c.Auth.ServiceDID, s.Domain); err != nil {
+		return err
+	}
+	s.CA = strings.TrimSpace(s.CA)
+	if !strings.HasPrefix(c.Auth.ServiceDID, "did:web:") {
+		c.Server.PublicURL = cmp.Or(c.Server.PublicURL, s.Origin())
+	}
+	if c.Server.Host == "" { // that port has the metrics
+		c.Server.Host = "127.0.0.1"
+		if c.Clustered() {
+			c.Server.InternalHost = cmp.Or(c.Server.InternalHost, allAddresses)
+		}
+	}
+	if s.ProxyPort != 0 && len(c.Limits.TrustedProxies) == 0 {
+		c.Limits.TrustedProxies = privateNetworks
+	}
+	return nil
+}
+
+func (c *Config) validateSite() error {
+	s := c.Site
+	switch directory := s.Directory(); {
+	case s.Domain == "" && s.ProxyPort != 0:
+		return errors.New("SERVICE_DOMAIN: is required with BEHIND_PROXY_PORT")
+	case s.Domain == "":
+		return nil
+	case s.ProxyPort == 0 && directory == "":
+		return errors.New("ACME_CA: set it to letsencrypt, which accepts the terms of Let's Encrypt, or set BEHIND_PROXY_PORT if your own proxy provides HTTPS")
+	case directory != "" && (!isBaseURL(directory) || !strings.HasPrefix(directory, "https:")):
+		return errors.New("ACME_CA: must be letsencrypt, or the https URL of an ACME directory")
+	case directory != "" && c.Clustered():
+		return errors.New("BEHIND_PROXY_PORT: is required with SERVICE_DOMAIN in a cluster, whose load balancer must provide HTTPS")
+	case s.HandleResolver != "" && (!isBaseURL(s.HandleResolver) || !strings.HasPrefix(s.HandleResolver, "https:") && !bool(c.Auth.AllowPrivatePDS)):
+		return errors.New("APP_HANDLE_RESOLVER: must be an https URL without credentials or a query")
+	case s.ProxyPort != 0 && s.ProxyPort == c.Server.Port:
+		return fmt.Errorf("BEHIND_PROXY_PORT: %d is also SERVER_PORT, which has the metrics; use another one, such as 8082", s.ProxyPort)
+	}
+	// A bucket serves what was uploaded to it without the headers that keep it from running.
+	a := c.Attachments
+	if u, err := url.Parse(strings.Replace(cmp.Or(a.S3PublicEndpoint, a.S3Endpoint), "{bucket}", a.S3Bucket, 1)); err == nil &&
+		u.Scheme == "https" && strings.EqualFold(strings.TrimSuffix(u.Host, ":443"), s.Domain) {
+		return errors.New("S3_PUBLIC_ENDPOINT: must not be the origin of the chat app, SERVICE_DOMAIN")
+	}
+	return cmp.Or(
+		checkPort("BEHIND_PROXY_PORT", s.ProxyPort),
+		checkPort("PUBLIC_HTTPS_PORT", s.HTTPSPort),
+		checkPort("PUBLIC_HTTP_PORT", s.HTTPPort),
+		checkHost("PUBLIC_HOST", s.Host),
+	)
+}
