@@ -1,8 +1,16 @@
-# An image with two static binaries and no shell. To build it with tags and labels, use
+# An image with two static binaries, the chat app and no shell. To build it with tags and labels, use
 # `make image`. Without VERSION, the version comes from git, or from the changelog if there is no .git.
 
-# The compiler runs on the platform of the builder and cross-compiles.
 ARG GO_VERSION=1.26
+FROM --platform=$BUILDPLATFORM node:22 AS web
+WORKDIR /src
+COPY LICENSE ./
+COPY clients/typescript clients/typescript
+COPY clients/web clients/web
+RUN --mount=type=cache,target=/root/.npm for package in typescript web; do \
+    (cd clients/$package && npm ci --ignore-scripts --no-audit --no-fund && npm run build) || exit 1; done
+
+# The compiler runs on the platform of the builder and cross-compiles.
 FROM --platform=$BUILDPLATFORM golang:${GO_VERSION} AS build
 WORKDIR /src
 ENV CGO_ENABLED=0 GOTOOLCHAIN=local
@@ -12,11 +20,12 @@ COPY go.mod go.sum ./
 RUN --mount=type=cache,target=/go/pkg/mod go mod download
 
 COPY . .
+COPY --from=web /src/clients/web/dist clients/web/dist
 ARG VERSION=
 ARG TARGETOS TARGETARCH
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     version="${VERSION:-$(sh tools/version.sh partial)}" && test -n "$version" && \
-    GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false \
+    GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false -tags=webapp \
     -ldflags "-s -w -X catbird/server/telemetry.version=$version" \
     -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl && \
     ln -s catbirdctl /rootfs/usr/local/bin/catbird-load
@@ -40,7 +49,7 @@ COPY --from=build /rootfs/ /
 ENV PATH=/usr/local/bin DATA_DIR=/data
 # Kubernetes (runAsNonRoot) requires a numeric user.
 USER 65532:65532
-# Client API, internal port, gossip.
-EXPOSE 8080 8081 7946/tcp 7946/udp
+# SERVICE_DOMAIN, client API, internal port, gossip.
+EXPOSE 80 443 8080 8081 7946/tcp 7946/udp
 ENTRYPOINT ["catbird-server"]
 CMD ["serve"]

@@ -50,8 +50,12 @@ run: build ## Run a cluster in one process and show what clients notice when nod
 
 build: ## Build catbird-server, catbirdctl and catbird-load into bin/
 	@mkdir -p $(BIN)
-	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
+	CGO_ENABLED=0 go build -trimpath $(if $(TAGS),-tags=$(TAGS)) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
 	ln -sf catbirdctl $(BIN)/catbird-load
+
+.PHONY: build-with-app
+build-with-app: web ## The same with the chat app inside catbird-server, as in a release (needs Node)
+	@$(MAKE) --no-print-directory build TAGS=webapp
 
 # With -short, tests skip repetitions and rare combinations of faults.
 test test-more test-web test-chart lint: export GOGC = 400
@@ -89,7 +93,7 @@ cc:
 
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
-	test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
+	test-host test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
 	test-phones test-runtimes soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
@@ -140,6 +144,12 @@ pds: pds-network ## Run a PLC directory, two PDSes with an account each, a serve
 test-pds: pds-network ## Test with real accounts at the reference PDS: handles, OAuth, the proxy, account status, key rotation and migration
 	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:pds
+
+.PHONY: test-host
+test-host: ## Host a chat from this platform's release archive, with Pebble and the reference PDS. Replaces dist/ (needs GoReleaser or micromamba)
+	@$(MAKE) --no-print-directory release THIS_PLATFORM=1 \
+		GORELEASER="$$(command -v '$(GORELEASER)' || echo "$$(sh tools/conda.sh goreleaser=2.11)/bin/goreleaser")"
+	@NEED_CHROMIUM=1 $(WEB) run --silent test:host
 
 # The TypeScript benchmarks use package mls through this program.
 mlscheck:
@@ -226,7 +236,7 @@ goreleaser:
 		echo "$(GORELEASER) is missing: put GoReleaser 2.11 or later on the PATH (https://goreleaser.com/install/)." >&2; \
 		echo 'With micromamba, run: make release GORELEASER="$$(sh tools/conda.sh goreleaser=2.11)/bin/goreleaser"' >&2; exit 1; }
 
-release: goreleaser web ## Build archives for four platforms, SBOMs, the chart, the chat app and checksums into dist/
+release: goreleaser web ## Build archives for four platforms, SBOMs, the chart, the chat app and checksums into dist/ (THIS_PLATFORM=1: only one archive)
 	rm -rf dist
 	sh tools/release.sh '$(GORELEASER)'
 

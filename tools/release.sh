@@ -35,7 +35,17 @@ rm -rf $files
 sh tools/release-documents.sh $files/documents "$VERSION"
 ln -s catbirdctl $files/catbird-load
 
+config=.goreleaser.yaml
+if [ -n "${THIS_PLATFORM:-}" ]; then
+	target=$(grep -o "$(go env GOOS)_$(go env GOARCH)_[a-z0-9.]*" $config) || {
+		echo "releases do not support this platform" >&2
+		exit 1
+	}
+	sed "s/targets: .*/targets: [$target]/" $config >.tools/goreleaser.yaml
+	config=.tools/goreleaser.yaml
+fi
+
 # Parallel builds would add the binaries to an archive in the order in which they finish.
-"$goreleaser" release --snapshot --clean --parallelism=1
+"$goreleaser" release --snapshot --clean --parallelism=1 --config=$config
 rm -r dist/*/ dist/artifacts.json dist/config.yaml dist/metadata.json
 ls dist/*

@@ -153,7 +153,9 @@ s3Secret:
   # The value itself, instead of a Secret.
   value: ""
 
-# Settings by name, such as MESSAGE_RETENTION. SERVICE_DID is required, except with jwtSecret.
+# Serve the chat app and the API under this domain, in lowercase. The Ingress or HTTPRoute then forwards all paths to port 8082 of the Service, which has no metrics.
+domain: ""
+# Settings by name, such as MESSAGE_RETENTION. SERVICE_DID is required, except with domain or jwtSecret.
 config: {}
 # Address for all ports: 0.0.0.0, or :: for IPv6.
 listenAddress: 0.0.0.0

@@ -4,6 +4,7 @@ defaults of the installed chart instead of values.yaml. Add every new value here
 under "required" in the schema.
 */}}
 {{- define "catbird.addedValues" -}}
+domain: ""
 s3Secret:
   existingSecret: ""
   existingSecretKey: S3_SECRET_ACCESS_KEY

@@ -12,6 +12,11 @@
 - name: gossip-udp
   containerPort: 7946
   protocol: UDP
+{{- if .Values.domain }}
+- name: public
+  containerPort: 8082
+  protocol: TCP
+{{- end }}
 {{- end }}
 
 {{/* Settings of a set of nodes, except secrets: (dict "root" $ "config" …). */}}
@@ -30,6 +35,10 @@
 {{- $_ := set $own "GOSSIP_PORT" "7946" }}
 {{- $_ := set $own "GOSSIP_JOIN" (join "," $join) }}
 {{- $_ := set $own "CLUSTER_LABEL" (default (include "catbird.fullname" .root) $v.clusterLabel) }}
+{{- end }}
+{{- if $v.domain }}
+{{- $_ := set $own "SERVICE_DOMAIN" $v.domain }}
+{{- $_ := set $own "BEHIND_PROXY_PORT" "8082" }}
 {{- end }}
 {{- if $v.database.embedded.enabled }}{{ $_ := set $own "DATA_DIR" "/data" }}{{ end }}
 {{- if and (include "catbird.servesFiles" .root) (not $v.extraEnvFrom) (not (include "catbird.inExtraEnv" (list .root "UPLOAD_QUOTA_BYTES"))) }}

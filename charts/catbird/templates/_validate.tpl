@@ -41,8 +41,8 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- end }}
 {{- $dev := include "catbird.devTokens" . }}
-{{- if not (or $dev (get $v.config "SERVICE_DID") (include "catbird.inExtraEnv" (list . "SERVICE_DID"))) }}
-{{- fail "config.SERVICE_DID: set it to the DID of this service, such as did:web:chat.example.org, or set jwtSecret for development and tests" }}
+{{- if not (or $dev $v.domain (get $v.config "SERVICE_DID") (include "catbird.inExtraEnv" (list . "SERVICE_DID"))) }}
+{{- fail "config.SERVICE_DID: set it to the DID of this service, such as did:web:chat.example.org, or set domain, or set jwtSecret for development and tests" }}
 {{- end }}
 {{- if and $dev $v.tests.keysSecret }}
 {{- fail "tests.keysSecret: with jwtSecret, nodes do not accept tokens signed with these keys: remove one of them" }}
@@ -222,6 +222,8 @@ INTERNAL_HOST: listenAddress
 GOSSIP_HOST: listenAddress
 SERVER_PORT: the chart; clients use service.port
 INTERNAL_PORT: the chart
+SERVICE_DOMAIN: domain
+BEHIND_PROXY_PORT: domain
 GOSSIP_PORT: the chart
 GOSSIP_JOIN: gossipJoin
 CLUSTER_LABEL: clusterLabel

@@ -1,6 +1,8 @@
 {{- include "catbird.completeValues" . -}}
 {{- with .Values.httpRoute }}
 {{- if .enabled }}
+{{- $paths := empty $.Values.domain | ternary .paths (list "/") }}
+{{- $port := empty $.Values.domain | ternary $.Values.service.port 8082 }}
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:
@@ -14,7 +16,7 @@ spec:
   {{- end }}
   rules:
     - matches:
-        {{- range .paths }}
+        {{- range $paths }}
         - path:
             type: PathPrefix
             value: {{ . }}
@@ -25,8 +27,8 @@ spec:
       {{- end }}
       backendRefs:
         - name: {{ include "catbird.fullname" $ }}
-          port: {{ $.Values.service.port }}
-    {{- if and (include "catbird.servesFiles" $) (not (has "/blobs" .paths)) }}
+          port: {{ $port }}
+    {{- if and (include "catbird.servesFiles" $) (not (has "/blobs" $paths)) }}
     - matches:
         - path:
             type: PathPrefix
@@ -35,7 +37,7 @@ spec:
         request: 0s # The node limits the time of a transfer.
       backendRefs:
         - name: {{ include "catbird.fullname" $ }}
-          port: {{ $.Values.service.port }}
+          port: {{ $port }}
     {{- end }}
 {{- end }}
 {{- end }}

@@ -16,6 +16,7 @@ spec:
   rules:
     {{- $paths := .paths }}
     {{- if include "catbird.servesFiles" $ }}{{ $paths = append $paths "/blobs" | uniq }}{{ end }}
+    {{- if $.Values.domain }}{{ $paths = list "/" }}{{ end }}
     {{- range .hosts }}
     - {{ with . }}host: {{ . | quote }}
       {{ end }}http:
@@ -28,7 +29,7 @@ spec:
               service:
                 name: {{ include "catbird.fullname" $ }}
                 port:
-                  name: http
+                  name: {{ empty $.Values.domain | ternary "http" "public" }}
           {{- end }}
     {{- end }}
 {{- end }}

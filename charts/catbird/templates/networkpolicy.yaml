@@ -15,6 +15,10 @@ spec:
     - ports:
         - port: http
           protocol: TCP
+        {{- if $.Values.domain }}
+        - port: public
+          protocol: TCP
+        {{- end }}
       {{- with .clients }}
       from:
         - podSelector: # the chart's tests

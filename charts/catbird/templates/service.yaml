@@ -27,6 +27,13 @@ spec:
       {{- if gt (int $v.nodePort) 0 }}
       nodePort: {{ $v.nodePort }}
       {{- end }}
+    {{- if .Values.domain }}
+    - name: public
+      port: 8082
+      targetPort: public
+      protocol: TCP
+      appProtocol: http
+    {{- end }}
 ---
 # A name for each node, for gossip, operators and Prometheus. It includes nodes that are not
 # ready, because nodes must find each other before they are.

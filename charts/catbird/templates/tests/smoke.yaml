@@ -28,7 +28,7 @@ spec:
         {{- end }}
       {{- $env := list }}
       {{- with $signs }}{{ $env = fromYamlArray . }}{{ end }}
-      {{- with get .Values.config "SERVICE_DID" }}{{ $env = append $env (dict "name" "SERVICE_DID" "value" .) }}{{ end }}
+      {{- with get .Values.config "SERVICE_DID" | default (and .Values.domain (print "did:web:" .Values.domain)) }}{{ $env = append $env (dict "name" "SERVICE_DID" "value" .) }}{{ end }}
       {{- with $env }}
       env:
         {{- toYaml . | nindent 8 }}

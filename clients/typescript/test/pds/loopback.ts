@@ -13,8 +13,12 @@ function hostOf(args: unknown[]): unknown {
   return typeof second === 'string' ? second : undefined
 }
 
+// LOOPBACK_DOMAIN=host:port leads the connections to that host to this loopback port.
+const [domain, port] = process.env.LOOPBACK_DOMAIN?.split(':') ?? []
+
 const { connect } = net.Socket.prototype
 net.Socket.prototype.connect = function (this: net.Socket, ...args: unknown[]) {
+  if (domain && hostOf(args) === domain) Object.assign(args.flat()[0] as object, { host: '127.0.0.1', port })
   const host = hostOf(args)
   if (!host || LOOPBACK.has(String(host))) return Reflect.apply(connect, this, args)
   process.nextTick(() => this.destroy(refusal(host)))

@@ -48,6 +48,8 @@ export interface NetworkOptions {
    * set, it decodes the %3A before the port of a did:web, and then refuses that audience.
    */
   didMethod?: 'web' | 'plc'
+  /** The test runs the server itself. The PDSes reach its domain on this loopback port, and trust this authority. */
+  hosted?: { domain: string; port: number; rootFile: string }
 }
 
 export class Network {
@@ -69,12 +71,13 @@ export class Network {
   /** Resolves with the reason once one of the processes has ended. */
   readonly failure = once(this.failed.signal, 'abort').then(() => this.failed.signal.reason as Error)
 
-  static async start({ settings = {}, didMethod = 'web' }: NetworkOptions = {}): Promise<Network> {
+  static async start({ settings = {}, didMethod = 'web', hosted }: NetworkOptions = {}): Promise<Network> {
     install()
     const network = new Network()
     process.once('exit', network.discard).once('SIGTERM', exit).once('SIGHUP', exit)
     try {
-      await network.startPdses()
+      await network.startPdses(hosted)
+      if (hosted) return network
       const operator = await network.createAccount('catbird-operator')
       await network.publishPermissionSet(operator)
       await network.startCatbird(settings, didMethod === 'plc' ? operator : undefined)
@@ -155,11 +158,14 @@ export class Network {
     })
   }
 
-  private async startPdses(): Promise<void> {
+  private async startPdses(hosted: NetworkOptions['hosted']): Promise<void> {
     const child = fork(join(sources, 'serve.ts'), [installation, this.directory, this.adminPassword], {
       execPath: node22,
       execArgv: ['--no-warnings', '--import', join(sources, 'loopback.ts')],
-      env: { LOG_ENABLED: process.env.PDS_LOG ? 'true' : 'false' },
+      env: {
+        LOG_ENABLED: process.env.PDS_LOG ? 'true' : 'false',
+        ...(hosted && { LOOPBACK_DOMAIN: `${hosted.domain}:${hosted.port}`, NODE_EXTRA_CA_CERTS: hosted.rootFile }),
+      },
     })
     this.supervise('the PDS process', child)
     Object.assign(this, await this.reply<Addresses>(0))
@@ -221,7 +227,7 @@ function exit(): never {
   process.exit(1)
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
