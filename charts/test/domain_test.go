@@ -12,7 +12,7 @@ import (
 
 // With a domain, routes lead only to the public port, which has no metrics.
 func TestDomainServesTheApp(t *testing.T) {
-	const domain = "domain: chat.test\nconfig: {SERVICE_DID: null}\n"
+	const domain = "domain: chat.test\nconfig: {SERVICE_DID: ''}\n"
 	const embedded = "replicas: 1\nredis: {enabled: false}\ndatabase: {embedded: {enabled: true}}\n"
 	const routes = "ingress: {enabled: true, hosts: [chat.test]}\nhttpRoute: {enabled: true, parentRefs: [{name: a}]}\n"
 	for _, text := range []string{domain + routes, domain + routes + embedded} {

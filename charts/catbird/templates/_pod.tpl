@@ -91,7 +91,7 @@ containers:
     env:
       {{- include "catbird.env" (dict "root" $root "actors" .actors) | nindent 6 }}
     ports:
-      {{- include "catbird.ports" . | nindent 6 }}
+      {{- include "catbird.ports" .root | nindent 6 }}
     {{- if $v.probes.enabled }}
     {{- range $name, $probe := omit $v.probes "enabled" }}
     {{ $name }}Probe:

@@ -53,7 +53,14 @@ export class Program {
 
 /** Requests a path on a loopback port. `certificate` is that of the server. */
 export async function request(port: number, path: string, options: RequestOptions) {
-  const call = get({ host: '127.0.0.1', port, path, agent: false, signal: AbortSignal.timeout(PATIENCE_MS), ...options })
+  const call = get({
+    host: '127.0.0.1',
+    port,
+    path,
+    agent: false,
+    signal: AbortSignal.timeout(PATIENCE_MS),
+    ...options,
+  })
   const [response] = (await once(call, 'response')) as [IncomingMessage]
   const certificate = (response.socket as TLSSocket).getPeerX509Certificate()!
   return { status: response.statusCode, headers: response.headers, certificate, body: await buffer(response) }
