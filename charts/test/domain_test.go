@@ -6,8 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
-
-	"catbird/charts/test/chart"
 )
 
 // With a domain, routes lead only to the public port, which has no metrics.
@@ -36,8 +34,5 @@ func TestDomainServesTheApp(t *testing.T) {
 				t.Errorf("got %s", route)
 			}
 		}
-	}
-	if _, err := openChart(t).Render(parseValues(t, "config: {SERVICE_DOMAIN: chat.test}"), chart.Options{}); err == nil || !strings.Contains(err.Error(), "domain") {
-		t.Errorf("SERVICE_DOMAIN in config: got %v", err)
 	}
 }

@@ -78,6 +78,7 @@ var chartSettings = []string{
 	"PUSH_WEBHOOK_SECRET", // from extraEnv, because config becomes a ConfigMap
 	"REPORT_WEBHOOK_SECRET",
 	"S3_SESSION_TOKEN",
+	"SERVICE_DOMAIN", "BEHIND_PROXY_PORT", "ACME_CA", "PUBLIC_HOST", "PUBLIC_HTTPS_PORT", "PUBLIC_HTTP_PORT",
 }
 
 // Every setting of the server can be set by exactly one value.

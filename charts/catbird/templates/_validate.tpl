@@ -224,6 +224,10 @@ SERVER_PORT: the chart; clients use service.port
 INTERNAL_PORT: the chart
 SERVICE_DOMAIN: domain
 BEHIND_PROXY_PORT: domain
+ACME_CA: the Ingress or the Gateway, which provides HTTPS
+PUBLIC_HOST: the chart
+PUBLIC_HTTPS_PORT: the chart
+PUBLIC_HTTP_PORT: the chart
 GOSSIP_PORT: the chart
 GOSSIP_JOIN: gossipJoin
 CLUSTER_LABEL: clusterLabel
