@@ -1,5 +1,5 @@
 // The app under test, which is the same in each runtime. It uses the packed client.
-import { Catbird, memoryStore, repositoryIdentity, type Conversation, type Events, type Options } from '@catbird/client'
+import { Catbird, repositoryIdentity, sqliteStore, type Conversation, type Events, type Options } from '@catbird/client'
 import * as archive from '@catbird/client/archive'
 import { optionsFor } from '@catbird/client/atproto'
 import * as push from '@catbird/client/push'
@@ -38,9 +38,16 @@ const commands = {
       allowLocalhost: true,
       putRecord: ({ repo, rkey, record }) => wire.call('putRecord', repo, rkey, record),
     })
+    const store = sqliteStore('catbird.db', async name => {
+      const id = await wire.call('openDatabase', name)
+      return {
+        query: (sql, parameters) => wire.call('query', id, sql, parameters),
+        close: () => wire.call('closeDatabase', id),
+      }
+    })
     const storeKey = crypto.getRandomValues(new Uint8Array(32))
     const agent = { did, fetchHandler: () => Promise.reject(new Error('the test has its own tokens')) }
-    const given = await optionsFor(agent, { service, deviceId, identity, storeKey, store: memoryStore() })
+    const given = await optionsFor(agent, { service, deviceId, identity, storeKey, store })
     options = { ...given, token: () => wire.call('token', did) }
     await commands.reopen()
   },

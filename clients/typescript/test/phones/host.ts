@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdirSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DeviceRecord } from '@catbird/client'
+import type { DeviceRecord, SqliteConnection } from '@catbird/client'
 import WebSocket from 'ws'
 import { Deferred, within } from '../../src/base/async.js'
-import { cluster, recordsOf } from '../support/clients.js'
+import { cluster, newDirectory, recordsOf } from '../support/clients.js'
 import { accountIn, answerQuery } from '../support/repository.js'
+import { testDriver } from '../support/sqlite.js'
 import type { Commands } from './app.js'
 import { MARK, toAscii, Wire, type Call } from './wire.js'
 
@@ -57,6 +59,18 @@ function subtleProxy() {
     fromKeys(await Reflect.apply(crypto.subtle[name as keyof SubtleCrypto], crypto.subtle, args.map(toKeys)))
 }
 
+/** Gives the app a directory with real SQLite databases. */
+function sqliteProxy() {
+  const directory = newDirectory()
+  const connections: SqliteConnection[] = []
+  mkdirSync(directory)
+  return {
+    openDatabase: async (name: string) => connections.push(await testDriver(`${directory}/${name}`)) - 1,
+    query: (id: number, sql: string, parameters: (string | Uint8Array)[]) => connections[id]!.query(sql, parameters),
+    closeDatabase: async (id: number) => void (await connections[id]!.close()),
+  }
+}
+
 function functionsFor(app: App, sockets: Map<number, WebSocket>, ready: () => void, crash: (reason: string) => void) {
   return {
     ready,
@@ -66,6 +80,7 @@ function functionsFor(app: App, sockets: Map<number, WebSocket>, ready: () => vo
     putRecord: (did: string, deviceId: string, record: DeviceRecord) => void recordsOf(did).set(deviceId, record),
     sleep: (ms: number) => sleep(ms, undefined, { ref: false }),
     subtle: subtleProxy(),
+    ...sqliteProxy(),
     async http(url: string, init: RequestInit, bytes: Uint8Array | null): Promise<HttpResult> {
       const response = await fetch(onLoopback(url), { ...init, body: bytes?.slice() })
       const body = new Uint8Array(await response.arrayBuffer())

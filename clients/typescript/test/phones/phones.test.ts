@@ -40,3 +40,13 @@ test('Expo', async t => {
   })
   assert.deepEqual(app.logs, [])
 })
+
+test('React Native without Expo bundles the client, whose error says what to install', async t => {
+  const app = await startApp(t, await bundle('react-native'))
+  await app.call('installCrypto')
+  await assert.rejects(app.call('open', cluster.url, cluster.url, newDid(), 'phone'), {
+    code: 'PlatformUnsupported',
+    message:
+      /lacks:\n- a standard URL.*install-expo-modules.*\n- ReadableStream.*\n- a fetch that can refuse redirects/,
+  })
+})
