@@ -48,6 +48,8 @@ export interface PushContent extends NotifiedMessage {
   unverified?: UnverifiedMessage
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
+  /** The account has since read or muted the conversation. Make no sound, and do not trust the push's badge. */
+  settled?: true
 }
 
 /**
@@ -92,7 +94,7 @@ export async function readNotification(
 ): Promise<NotifiedMessage | undefined> {
   const content = await readContent(checkOptions(options), checkFields(fields), false, timeoutMs)
   if (!content) return undefined
-  const { direct: _direct, invitation: _invitation, ...message } = content
+  const { direct: _direct, invitation: _invitation, settled: _settled, ...message } = content
   return message
 }
 
@@ -117,7 +119,8 @@ async function readContent(
       return { ...about, invitation: true, sender, text: '', files: 0, ...(unverified && { unverified }) }
     }
     const preview = previewOf(found, convoId, api.session.now())
-    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview }
+    const settled = found.settled && { settled: true as const }
+    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview, ...settled }
   }
   const cleanup: Promise<unknown>[] = []
   try {

@@ -9,6 +9,7 @@ import { Demo, screenshots, watchedContext } from './support.js'
 import { becomes, observeWorker, setWindow, usePushService, WITH_WORKER } from './worker-support.js'
 
 const [ALICE, BOB] = ['did:example:alice', 'did:example:bob']
+type Convos = { conversations: { unreadCount: number }[] }
 
 test('notifications', async t => {
   const [demo, service] = await Promise.all([Demo.start(), startPushService()])
@@ -77,6 +78,7 @@ test('notifications', async t => {
     await worker.stop()
     await worker.deliver(payload)
     await worker.shows('alice in Climbing: Tuesday at six?')
+    assert.deepEqual(await worker.handle(payload, { focused: false }), { badges: [1] })
     const opened = await worker.click()
     assert.equal(opened, `${home}#/chat/${chat.id}`)
     await worker.shows()
@@ -121,6 +123,46 @@ test('notifications', async t => {
     await worker.shows()
   })
 
+  await t.test('follow an edit, and a message that takes the place of a deleted one', async () => {
+    const id = await chat.post('At the wall')
+    await worker.shows('alice in Climbing: At the wall')
+    await chat.edit(id, 'At the gym')
+    await worker.shows('alice in Climbing: At the gym (silent)')
+    // The app learns of both at once, so the number of unread messages stays the same.
+    await context.setOffline(true)
+    await Promise.all([chat.delete(id), chat.post('At the lake')])
+    await context.setOffline(false)
+    await worker.shows('alice in Climbing: At the lake')
+  })
+
+  await t.test('do not ring or change the badge for a message that was read before its push arrived', async () => {
+    const late = await pushFor(await chat.post('Bring chalk'))
+    await worker.shows('alice in Climbing: Bring chalk')
+    await bob.evaluate(id => me.conversation(id).markRead(), chat.id)
+    await worker.shows()
+    // As on a device that was asleep, and has never alerted.
+    await bob.evaluate(() => caches.delete('catbird-recipients'))
+    await bob.reload()
+    await becomes(() => bob.evaluate(() => caches.has('catbird-recipients')), true)
+    await becomes(async () => (await demo.cluster.call<Convos>(BOB, 'getConvos', {})).conversations[0]?.unreadCount, 0)
+    assert.deepEqual(await worker.handle(late, { focused: false }), { badges: [] })
+    await worker.shows('alice in Climbing: Bring chalk (silent)')
+    await worker.handle(late, { focused: true })
+    await worker.shows()
+  })
+
+  await t.test('announce an invitation again after it was declined', async () => {
+    await setWindow(bob, 'hidden')
+    const party = await alice.create({ name: 'Party', members: [BOB] })
+    for (const isLast of [false, true]) {
+      await worker.shows('Catbird: New invitation')
+      await bob.evaluate(id => me.conversation(id).decline(), party.id)
+      await worker.shows()
+      await becomes(async () => party.info.members, [ALICE])
+      if (!isLast) await party.add(BOB)
+    }
+  })
+
   await t.test('leave out a muted conversation, and announce an invitation', async () => {
     await button(bob, 'Conversation actions').click()
     await bob.getByRole('menuitem', { name: 'Mute' }).click()
@@ -139,7 +181,7 @@ test('notifications', async t => {
     await openSettings(bob)
     await bob.getByRole('switch', { name: 'Hide the text' }).check()
     await screenshots(bob, 'notifications-settings')
-    await worker.deliver(payload)
+    await worker.handle(payload, { focused: false })
     await worker.shows('alice in Climbing: New message (silent)')
   })
 

@@ -72,6 +72,21 @@ export async function observeWorker(context: BrowserContext, home: string) {
     stop: () => cdp.send('ServiceWorker.stopAllWorkers'),
     deliver: (data: string) =>
       cdp.send('ServiceWorker.deliverPushMessage', { origin: new URL(home).origin, registrationId, data }),
+    /** Passes a push to the running worker, and waits for its end. `focused` is the state of the app's windows. */
+    handle: (data: string, { focused }: { focused: boolean }) =>
+      context
+        .serviceWorkers()
+        .at(-1)!
+        .evaluate(
+          async ({ data, focused }) => {
+            const badges: (number | undefined)[] = []
+            navigator.setAppBadge = async count => void badges.push(count)
+            Object.defineProperty(WindowClient.prototype, 'focused', { configurable: true, value: focused })
+            await new Promise(waitUntil => dispatchEvent(Object.assign(new PushEvent('push', { data }), { waitUntil })))
+            return { badges }
+          },
+          { data, focused },
+        ),
     /** Clicks the notification. Returns the URL of the window that it opens, or '' if it focuses one. */
     click: () =>
       context

@@ -18,6 +18,8 @@ export interface Found {
   info: ConversationInfo
   item: Item
   later: Item[]
+  /** The account has read or muted the conversation. */
+  settled: boolean
 }
 
 /** A conversation that the account has not accepted. */
@@ -88,7 +90,8 @@ export class Reader {
     await actor.readOnly(onServer.entry.sender)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
-    return found ?? ((await view.isStale()) ? RETRY : undefined)
+    if (!found) return (await view.isStale()) ? RETRY : undefined
+    return { ...found, settled: onServer.convo.muted === true || onServer.convo.unreadCount === 0 }
   }
 
   async #openContext(options: Options, records: Records): Promise<WorkerContext> {
@@ -151,7 +154,7 @@ async function invitationIn(context: WorkerContext, actor: Actor, { members, cre
 }
 
 /** Searches from the newest message. A seq alone is ambiguous, because a restored server uses it again. */
-async function findItem({ state }: Actor, { seq, createdAt }: Entry): Promise<Found | undefined> {
+async function findItem({ state }: Actor, { seq, createdAt }: Entry): Promise<Omit<Found, 'settled'> | undefined> {
   const later: Item[] = []
   for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
     const item = await state.readMessage(position)

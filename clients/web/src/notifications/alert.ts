@@ -14,6 +14,8 @@ const OVERTAKEN_MS = 600_000
 export interface Alert {
   title: string
   body: string
+  /** The user has already read or muted it. */
+  settled?: boolean
 }
 
 /** The `data` of a notification. */
@@ -51,7 +53,7 @@ function covers(last: Alerted, seq: number): boolean {
 }
 
 /**
- * Replaces the notification of a conversation. If the message has alerted before, a page shows nothing.
+ * Replaces the notification of a conversation. If the message has alerted before, a page only corrects the text.
  * A push must show something, and does that silently.
  */
 export function showAlert(
@@ -66,11 +68,12 @@ export function showAlert(
     if (!recipient) throw new Error('notifications are turned off')
     const last = recipient.alerted.find(other => other.convoId === convoId)
     const isNew = !last || !covers(last, seq)
-    if (!isNew && source === 'page') return
     const [shown] = isNew ? [] : await registration.getNotifications({ tag: convoId })
-    const { title, body } = shown ?? alert
+    const isOutdated = shown && dataOf(shown).seq === seq && shown.body !== alert.body
+    if (!isNew && source === 'page' && !isOutdated) return
+    const { title, body } = source === 'page' ? alert : (shown ?? alert)
     const data = shown ? dataOf(shown) : { url: recipient.url, storeName, convoId, seq }
-    const sound = isNew ? { renotify: true } : { silent: true }
+    const sound = isNew && !alert.settled ? { renotify: true } : { silent: true }
     await registration.showNotification(title, { body, data, tag: convoId, icon: 'icon-192.png', ...sound })
     if (!isNew) return
     const others = recipient.alerted.filter(other => other !== last)
@@ -78,9 +81,19 @@ export function showAlert(
   })
 }
 
+/** Lets a conversation that the account has left alert anew, as with another invitation. */
+export function forgetAlerts(storeName: string, convoId: string): Promise<void> {
+  return changeRecipients(({ [storeName]: recipient }) => {
+    if (recipient) recipient.alerted = recipient.alerted.filter(other => other.convoId !== convoId)
+  })
+}
+
 /** Closes the notification of one conversation, or all of the device. */
-export async function closeAlerts(storeName: string, convoId?: string): Promise<void> {
-  const registration = await navigator.serviceWorker.getRegistration()
+export async function closeAlerts(
+  registration: ServiceWorkerRegistration | undefined,
+  storeName: string,
+  convoId?: string,
+): Promise<void> {
   // Chromium loses track of a notification if the list is read while it is being shown.
   await inTurn(async () => {
     for (const notification of (await registration?.getNotifications({ tag: convoId })) ?? [])

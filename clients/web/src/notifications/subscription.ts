@@ -37,9 +37,9 @@ export async function removeRecipient(storeName: string): Promise<void> {
   await changeRecipients(all => {
     all[storeName] = undefined
   })
-  await closeAlerts(storeName)
-  if ((await recipients()).length > 0) return
   const registration = await navigator.serviceWorker.getRegistration()
+  await closeAlerts(registration, storeName)
+  if ((await recipients()).length > 0) return
   if (registration && 'pushManager' in registration)
     await (await registration.pushManager.getSubscription())?.unsubscribe()
 }

@@ -1,7 +1,7 @@
 // Alerts from an open page, which is faster than a push and also works without one.
 import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
 import { isInvitation } from '../chat/rights.js'
-import { closeAlerts, showAlert, wordAlert } from './alert.js'
+import { closeAlerts, forgetAlerts, showAlert, wordAlert } from './alert.js'
 import type { Recipient } from './recipients.js'
 
 /** Another tab may have the focus, and marks the message as read within this time. */
@@ -17,22 +17,36 @@ async function senderOf(me: Catbird, did: string): Promise<Person> {
 }
 
 async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): Promise<void> {
+  const { accepted, lastMessage } = chat.info
+  // The lookup can take seconds, in which the message may be read or deleted. So it comes first.
+  const sender = accepted && lastMessage ? await senderOf(me, lastMessage.sender) : { did: '' }
   const { id: convoId, info } = chat
+  if (info.lastMessage?.id !== lastMessage?.id) return
   if (document.hasFocus() || countWaiting(info) === 0 || info.acceptedElsewhere) return
   const invitation = isInvitation(info)
   const entry = invitation ? undefined : info.lastMessage && (await chat.entry(info.lastMessage.id))
   if (!invitation && (entry?.convoId !== convoId || entry.own)) return
   const content = { ...info, invitation, text: entry?.text ?? '', files: entry?.files.length ?? 0 }
-  const sender = entry ? await senderOf(me, entry.sender) : { did: '' }
   const alert = wordAlert({ ...content, expiresAt: entry?.expiresAt }, sender, recipient)
   await showAlert(await navigator.serviceWorker.ready, recipient, alert, { convoId, seq: entry?.seq ?? 0 }, 'page')
+}
+
+/** The count alone does not tell, because a message may have been deleted or read at the same time. */
+function hasNews(before: ConversationInfo | undefined, info: ConversationInfo): boolean {
+  if (before?.muted || countWaiting(info) === 0) return false
+  if (!before || countWaiting(info) > countWaiting(before)) return true
+  const [was, is] = [before.lastMessage, info.lastMessage]
+  return was?.id === is?.id ? was?.text !== is?.text : (is?.at ?? '') >= (was?.at ?? '')
 }
 
 /** Shows a notification for what arrives while the page lacks the focus. It returns a function that stops. */
 export function watchConversations(me: Catbird, recipient: Recipient): () => void {
   const known = new Map(me.conversations().map(({ id, info }) => [id, info]))
   const timers = new Map<string, number>()
-  const close = (convoId?: string) => void closeAlerts(recipient.storeName, convoId).catch(console.warn)
+  const close = (convoId?: string) =>
+    void navigator.serviceWorker.ready
+      .then(registration => closeAlerts(registration, recipient.storeName, convoId))
+      .catch(console.warn)
   const closeAll = () => {
     close()
   }
@@ -43,7 +57,9 @@ export function watchConversations(me: Catbird, recipient: Recipient): () => voi
     const [was, is] = [before ? countWaiting(before) : 0, countWaiting(info)]
     const isDeleted = (info.lastMessage?.at ?? '') < (before?.lastMessage?.at ?? '')
     if ((was > 0 && is === 0) || isDeleted) close(id)
-    if (is <= was || before?.muted || timers.has(id)) return
+    if (info.status === 'removed' && before?.status !== 'removed')
+      forgetAlerts(recipient.storeName, id).catch(console.warn)
+    if (!hasNews(before, info) || timers.has(id)) return
     const alert = () => {
       timers.delete(id)
       alertFor(me, chat, recipient).catch(console.warn)

@@ -1,7 +1,7 @@
 // Shows a notification for each push, and opens its conversation on a click.
 import type { Options } from '@catbird/client'
 import { parsePush, readPerson, readPush, type Push } from '@catbird/client/push'
-import { showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
+import { closeAlerts, showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
 import { setBadge } from '../notifications/badge.js'
 import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
 import { LIST, routeOf } from '../route.js'
@@ -17,7 +17,13 @@ async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): 
   const content = await readPush(options, push, { timeoutMs: TIMEOUT_MS })
   if (!content) return undefined
   const person = await readPerson(options, content.sender)
-  return wordAlert(content, { ...person, handle: content.handle ?? person.handle }, recipient)
+  const alert = wordAlert(content, { ...person, handle: content.handle ?? person.handle }, recipient)
+  return { ...alert, settled: content.settled }
+}
+
+async function appPages() {
+  const windows = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
+  return windows.filter(page => page.url.replace(/(index\.html)?([?#].*)?$/, '') === worker.registration.scope)
 }
 
 /** It shows something whatever goes wrong: Safari cancels a subscription whose pushes show nothing. */
@@ -27,11 +33,14 @@ async function onPush(push: Push | undefined, optionsOf: OptionsOf): Promise<voi
   try {
     const recipient = (await recipients()).find(({ did }) => did === push?.did)
     if (!push || !recipient) throw new Error('the push is for no account of this browser')
-    if (push.badge !== undefined) setBadge(push.badge)
     const late = new Promise<undefined>(resolve => setTimeout(resolve, TIMEOUT_MS))
     const alert = await Promise.race([decrypt(push, recipient, optionsOf).catch(console.warn), late])
+    // A push can be hours old, and an app that is in use counts for itself.
+    const isInUse = (await appPages()).some(page => page.focused)
+    if (push.badge !== undefined && !alert?.settled && !isInUse) setBadge(push.badge)
     const about = { convoId: push.convoId, seq: isInvitation ? 0 : push.seq }
     await showAlert(worker.registration, recipient, alert ?? general, about, 'push')
+    if (alert?.settled && isInUse) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
   } catch (error) {
     console.warn(error)
     const show = () => worker.registration.showNotification(general.title, { body: general.body, tag: 'general' })
@@ -41,8 +50,7 @@ async function onPush(push: Push | undefined, optionsOf: OptionsOf): Promise<voi
 
 async function open({ url = worker.registration.scope, convoId }: Partial<AlertData>): Promise<void> {
   const route = convoId ? routeOf(convoId) : LIST
-  const windows = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
-  const pages = windows.filter(page => page.url.replace(/(index\.html)?([?#].*)?$/, '') === worker.registration.scope)
+  const pages = await appPages()
   const page = pages.find(other => other.url.split('#')[0] === url) ?? pages[0]
   // Navigating from here would reload the page, which drops the files of a draft.
   page?.postMessage({ route })

@@ -20,6 +20,7 @@ interface Events {
 
 interface Page {
   url: string
+  focused: boolean
   focus(): Promise<unknown>
   postMessage(message: unknown): void
 }
