@@ -158,7 +158,7 @@ func (s *schema) value(at []string, text string, name string, validValues func(n
 	for field, p := range object.Properties {
 		if len(at) > 0 && at[0] == field {
 			out[field] = p.value(at[1:], text, field, validValues)
-		} else if slices.Contains(object.Required, field) {
+		} else if slices.Contains(object.Required, field) || field == "roster" { // it is required without rosterHash
 			out[field] = p.value(nil, "", field, validValues)
 		}
 	}
