@@ -123,6 +123,37 @@ test('a device whose store was evicted leaves messages unanswered, which are off
   await offers(alice, aliceChat)
 })
 
+for (const order of ['before', 'after']) {
+  test(`the offer covers a predecessor, if the new device comes ${order} the replacement`, async t => {
+    const { alice, bob, aliceChat, id } = await directPair(t)
+    await bob.signOut()
+    await until(alice, 'change', () => aliceChat.info.unreachable)
+    await aliceChat.edit(await aliceChat.post('frist'), 'first')
+    await aliceChat.delete(await aliceChat.post('regretted'))
+    const timed = await aliceChat.post({ text: 'timed', expiresIn: 3600 })
+    const early = order === 'before' ? await signIn(t, bob, id) : undefined
+    if (early) await offers(alice, aliceChat, 2)
+    const successor = await aliceChat.replace()
+    const phone = await joined(early?.client ?? (await open(t, { did: bob.did, deviceId: 'phone' })), successor.id)
+    await offers(alice, successor, 2)
+    await successor.sendAgain()
+    const copies = messagesIn(await showsMessages(phone, 'first', 'timed'))
+    const endOf = (entry?: { expiresAt?: string }) => Date.parse(entry?.expiresAt ?? '')
+    assert(Math.abs(endOf(copies.at(-1)) - endOf(await aliceChat.entry(timed))) < 60_000)
+    assert(!copies.some(entry => entry.forwarded))
+    await offers(alice, successor)
+  })
+}
+
+test('a replacement alone makes no offer', async t => {
+  const { bob, aliceChat } = await directPair(t)
+  await aliceChat.post('unanswered')
+  const successor = await aliceChat.replace()
+  await (await joined(bob, successor.id)).post('here')
+  await showsMessages(successor, 'question', 'answer', 'unanswered', 'here')
+  assert.equal(successor.info.toSendAgain, undefined)
+})
+
 test('nothing is sent again in a group, or from before the other account was invited again', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await directPair(t)
   await aliceChat.post('before leaving')

@@ -52,7 +52,7 @@ import type {
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import { copyOf } from './forward.js'
+import { copyOf, repetitionOf } from './forward.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
 import { search, type SearchOptions } from './search.js'
@@ -223,10 +223,21 @@ export class Conversation {
     await this.#act({ kind: 'discard', target: checkMessageId(id) })
   }
 
-  /** In a direct conversation, sends the messages that `info.toSendAgain` counts. They keep their ids. */
+  /**
+   * In a direct conversation, sends the messages that `info.toSendAgain` counts. They keep their ids, except those of
+   * a predecessor: an id belongs to its conversation, so these are posted as copies.
+   */
   async sendAgain(): Promise<void> {
     if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'only a direct conversation sends messages again')
-    await this.#change({ kind: 'sendAgain', end: this.#info.messageCount })
+    const { messageCount: end, replaces } = this.#info
+    if (replaces !== undefined) {
+      for (const { id, expiresIn } of await this.#owner.call('lackedInPredecessors', this.id)) {
+        const copy = await repetitionOf(await this.entry(id), file => this.downloadBytes(file))
+        if (copy) await this.post({ ...copy, expiresIn }, { id: `again/${id}` })
+      }
+      await this.#owner.call('skipSendAgain', replaces).catch(ignore('ConvoNotFound'))
+    }
+    await this.#change({ kind: 'sendAgain', end })
   }
 
   /** Ends the offer in `info.toSendAgain`, on this device. */

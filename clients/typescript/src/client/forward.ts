@@ -1,5 +1,5 @@
 import type { Binary } from '../base/binary.js'
-import { CatbirdError } from '../base/errors.js'
+import { CatbirdError, ignore } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
 import { preparePicture } from '../media/prepare.js'
 import type { Attachment, NewFile } from '../model/types.js'
@@ -20,6 +20,21 @@ export async function copyOf(
   const files: NewFile[] = []
   for (const file of entry.files) files.push(await copyFile(file, await download(file)))
   return { text: entry.text, custom: entry.custom, files, forwarded: true }
+}
+
+/** Returns a draft that says a message again, without the files that are gone. */
+export async function repetitionOf(
+  entry: MessageEntry | undefined,
+  download: (file: Attachment) => Promise<Binary>,
+): Promise<Draft | undefined> {
+  if (!entry || entry.deleted || entry.unsupported) return undefined
+  const files: NewFile[] = []
+  for (const file of entry.files) {
+    const data = await download(file).catch(ignore('UploadNotFound'))
+    if (data) files.push({ ...file, data })
+  }
+  const { text, custom, forwarded } = entry
+  return text || files.length > 0 ? { text, custom, files, forwarded } : undefined
 }
 
 /** A picture without a preview, as from a bot or an earlier release, still has its metadata. Only browsers remove it. */

@@ -232,8 +232,12 @@ export class Device implements Operations, Backend {
     return this.#actors.get(convoId).approve(shown)
   }
 
-  skipSendAgain(convoId: string) {
-    return this.#actors.get(convoId).skipSendAgain()
+  lackedInPredecessors(convoId: string) {
+    return this.#timelines.lackedInPredecessors(convoId)
+  }
+
+  async skipSendAgain(convoId: string) {
+    for (const id of this.#timelines.withPredecessors(convoId)) await this.#actors.get(id).skipSendAgain()
   }
 
   async windUp() {

@@ -28,18 +28,31 @@ export function noteAnswer(before: Snapshot, { sender, late }: Item, self: strin
   return unanswered === delivery?.unanswered ? [] : change(before, { unanswered })
 }
 
-/** Returns the patch for the next epoch. What the other account has missed ends with its membership. */
-export function noteLeaves(before: Snapshot, next: Group, self: string): Patch {
+/** Returns the ranges that are on offer once the group is `next`, if the other account has a new device in it. */
+function lackedWith(before: Snapshot, next: Group): Delivery['lacked'] | undefined {
   const { delivery, group, info, readers } = before
-  if (!delivery || info.directWith === undefined) return []
-  if (!(charterOf(group, self)?.members ?? listedIn(before)).includes(info.directWith)) return forgetLacked(before)
   const isKnown = (key: Uint8Array) =>
     group ? group.peers.some(old => equal(old.signatureKey, key)) : readers.some(([did]) => did === info.directWith)
   const hasNewDevice = next.peers.some(leaf => leaf.did === info.directWith && !isKnown(leaf.signatureKey))
-  if (!hasNewDevice || delivery.unanswered === undefined) return []
+  if (!hasNewDevice || delivery?.unanswered === undefined) return undefined
   const start = Math.max(delivery.unanswered, info.messageCount - MAX_OFFERED)
   const earlier = lackedIn(before).filter(([, end]) => end <= start)
-  return change(before, { lacked: [...earlier, [start, info.messageCount]] })
+  return [...earlier, [start, info.messageCount]]
+}
+
+/** Returns the patch for the next epoch. What the other account has missed ends with its membership. */
+export function noteLeaves(before: Snapshot, next: Group, self: string): Patch {
+  const { delivery, group, info } = before
+  if (!delivery || info.directWith === undefined) return []
+  if (!(charterOf(group, self)?.members ?? listedIn(before)).includes(info.directWith)) return forgetLacked(before)
+  const lacked = lackedWith(before, next)
+  return lacked ? change(before, { lacked }) : []
+}
+
+/** Returns the ranges of a replaced conversation that its successor offers. New devices join only the successor. */
+export function lackedBefore(replaced: Snapshot, { group, info }: Snapshot): Delivery['lacked'] {
+  if (!group || info.messageCount >= MAX_OFFERED) return []
+  return lackedWith(replaced, group) ?? lackedIn(replaced)
 }
 
 export const forgetLacked = (before: Snapshot) => change(before, { unanswered: undefined, lacked: [] })

@@ -15,6 +15,7 @@ import { Cursors } from './cursors.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
+import { lackedInPredecessors } from './lacked.js'
 import { joinedAtIn, newcomersSince } from './newcomers.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
@@ -93,6 +94,22 @@ export class Timelines {
     const message = await this.follower.read(history, () => new View(history).find(id))
     if (!message) throw notFound(id)
     return newcomersSince(this.context, history, message)
+  }
+
+  async lackedInPredecessors(convoId: string) {
+    const history = this.#history(convoId)
+    const rows = await this.follower.read(history, () => lackedInPredecessors(history))
+    const now = this.context.api.session.now()
+    return rows.map(({ id, expiresAt }) => ({
+      id,
+      expiresIn: expiresAt && Math.max(1, Math.ceil((expiresAt - now) / 1000)),
+    }))
+  }
+
+  withPredecessors(convoId: string): string[] {
+    return this.#history(convoId)
+      .chain()
+      .map(({ id }) => id)
   }
 
   withSuccessors(convoId: string): string[] {

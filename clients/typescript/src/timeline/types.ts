@@ -173,6 +173,8 @@ export interface TimelineOperations {
   act(convoId: string, changeId: string, action: Action): Promise<void>
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
+  /** Returns the predecessors' messages that `info.toSendAgain` counts, with the seconds that they have left. */
+  lackedInPredecessors(convoId: string): Promise<{ id: string; expiresIn?: number }[]>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
   nextMessage(all: boolean): Promise<Next | undefined>
