@@ -96,7 +96,8 @@ export async function archiveProblems(world: World): Promise<string[]> {
   for (const archive of world.archives) {
     const { to, attempt } = archive
     if (to.retired) continue
-    for (const chat of to.client?.conversations() ?? []) problems.push(...(await duplicates(to, chat)))
+    for (const chat of to.client?.conversations() ?? [])
+      problems.push(...(await duplicates(to, chat)), ...(await misplaced(world, to, chat)))
     problems.push(...deletedTexts(world, archive))
     const forgot = world.ledger.causes.some(
       cause => cause.kind === 'rollback' && cause.device === to.name && cause.at > (attempt?.at ?? 0),
@@ -115,6 +116,23 @@ async function duplicates({ name }: Device, chat: Conversation): Promise<string[
   return [words, entries.map(entry => entry.key)]
     .flatMap(list => list.filter((value, i) => list.indexOf(value) !== i))
     .map(value => `${name} has ${value} twice in the timeline of ${chat.id}`)
+}
+
+/** No imported message comes before an older one, unless that was repeated, and so may have arrived late. */
+async function misplaced(world: World, device: Device, chat: Conversation): Promise<string[]> {
+  if (world.ledger.causes.some(({ kind }) => ['restore', 'rollback', 'outage'].includes(kind))) return []
+  const timeline = await chat.timeline({ limit: MAX_ENTRIES })
+  const { entries } = timeline
+  timeline.close()
+  const all = [...world.ledger.sent.values()].filter(sent => sent.convo === chat.id && !sent.sentAgain)
+  const shown = entries.flatMap(entry => {
+    const sent = entry.kind === 'message' && all.find(({ id }) => id === entry.id)
+    return sent ? [{ sent, at: entry.at }] : []
+  })
+  return shown.flatMap(({ sent, at }, i) => {
+    const older = hasReceived(device, sent) ? undefined : shown.slice(i + 1).find(later => later.at < at)
+    return older ? [`${device.name} shows the imported ${sent.text} before the older ${older.sent.text}`] : []
+  })
 }
 
 /** A device cannot act on a deletion that neither it nor the archive has. */

@@ -81,6 +81,27 @@ function* lateDeletion(world: World, random: Random): Steps {
   yield* whileAway(world, reader, deletion({ device, chat, message, sent }))
 }
 
+/** A device without a connection deletes a message, and its account is removed before that is sent. */
+function* removedAuthor(world: World, random: Random): Steps {
+  const choice = pickChat(world, random)
+  if (!choice) return
+  const { device, chat, group } = choice
+  const sending = device.send(chat.id, false, {})
+  const sent = [...world.ledger.sent.values()].at(-1)
+  yield sending
+  const message = device.shown.get(chat.id)?.find(({ text }) => text === sent?.text)
+  const membership = group.memberships.get(device.account)
+  const remover = world.remaining.find(other => other.account !== device.account && other.chat(chat.id)?.info.accepted)
+  const theirs = remover?.chat(chat.id)
+  if (!sent || !message || !remover || !theirs || !membership?.period?.member) return
+  if (group.replaced || device.chat(chat.id) !== chat) return
+  device.link.offline = true
+  sent.withdrawn = true
+  void amend(world, { device, chat, message, sent }, 'delete', id => chat.delete(id))
+  yield setMember(world, { device: remover, chat: theirs }, membership, false)
+  device.link.offline = false
+}
+
 /** A stranger writes to an account. While a device is away, it deletes its message and then its account. */
 function* erasedAuthor(world: World, random: Random): Steps {
   const reader = random.pick(world.remaining.filter(device => device.client))
@@ -170,7 +191,7 @@ function* timer(world: World, random: Random): Steps {
   })
 }
 
-export const withdrawalStories = { lateDeletion, erasedAuthor, secondThoughts, timer }
+export const withdrawalStories = { lateDeletion, removedAuthor, erasedAuthor, secondThoughts, timer }
 
 const settingsIn = (world: World, convo: string) =>
   world.withdrawals.settings.filter(setting => world.consent.lineage(convo).includes(setting.convo))
@@ -193,7 +214,7 @@ export async function withdrawalProblems(world: World): Promise<string[]> {
       if (chat) chats.set(id, [...(chats.get(id) ?? []), { device, chat }])
     }
   }
-  const problems = await undeleted(world)
+  const problems = [...(await undeleted(world)), ...editsForNewcomers(world)]
   for (const { text, seqs, device } of world.withdrawals.canceled)
     if (seqs.size > 0 && !wasRolledBack(world, device)) problems.push(`${text} was sent after its deletion`)
   for (const [id, views] of chats) problems.push(...timerProblems(world, id, views))
@@ -220,6 +241,24 @@ async function undeleted(world: World): Promise<string[]> {
       if (await world.isMember(device.account, convo)) problems.push(`${device.name} has the deleted ${text}`)
   }
   return problems
+}
+
+/** An account that had never been a member when a message was sent keeps no edit of it. */
+function* editsForNewcomers(world: World): Generator<string> {
+  const { causes, periods } = world.ledger
+  if (causes.some(({ kind }) => ['restore', 'rollback', 'replace'].includes(kind))) return
+  for (const { kind, target } of world.amendments) {
+    for (const device of kind === 'edit' ? world.remaining : []) {
+      const first = periods.find(({ convo, account }) => convo === target.convo && account === device.account.name)
+      const isNewcomer = first?.member === false && first.from < target.from && target.to < first.to
+      const isFounder = periods.some(
+        p =>
+          p.convo === target.convo && p.account === device.account.name && p.member && (p.invitedAt ?? 0) < target.to,
+      )
+      if (isNewcomer && !isFounder && hasText(device, target.text))
+        yield `${device.name} keeps an edit of ${target.text}, which is from before it joined`
+    }
+  }
 }
 
 function* timerProblems(world: World, id: string, views: { device: Device; chat: Conversation }[]): Generator<string> {
