@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync, readdirSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { extname } from 'node:path'
 import { after, before, test } from 'node:test'
 import { chatLink, memoryStore, type Catbird } from '@catbird/client'
@@ -13,7 +13,7 @@ import { approveOAuth, Network, type Account } from '../../../typescript/test/pd
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
-import { drawPicture } from '../chat-support.js'
+import { drawPicture, message } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
 import { observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
 
@@ -144,13 +144,30 @@ test('the service worker reads a push with the OAuth session, while the app is c
   await stored
   const worker = await observeWorker(page.context(), home)
   await page.goto('about:blank')
-  await (await bob.direct(alice.handle)).post('Are you there?')
+  const chat = await bob.direct(alice.handle)
+  const { seq } = (await chat.entry(await chat.post('Are you there?')))!
+  // An access token lasts for minutes, so the worker usually has to renew it.
+  await worker.page.evaluate(async did => {
+    const request = indexedDB.open('@atproto-oauth-client')
+    await new Promise(resolve => (request.onsuccess = resolve))
+    const transaction = request.result.transaction('session', 'readwrite')
+    const sessions = transaction.objectStore('session')
+    const stored = sessions.get(did)
+    stored.onsuccess = () => {
+      Object.assign(stored.result.value.tokenSet, { access_token: 'expired', expires_at: new Date(0).toISOString() })
+      sessions.put(stored.result, did)
+    }
+    await new Promise(resolve => (transaction.oncomplete = resolve))
+  }, alice.did)
   await worker.stop()
-  await worker.deliver((await pushes.next()).text)
+  // The earlier message is unread too, so it can have a push of its own.
+  let push = await pushes.next()
+  while (JSON.parse(push.text).notification.data.seq !== seq) push = await pushes.next()
+  await worker.deliver(push.text)
   await worker.shows('bob.test: Are you there?')
   await worker.page.close()
   await page.goto(home)
-  await (await bob.direct(alice.handle)).post('Hello from another PDS, again')
+  await chat.post('Hello from another PDS, again')
   await row(page, 'again').waitFor()
 })
 
@@ -161,6 +178,20 @@ test('stored messages appear while the servers are unreachable', async () => {
   await row(page, 'Hello from another PDS').waitFor()
   await page.getByText('You are offline').waitFor()
   await page.unroute(isServer)
+})
+
+test('the app starts without any network, and later sends what was written', async () => {
+  const drop = (socket: Socket) => socket.destroy()
+  host.on('connection', drop).closeAllConnections()
+  await page.context().setOffline(true)
+  await page.reload()
+  await row(page, 'bob.test').click()
+  await submit(page, 'Message', 'From the tunnel')
+  await message(page, 'From the tunnel').getByText('Sending…').waitFor()
+  host.off('connection', drop)
+  await page.context().setOffline(false)
+  await message(page, 'From the tunnel').getByRole('img', { name: 'Sent' }).waitFor()
+  await page.goto(home)
 })
 
 test('an expired session keeps the messages', async () => {
