@@ -71,8 +71,20 @@ func (d *databaseControls) restore(ctx context.Context, query url.Values) (strin
 		if err := d.cluster.start(ctx, name); err != nil {
 			return "", err
 		}
+		if err := d.takeFiles(ctx, name); err != nil {
+			return "", err
+		}
 	}
 	return "", nil
+}
+
+// takeFiles does what an operator must do if the store for files has moved on since the backup.
+func (d *databaseControls) takeFiles(ctx context.Context, node string) error {
+	status, err := d.cluster.Admin(node).Files(ctx)
+	if err == nil && status.State == "foreign" {
+		_, err = d.cluster.Admin(node).TakeFiles(ctx, true)
+	}
+	return err
 }
 
 func replaceDatabase(file, backup string) error {
