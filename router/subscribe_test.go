@@ -38,14 +38,15 @@ func dial(t *testing.T, e *env, h http.Header) (*websocket.Conn, *http.Response)
 
 func TestSubscribeEvents(t *testing.T) {
 	t.Parallel()
-	for name, h := range map[string]http.Header{
-		"header":      {"Authorization": {"Bearer " + token(alice)}},
-		"subprotocol": {"Sec-Websocket-Protocol": {eventProtocol + ", " + bearerProtocol + token(alice)}},
+	for name, field := range map[string]struct{ name, prefix string }{
+		"header":      {"Authorization", "Bearer "},
+		"subprotocol": {"Sec-Websocket-Protocol", eventProtocol + ", " + bearerProtocol},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := newEnv(t, nil)
-			ws, resp := dial(t, e, h)
+			// A token that was made before t.Parallel can have expired.
+			ws, resp := dial(t, e, http.Header{field.name: {field.prefix + token(alice)}})
 			if ws == nil {
 				t.Fatalf("responded %s", resp.Status)
 			}
