@@ -13,7 +13,7 @@ const NOT_ASCII = /\P{ASCII}/u
  * vowels of Indic scripts, make a different word. So does the breve of й.
  */
 const IGNORED =
-  /(?!(?<=и)\u0306)(?=\p{Mn})[\u0300-\u036f\u0591-\u05c7\u064b-\u065f\u1ab0-\u1aff\u1dc0-\u1dff]|\u0670|\u0640|\p{DI}/gu
+  /(?!(?<=и)\u0306)(?=\p{Mn})[\u0300-\u036f\u0591-\u05c7\u064b-\u065f\u1dc0-\u1dff\u1ab0-\u1aff]|\u0670|\u0640|\p{DI}/gu
 /** What Unicode does not decompose, and what keyboards type differently. */
 const SPELLINGS: Partial<Record<string, string>> = {
   ...{ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ħ: 'h', ı: 'i', ς: 'σ' },
