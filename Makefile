@@ -38,6 +38,7 @@ FIRST := catbird/persistence/postgres
 # make test-more tests these packages, and make test all others.
 MORE_CLUSTERS := catbird/test/chaos catbird/test/demo
 MORE          := $(addprefix catbird/,test/security test/protected cmd/catbirdctl internal/workload \
+	events/push/webpush server/certificate server/site \
 	$(addprefix test/,fakestore faults harness linearizability model mutations network release servers))
 
 .PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
