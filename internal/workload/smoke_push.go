@@ -22,6 +22,15 @@ func (s *script) mute(ctx context.Context) error {
 	return optionalPush(err)
 }
 
+// archive is optional for the same reason.
+func (s *script) archive(ctx context.Context) error {
+	err := s.alice.ArchiveConvo(ctx, s.id)
+	if err == nil {
+		err = s.alice.UnarchiveConvo(ctx, s.id)
+	}
+	return optionalPush(err)
+}
+
 // subscribe uses a wrong key, so that the server stores nothing and contacts no push service.
 func (s *script) subscribe(ctx context.Context) error {
 	if _, err := s.bob.GetPushKey(ctx); err != nil {

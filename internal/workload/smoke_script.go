@@ -90,6 +90,7 @@ func (s *script) steps() []step {
 		{"alice stores a bookmark", "putBookmark", []string{stepCreate}, s.storeBookmark},
 		{"alice stores a notice", "putNotice", []string{stepCreate}, s.storeNotice},
 		{"alice mutes and unmutes", "muteConvo", []string{stepCreate}, s.mute},
+		{"alice archives and unarchives", "archiveConvo", []string{stepCreate}, s.archive},
 		{"a subscription for a wrong key is rejected", "putPushSubscription", []string{stepDevice}, s.subscribe},
 		{stepBobLeave, "leaveConvo", []string{stepAdd}, s.leave},
 		{stepClose, "leaveConvo", []string{stepBobLeave}, s.close},

@@ -118,7 +118,7 @@ test('a long conversation', async t => {
       assert.ok(jump <= 1 && rows <= 200, `${direction}: a jump of ${jump} pixels with ${rows} rows`)
     }
     assert.equal(await unread(), 1)
-    await button(alice, 'Go to the newest message').click()
+    await button(alice, 'Go to 1 new message').click()
     await message(alice, 'while reading').waitFor()
     await atEnd(alice)
     await alice.waitForFunction(id => me.conversation(id).info.unread === 0, small)

@@ -99,7 +99,11 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
         </div>
       </div>
       {away && (
-        <button class="to-newest" aria-label="Go to the newest message" onClick={toNewest}>
+        <button
+          class="to-newest"
+          aria-label={info.unread > 0 ? `Go to ${count(info.unread, 'new message')}` : 'Go to the newest message'}
+          onClick={toNewest}
+        >
           {info.unread > 0 && <span>{count(info.unread, 'new message')}</span>}
           <Icon name="down" />
         </button>
