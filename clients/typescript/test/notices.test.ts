@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { tsMls, type Catbird, type Conversation, type Options } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
+import { Deferred } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { signNotice } from '../src/protection/notice.js'
 import { backUp } from './support/backups.js'
@@ -313,18 +314,27 @@ test('a deletion counts if its author is deactivated, from a device that nobody 
   await expectDeleted((await returns()).conversation(id))
 })
 
-test('a backup brings back nothing that was deleted in a successor which the account has left', async t => {
-  const { bob, aliceChat, id, target } = await withCarolAway(t, 'alice')
-  const successor = await aliceChat.replace()
-  const bobNext = await joined(bob, successor.id)
-  const restore = await backUp(bob)
-  await successor.delete(target)
-  await bobNext.leave()
-  await bob.signOut()
-  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
-  await restore(phone)
-  await showsMessages(phone.conversation(id), '(deleted)', 'kept')
-})
+for (const order of ['before', 'after']) {
+  test(`a backup brings back nothing that a successor has deleted, ${order} the list has arrived`, async t => {
+    const { bob, aliceChat, id, target } = await withCarolAway(t, 'alice')
+    const successor = await aliceChat.replace()
+    const bobNext = await joined(bob, successor.id)
+    const restore = await backUp(bob)
+    await successor.delete(target)
+    await bobNext.leave()
+    await bob.signOut()
+    const restored = new Deferred()
+    const holdList: typeof fetch = async (url, init) => {
+      if (order === 'before' && methodOf(url) === 'getConvos') await restored.promise
+      return fetch(url, init)
+    }
+    const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: holdList })
+    if (order === 'after') await phone.loadInbox()
+    await restore(phone)
+    restored.resolve()
+    await showsMessages(phone.conversation(id), '(deleted)', 'kept')
+  })
+}
 
 for (const protection of ['preferred', 'off'] as const) {
   test(`a device that was away for a removal, a deletion and an invitation deletes, with protection ${protection}`, async t => {

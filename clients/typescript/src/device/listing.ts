@@ -150,9 +150,12 @@ export class Listing {
     await actor.loadBookmark(view)
     const { heir, ...links } = await this.#links.check(actor, view)
     this.timelines.observe(view)
+    const wasUnlisted = actor.state.current.creator === undefined
     const carriesConsent = this.actors.find(links.replaces)?.state.current.info.accepted
     await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
     if (heir) await actor.catchUp().then(() => heir.inherit(actor))
+    // An archive has come before the list, and the successor may have deleted some of its messages.
+    if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */
