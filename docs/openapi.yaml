@@ -3029,7 +3029,7 @@ paths:
                   description: deletion or timer.
                   type: string
                 notice:
-                  description: A device's signature of the change. The server does not read it. At most 0 KiB before encoding.
+                  description: A device's signature of the change. The server does not read it. At most 512 bytes before encoding.
                   oneOf:
                     - properties:
                         $bytes:

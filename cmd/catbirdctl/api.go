@@ -10,7 +10,7 @@ import (
 )
 
 type apiCmd struct {
-	Method string `arg:"" help:"GET, PUT or POST."`
+	Method string `arg:"" help:"GET, PUT, POST or DELETE."`
 	Path   string `arg:"" help:"Path and query, such as /cluster/owner?convoId=00ff."`
 	Data   string `name:"data" short:"d" help:"Body of the request; - reads it from standard input."`
 }

@@ -172,8 +172,10 @@ func (v value) limit() string {
 	switch {
 	case v.binary() && v.max%(1<<20) == 0:
 		return fmt.Sprint(v.max>>20, " MiB")
-	case v.binary():
+	case v.binary() && v.max%(1<<10) == 0:
 		return fmt.Sprint(v.max>>10, " KiB")
+	case v.binary():
+		return fmt.Sprint(v.max, " bytes")
 	case v.kind == "string":
 		return fmt.Sprint(v.max, " characters")
 	}

@@ -798,7 +798,7 @@ export interface Methods {
       convoId: string
       /** deletion or timer. */
       kind: string
-      /** A device's signature of the change. The server does not read it. At most 0 KiB before encoding. */
+      /** A device's signature of the change. The server does not read it. At most 512 bytes before encoding. */
       notice: Bytes
     }
     output: Record<string, never>
