@@ -16,6 +16,7 @@ import {
   reaches,
   shiftClock,
   texts,
+  unreachable,
   until,
 } from '../support/clients.js'
 import { LONG } from '../support/cluster.js'
@@ -347,3 +348,40 @@ test('a device asks for the profile again once it has approved the member who an
   await chat.approve()
   assert.equal(await until(phone, 'change', () => chat.info.name || undefined), carolChat.info.name)
 })
+
+for (const obstacle of ['a pending message', 'a slow lookup']) {
+  test(`a successor has what was granted at the end of its predecessor, despite ${obstacle}`, async t => {
+    const network = new Network()
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: network.fetch })
+    await aliceChat.appoint(bob.did)
+    network.cut()
+    if (obstacle === 'a pending message') {
+      void aliceChat.send('late').catch(() => undefined)
+      await network.refused.promise
+    }
+    await alice.close()
+    const [carol, phone] = await Promise.all([open(t), open(t, { did: bob.did, deviceId: 'phone' })])
+    await until(bob, 'change', () => bobChat.info.admins.includes(bob.did))
+    const phoneChat = await joined(phone, id)
+    await phoneChat.add(carol.did)
+    await phoneChat.setPolicy({ profile: 'members' })
+    const successor = await phoneChat.replace()
+    await successor.send('hello')
+
+    // Until the successor has keys, the predecessor cannot be read, or Bob's phone cannot be looked up.
+    let isLate = false
+    const slow: typeof fetch = async (url, init) => {
+      const isLog = methodOf(url) === 'getMessages' && String(url).includes(id)
+      if (isLog && obstacle === 'a pending message' && !isLate) throw new TypeError('offline')
+      return fetch(url, init)
+    }
+    if (obstacle === 'a slow lookup') unreachable.add(bob.did)
+    t.after(() => unreachable.delete(bob.did))
+    const again = await open(t, { ...alice.options, fetch: slow })
+    const chat = await reaches(again, successor.id, 'active')
+    isLate = true
+    unreachable.delete(bob.did)
+    await chat.send('welcome, Carol')
+    assert.equal(chat.info.unconfirmed, undefined)
+  })
+}
