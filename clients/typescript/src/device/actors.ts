@@ -96,8 +96,8 @@ export class Actors implements Host {
     await this.get(convoId).reportLoss(loss)
   }
 
-  timersOf(convoId: string) {
-    return this.find(convoId)?.state.current.timers
+  snapshotOf(convoId: string) {
+    return this.find(convoId)?.state.current
   }
 
   /** Adds a conversation from an archive, or completes a removed one. */

@@ -14,8 +14,8 @@ export const isLinked = (from: string | undefined, to: Actor) =>
 
 const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
 
-/** The links that the device follows. `heir` has just got a copy of the roster, which may lack the end of the log. */
-type Checked = Pick<ConvoView, 'replaces' | 'replacedBy'> & { heir?: Actor }
+/** The links that the device follows. */
+type Checked = Pick<ConvoView, 'replaces' | 'replacedBy'>
 
 /**
  * Decides which links between conversations count. A link is only the server's word. So one of the two can be
@@ -45,10 +45,9 @@ export class Links {
     // A conversation that the account's other devices know is not new, and its bookmark names its predecessor.
     if (binds && successor.isNew) await successor.loadBookmark({ accepted: true, protected: true })
     const mayBind = successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor)
-    const heir = binds && mayBind ? successor : undefined
-    if (heir) await this.#bind(actor, heir)
+    if (binds && mayBind) await this.#bind(actor, successor)
     const counts = !isGuarded || isLinked(view.id, successor) || replacedBy === followed
-    return { replaces, replacedBy: counts ? replacedBy : undefined, heir }
+    return { replaces, replacedBy: counts ? replacedBy : undefined }
   }
 
   /** The server may have taken the link back for a while, in which members were removed. */

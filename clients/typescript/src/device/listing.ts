@@ -148,12 +148,11 @@ export class Listing {
     if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
     await actor.loadBookmark(view)
-    const { heir, ...links } = await this.#links.check(actor, view)
+    const links = await this.#links.check(actor, view)
     this.timelines.observe(view)
     const wasUnlisted = actor.state.current.creator === undefined
     const carriesConsent = this.actors.find(links.replaces)?.state.current.info.accepted
     await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
-    if (heir) await actor.catchUp().then(() => heir.inherit(actor))
     // An archive has come before the list, and the successor may have deleted some of its messages.
     if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
   }

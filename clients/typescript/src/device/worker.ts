@@ -32,6 +32,7 @@ import type { State } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
+import { Predecessor } from '../trust/predecessor.js'
 import { Roster } from '../trust/roster.js'
 import { Starts } from '../trust/starts.js'
 import { Trust } from '../trust/trust.js'
@@ -54,7 +55,7 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
-  timersOf(convoId: string): Snapshot['timers']
+  snapshotOf(convoId: string): Snapshot | undefined
 }
 
 /**
@@ -104,7 +105,8 @@ export class Worker {
   ) {
     const context = (this.context = taskContext(device, state))
     const trust = (this.#trust = new Trust(device, state, task))
-    const starts = (this.starts = new Starts(context, state, trust, task))
+    const predecessor = new Predecessor(context, id => host.snapshotOf(id))
+    const starts = (this.starts = new Starts(context, state, trust, task, predecessor))
     const guard = (this.guard = new Guard(context, state, trust, starts, task))
     const noteChange = (change: Change) => guard.noteChange(change)
     const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake(), noteChange))
@@ -114,7 +116,7 @@ export class Worker {
     const erasures = (this.#erasures = new Erasures(context, state))
     // The deletion may have missed an edit or a repetition.
     state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
-    const notices = (this.#notices = new Notices(context, state, holds, task, id => host.timersOf(id)))
+    const notices = (this.#notices = new Notices(context, state, holds, task, id => host.snapshotOf(id)?.timers))
     const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures, notices)
     const log = (this.log = new Log(context, state, entries, holds))
     const joiner = (this.#joiner = new Joiner(context, state, log, entries, guard))
@@ -315,6 +317,7 @@ export class Worker {
   }
 
   async #moveOn(change: Outgoing, refusal: CatbirdError): Promise<void> {
+    if (this.state.current.info.replacedBy) await this.#sync() // The successor waits for the end of this log.
     const error = await moveOn(this.context, this.state, this.host, change).then(
       () => undefined,
       (cause: unknown) => toError(cause),
@@ -343,7 +346,8 @@ export class Worker {
     if (this.#checkMembers) await this.#refreshMembers()
     if (state.current.info.status === 'removed') return
     await this.log.catchUp()
-    if (state.current.info.status === 'replaced' || this.outbox.first?.kind === 'create') return
+    if (state.current.info.status === 'replaced') return this.guard.settle() // The successor may wait for a lookup.
+    if (this.outbox.first?.kind === 'create') return
     if (state.current.info.replacedBy) return this.#departure.readToEnd().then(() => this.#departure.end('replaced'))
     await this.#joiner.readWithWelcomes()
     const { group } = state.current

@@ -19,6 +19,7 @@ import { hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { recorded } from './events.js'
+import type { Predecessor } from './predecessor.js'
 import type { Trust } from './trust.js'
 
 /** How long an accepted invitation waits for its signer's lookup. An account that is deactivated never answers. */
@@ -48,6 +49,7 @@ export class Starts {
     private readonly state: State,
     private readonly trust: Trust,
     private readonly task: Task,
+    private readonly predecessor: Pick<Predecessor, 'settled'>,
   ) {}
 
   get awaitsLookup(): boolean {
@@ -161,7 +163,7 @@ export class Starts {
     return current.info.messageCount === 0 && (isAlone ?? !hasBasis(current, this.#self))
   }
 
-  /** Notes the predecessor. Call it again once the device has read its log to the end. */
+  /** Notes the predecessor. run() copies its roster again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
     if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []
     const link = [
@@ -186,6 +188,7 @@ export class Starts {
   /** Starts the roster once the device has a state for it. Until `isCaughtUp`, an invitation waits for its own welcome. */
   async run(isCaughtUp: boolean): Promise<void> {
     const { state } = this
+    await this.#inherit()
     const { offer, group, info, seq } = state.current
     if (!group || !charterOf(group, this.#self)) return
     if (offer && (isCaughtUp || seq >= (offer.seq ?? 0)) && info.accepted && hasBasis(state.current, this.#self)) {
@@ -198,6 +201,17 @@ export class Starts {
     if (!state.current.offer?.accepted) await this.#applyVouched()
     if (isUndecided(state.current, this.#self))
       await state.ensure(this.noteInvitation(!info.accepted, state.current.info.members))
+  }
+
+  async #inherit(): Promise<void> {
+    const isDue = ({ info, offer }: Snapshot) =>
+      info.protected && offer?.accepted === true && offer.kind !== 'invitation' && !hasStarted(this.#roster)
+    const { replaces } = this.state.current.info
+    if (replaces === undefined || !isDue(this.state.current)) return
+    const before = await this.predecessor.settled(replaces)
+    const { current } = this.state
+    if (before?.info.replacedBy === current.info.id && isDue(current))
+      await this.state.ensure(this.notePredecessor(before))
   }
 
   async #applyVouched(): Promise<void> {

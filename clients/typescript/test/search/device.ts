@@ -44,7 +44,7 @@ export class Device {
     const checkSender = async (key: DeviceKey) =>
       this.unreachable.has(key.did) && key !== this.current.offer?.by ? undefined : isGenuine(key)
     const trust = { mayLookUp: true, checkSender } as unknown as Trust
-    this.starts = new Starts(context, this as unknown as State, trust, task)
+    this.starts = new Starts(context, this as unknown as State, trust, task, { settled: async () => undefined })
     this.guard = new Guard(context, this as unknown as State, trust, this.starts, task)
     this.setInfo({ accepted: true, protected: true, invitedBy: 'alice' })
   }
