@@ -42,6 +42,7 @@ import { Conversation, type Owner } from './conversation.js'
 import { inboxOf } from './inbox.js'
 import { newMessages, type NewMessage, type NewMessageOptions } from './incoming.js'
 import { search, type SearchOptions } from './search.js'
+import { UnknownFields } from './unknownfields.js'
 
 const MAX_INVITED = 99
 const MAX_ASKED = 1000
@@ -116,7 +117,7 @@ export class Catbird {
     this.#owner = {
       did,
       handles: this.#handles,
-      ignoredFields: new Set(),
+      unknownFields: new UnknownFields(),
       link: this.link,
       call,
       conversation: id => this.conversation(id),

@@ -12,7 +12,6 @@ import {
   checkTimer,
   composeMessage,
   limitedBy,
-  unknownFieldsOf,
   type Draft,
 } from '../content/compose.js'
 import { checkCustom } from '../content/custom.js'
@@ -52,14 +51,14 @@ import type {
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import { copyOf, repetitionOf } from './forward.js'
+import { copyOf, postAgain } from './forward.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
 import { search, type SearchOptions } from './search.js'
+import type { UnknownFields } from './unknownfields.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
-const MAX_IGNORED_FIELDS = 20
 
 export interface WriteOptions {
   /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
@@ -72,8 +71,7 @@ export interface Owner {
   call: Backend['call']
   link: FileLink
   handles: Handles
-  /** The unknown fields of drafts that were reported. */
-  ignoredFields: Set<string>
+  unknownFields: UnknownFields
   conversation(id: string): Conversation
   report(error: CatbirdError, conversation: Conversation): void
 }
@@ -128,7 +126,7 @@ export class Conversation {
   async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
     const { did, link, call } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
-    this.#reportIgnored(unknownFieldsOf(draft))
+    for (const error of this.#owner.unknownFields.errorsFor(draft)) this.#owner.report(error, this)
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
     const named = options.id !== undefined
@@ -231,10 +229,7 @@ export class Conversation {
     if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'only a direct conversation sends messages again')
     const { messageCount: end, replaces } = this.#info
     if (replaces !== undefined) {
-      for (const { id, expiresIn } of await this.#owner.call('lackedInPredecessors', this.id)) {
-        const copy = await repetitionOf(await this.entry(id), file => this.downloadBytes(file))
-        if (copy) await this.post({ ...copy, expiresIn }, { id: `again/${id}` })
-      }
+      await postAgain(this, await this.#owner.call('lackedInPredecessors', this.id))
       await this.#owner.call('skipSendAgain', replaces).catch(ignore('ConvoNotFound'))
     }
     await this.#change({ kind: 'sendAgain', end })
@@ -488,17 +483,6 @@ export class Conversation {
   /** @internal */
   entriesChanged(): void {
     for (const wake of this.#timelines) wake()
-  }
-
-  /** Earlier releases have ignored such fields, so they must not make the call fail. */
-  #reportIgnored(names: string[]): void {
-    const { ignoredFields } = this.#owner
-    for (const name of names) {
-      if (ignoredFields.has(name) || ignoredFields.size >= MAX_IGNORED_FIELDS) continue
-      ignoredFields.add(name)
-      const message = `post() does not send the field ${JSON.stringify(name.slice(0, 80))}: put your own data in custom`
-      this.#owner.report(new CatbirdError('UnknownField', message), this)
-    }
   }
 
   #timed<D extends Pick<Draft, 'expiresIn'>>(draft: D): D {

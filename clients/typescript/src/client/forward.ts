@@ -22,8 +22,22 @@ export async function copyOf(
   return { text: entry.text, custom: entry.custom, files, forwarded: true }
 }
 
+interface Chat {
+  entry(id: string): Promise<MessageEntry | undefined>
+  downloadBytes(file: Attachment): Promise<Binary>
+  post(draft: Draft, options: { id: string }): Promise<string>
+}
+
+/** Posts copies of messages of a predecessor. Repeating the call after a crash doubles none. */
+export async function postAgain(chat: Chat, messages: { id: string; expiresIn?: number }[]): Promise<void> {
+  for (const { id, expiresIn } of messages) {
+    const copy = await repetitionOf(await chat.entry(id), file => chat.downloadBytes(file))
+    if (copy) await chat.post({ ...copy, expiresIn }, { id: `again/${id}` })
+  }
+}
+
 /** Returns a draft that says a message again, without the files that are gone. */
-export async function repetitionOf(
+async function repetitionOf(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
 ): Promise<Draft | undefined> {
