@@ -163,7 +163,7 @@ func awaitMismatch(t *testing.T, n *harness.Node, nodes string) {
 	}
 	awaitBody(t, n, "/metrics", "\ncluster_database_mismatch 1\n")
 	harness.Await(t, "the log line of node "+n.Name, func() bool {
-		return strings.Contains(n.LastLines(), "this node does not use the database of its cluster")
+		return n.Logged("this node does not use the database of its cluster")
 	})
 }
 

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	catbird "catbird/clients/go"
@@ -68,7 +67,7 @@ func TestLogSaysThatTheServiceIsPrivate(t *testing.T) {
 	n, err := c.Node("a")
 	check(t, err)
 	harness.Await(t, "the log line", func() bool {
-		return strings.Contains(n.LastLines(), "the service is private, and no account is allowed")
+		return n.Logged("the service is private, and no account is allowed")
 	})
 }
 

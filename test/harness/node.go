@@ -33,6 +33,7 @@ type Node struct {
 	clients, internal, gossip string
 	handoff                   Handoff
 	last                      []string // the newest lines of the log, oldest first
+	messages                  []string // the distinct messages of the log, up to keptMessages
 	stopped                   bool     // frozen by SIGSTOP
 }
 
@@ -106,7 +107,10 @@ func (n *Node) end(exitCode int) {
 	close(n.done)
 }
 
-const keptLines = 5
+const (
+	keptLines    = 5
+	keptMessages = 500
+)
 
 // requestLine identifies the log lines of requests. They are skipped, because there may be
 // thousands per second.
@@ -134,6 +138,9 @@ func (n *Node) log(text []byte) {
 	if json.Unmarshal(text, &line) != nil {
 		return
 	}
+	if len(n.messages) < keptMessages && !slices.Contains(n.messages, line.Message) {
+		n.messages = append(n.messages, line.Message)
+	}
 	switch line.Message {
 	case "node started":
 		n.URL, n.clients, n.internal = "http://"+line.Clients, line.Clients, line.Internal
@@ -151,6 +158,13 @@ func (n *Node) log(text []byte) {
 			close(n.ready)
 		}
 	}
+}
+
+// Logged reports whether the node has logged a message that contains text.
+func (n *Node) Logged(text string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.ContainsFunc(n.messages, func(message string) bool { return strings.Contains(message, text) })
 }
 
 // LastLines returns the newest lines of the node's log.
