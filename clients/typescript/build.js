@@ -76,6 +76,7 @@ await build({
     'test/crash-child.ts',
     'test/push-child.ts',
     'test/store-child.ts',
+    'test/fulldisk-child.ts',
     'test/bot-child.ts',
     'test/bench.ts',
     'test/bench-child.ts',

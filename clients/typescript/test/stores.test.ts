@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict'
-import { fork } from 'node:child_process'
+import { execFile, fork, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { memoryStore, sqliteStore, type SqliteDriver, type Store } from '@catbird/client'
 import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 import { build } from 'esbuild'
 import { launch } from './support/browser.js'
-import { assertTexts, cluster, newDirectory, open, pair, texts } from './support/clients.js'
+import { assertTexts, cluster, identity, newDid, newDirectory, open, pair, texts } from './support/clients.js'
 import { checks } from './support/conformance.js'
+import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { testDriver } from './support/sqlite.js'
 
 const sqliteIn = (directory: string, driver = testDriver) => sqliteStore(join(directory, 'db'), driver)
@@ -83,6 +85,38 @@ for (const [kind, create] of Object.entries(onDisk))
     const opened = await store.open()
     await assertCurrent(opened).finally(opened.close)
   })
+
+test('of two writers that have passed the lock of a SQLite store, only one can write', async t => {
+  const directory = newDirectory()
+  const first = await sqliteIn(directory).open()
+  symlinkSync('db', join(directory, 'link'))
+  const second = await sqliteStore(join(directory, 'link'), testDriver).open()
+  t.after(() => Promise.all([first.close(), second.close()]))
+  await first.set('key', Uint8Array.of(1))
+  for (let i = 0; i < 2; i++) await assert.rejects(second.set('key', Uint8Array.of(2)), { code: 'StoreLocked' })
+  await assert.rejects(second.delete('key'), { code: 'StoreLocked' })
+  await first.set('other', Uint8Array.of(3))
+  assert.deepEqual(await first.get('key'), Uint8Array.of(1))
+})
+
+test('a SQLite store on a full disk', async t => {
+  const directory = newDirectory()
+  mkdirSync(directory)
+  const onSmallDisk = ['-Urm', 'sh', '-c', 'mount -t tmpfs -o size=8m tmpfs "$0" && exec "$@"', directory]
+  if (spawnSync('unshare', [...onSmallDisk, 'true']).status !== 0)
+    return t.skip('NOT RUN: it needs Linux and the right to mount a tmpfs in a user namespace')
+  const checks = {
+    delete: 'deletes a large value, and leaves none of it',
+    wipe: 'is wiped without room for a copy',
+    'wipe-full': 'is wiped without any room',
+    move: 'gives back the space of a move that has failed',
+  }
+  for (const [check, name] of Object.entries(checks))
+    await t.test(name, async () => {
+      const command = [process.execPath, 'build/test/fulldisk-child.js', check, directory]
+      await promisify(execFile)('unshare', [...onSmallDisk, ...command])
+    })
+})
 
 test('no replaced or deleted value stays in a SQLite database, however its rows have moved', async () => {
   const directory = newDirectory()
@@ -173,7 +207,7 @@ test('a device moves from a fileStore to SQLite, wherever the move is interrupte
       if (states[i] === 'refused') await assert.rejects(open(t, { ...offline, store }), { message: /moveFileStore/ })
     assert.equal(await moveFileStore(from, sqliteIn(to)), !finished)
     assert.deepEqual(await valuesOf(sqliteIn(to)), expected)
-    assert.deepEqual(readdirSync(from), ['moving.bin'])
+    assert.deepEqual(readdirSync(from), ['moving.bin', 'version.bin'])
   }
   assert.deepEqual([...seen], ['usable,empty', 'usable,refused', 'refused,refused', 'refused,usable'])
 
@@ -185,6 +219,32 @@ test('a device moves from a fileStore to SQLite, wherever the move is interrupte
   await assert.rejects(moveFileStore(original, sqliteIn(to)), { message: /already has a device/ })
   const missing = newDirectory()
   assert.deepEqual([await moveFileStore(missing, sqliteIn(to)), existsSync(missing)], [false, false])
+})
+
+test('a device of release 0.3 moves, and that release then refuses the directory', async t => {
+  const url = releasedUrl(RELEASES['0.3'])
+  const [{ Catbird }, released] = await Promise.all([importClient(url), import(url.replace(/index\.js$/, 'node.js'))])
+  const [directory, did, store] = [newDirectory(), newDid(), sqliteIn(newDirectory())]
+  const account = { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), identity }
+  const options = { ...account, store: (released as { fileStore: typeof fileStore }).fileStore(directory) }
+  const old = await Catbird.open(options)
+  const notes = await old.create()
+  const id = await notes.post({ text: 'before', files: [await notes.upload(Uint8Array.of(7))] })
+  await old.close()
+
+  assert.equal(await moveFileStore(directory, store), true)
+  const rollBack = async () => (await Catbird.open(options)).close()
+  await assert.rejects(rollBack, { code: 'StoreTooNew' })
+  assert.equal(await moveFileStore(directory, store), false)
+  const chat = (await open(t, { ...account, store })).conversation(notes.id)
+  assert.deepEqual(await chat.downloadBytes((await chat.entry(id))!.files[0]!), Uint8Array.of(7))
+})
+
+test('a move leaves a directory alone that has no device', async () => {
+  const directory = newDirectory()
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'model.bin'), 'weights')
+  assert.deepEqual([await moveFileStore(directory, memoryStore()), readdirSync(directory)], [false, ['model.bin']])
 })
 
 async function stateOf(store: Store) {

@@ -7,19 +7,22 @@
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fromUtf8, randomId, toHex, toUtf8 } from '../base/bytes.js'
-import { CatbirdError, toError } from '../base/errors.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { errno } from './lockfile.js'
-import { MOVING, type OpenStore, type Store } from './store.js'
+import { MOVING, pack, type OpenStore, type Store } from './store.js'
 
 const BATCH_BYTES = 1 << 20
 /** A store that was ever opened has one of these records, and they tell devices apart. */
 const FIRST_KEYS = ['device', 'signer', 'deviceId']
+/** Release 0.3 ignores MOVING, and would take the emptied directory for a new device. It refuses this version. */
+const GUARD = { key: 'version', file: 'version.bin', value: pack(1000) }
 
 export async function move(directory: string, from: Store, to: Store): Promise<boolean> {
   if (typeof (to as Partial<Store> | undefined)?.wipe !== 'function')
     throw new CatbirdError('InvalidRequest', 'moveFileStore() needs a store that has wipe()')
   try {
-    if ((await filesIn(directory)).length === 0) return false
+    const files = await filesIn(directory)
+    if (![MOVING, ...FIRST_KEYS].some(key => files.includes(`${key}.bin`))) return false
     return await using(from, source => moveValues(directory, source, to))
   } catch (error) {
     throw toError(error, 'StoreFailed')
@@ -35,12 +38,15 @@ async function moveValues(directory: string, source: OpenStore, to: Store): Prom
     await copy(source, keys, to, id)
     await source.set(MOVING, toUtf8(id))
   }
+  const left = files.filter(name => name !== GUARD.file)
   return using(to, async target => {
     if ((await moveOf(target)) !== id) {
-      if (files.length === 0) return false
+      if (left.length === 0) return false
       throw new CatbirdError('InvalidRequest', `${directory} is being moved to another store`)
     }
-    for (const name of files) await rm(join(directory, name))
+    await source.set(GUARD.key, GUARD.value)
+    for (const name of left) await rm(join(directory, name))
+    await source.set(MOVING, toUtf8(id)) // This makes the deletions durable.
     await target.delete(MOVING)
     return true
   })
@@ -63,6 +69,10 @@ async function copy(source: OpenStore, keys: string[], to: Store, id: string): P
       if (target.setAll) await target.setAll(batch)
       else for (const [key, value] of batch) await target.set(key, value)
     }
+  }).catch(async (error: unknown) => {
+    // On a full disk, the part that was copied has the space that the directory needs.
+    if (!hasCode(error, 'StoreLocked')) await to.wipe?.().catch(() => undefined)
+    throw error
   })
 }
 

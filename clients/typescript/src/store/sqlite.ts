@@ -16,19 +16,24 @@ const LOCK = ['PRAGMA busy_timeout = 0', 'PRAGMA journal_mode = MEMORY', 'BEGIN 
 const SETUP = [
   WAIT,
   'PRAGMA page_size = 512',
-  'PRAGMA auto_vacuum = FULL',
   // A write-ahead log would keep deleted text.
   'PRAGMA journal_mode = DELETE',
   'PRAGMA secure_delete = ON',
   // With FULL, a power loss could bring the journal back, and undo a write whose key was already used.
   'PRAGMA synchronous = EXTRA',
   'PRAGMA fullfsync = ON',
-  'CREATE TABLE IF NOT EXISTS catbird (key TEXT PRIMARY KEY, filler BLOB, value BLOB)',
 ]
+const VACUUM_FULL = 1
 /** A page of a table holds at most its size less this many bytes of a row. The rest is in overflow pages. */
 const PAGE_OVERHEAD = 35
 
 const says = (error: unknown, text: RegExp) => text.test(String(error))
+
+/** Returns a rejection handler that runs `instead` if the disk is full. */
+const ifFull = (instead: () => Promise<unknown>) => (error: unknown) => {
+  if (!says(error, /disk is full|SQLITE_FULL/)) throw error
+  return instead()
+}
 
 /** Returns a store in the database `name`. Its lock is a second, empty database, `name`.lock. */
 export function sqliteStore(name: string, driver: SqliteDriver): Store {
@@ -58,7 +63,9 @@ export function sqliteStore(name: string, driver: SqliteDriver): Store {
   async function open() {
     const held = await lock()
     const db = await orClose(held, () => connect(name, SETUP))
-    return { db, close: () => db.close().finally(() => held.close()) }
+    const opened = { db, close: () => db.close().finally(() => held.close()) }
+    await orClose(opened, () => db.run(prepare))
+    return opened
   }
 
   return {
@@ -76,9 +83,15 @@ export function sqliteStore(name: string, driver: SqliteDriver): Store {
     },
     async wipe() {
       const { db, close } = await open()
-      await db.run(query => query('DELETE FROM catbird')).finally(close)
+      await db.run(deleteAll).finally(close)
     },
   }
+}
+
+/** It writes nothing to a database that is ready, which therefore opens on a full disk. */
+async function prepare(query: Query): Promise<void> {
+  if ((await pragma(query, 'auto_vacuum')) !== VACUUM_FULL) await query('PRAGMA auto_vacuum = FULL')
+  await query('CREATE TABLE IF NOT EXISTS catbird (key TEXT PRIMARY KEY, filler BLOB, value BLOB)')
 }
 
 async function read(db: Database, key: string): Promise<Uint8Array | undefined> {
@@ -92,30 +105,73 @@ async function read(db: Database, key: string): Promise<Uint8Array | undefined> 
  * overflow pages, so a filler pushes all of each value into those.
  */
 async function writerOf(db: Database): Promise<Pick<OpenStore, 'set' | 'setAll' | 'delete'>> {
-  const [{ page_size: pageSize }] = (await db.run(query => query('PRAGMA page_size'))) as [{ page_size: number }]
+  const pageSize = await db.run(query => pragma(query, 'page_size'))
   const filler = `zeroblob(${String(pageSize - PAGE_OVERHEAD)} - length(?))`
-  // Some libraries bind the whole buffer of a view, so the value is copied.
-  const put = (query: Query, key: string, value: Uint8Array) =>
-    query(`REPLACE INTO catbird VALUES (?, ${filler}, ?)`, key, key, new Uint8Array(value))
+  let version = await db.run(query => pragma(query, 'data_version'))
+
+  /** The lock misses a process that has another name for the file, or that has found the lock's file deleted. */
+  async function transact(query: Query, work: () => Promise<unknown>): Promise<void> {
+    await query('BEGIN IMMEDIATE')
+    let isAlone = false
+    try {
+      isAlone = (await pragma(query, 'data_version')) === version
+      if (!isAlone) throw new CatbirdError('StoreLocked', 'another process has written to the store')
+      await work()
+      await query('COMMIT')
+    } catch (error) {
+      await query('ROLLBACK').catch(() => undefined) // SQLite may have done that itself.
+      if (isAlone) version = await pragma(query, 'data_version') // A failed write can change it.
+      throw error
+    }
+  }
+
+  const setAll = (values: [string, Uint8Array][]) =>
+    db.run(query =>
+      transact(query, async () => {
+        // Some libraries bind the whole buffer of a view, so the value is copied.
+        for (const [key, value] of values)
+          await query(`REPLACE INTO catbird VALUES (?, ${filler}, ?)`, key, key, new Uint8Array(value))
+      }),
+    )
   return {
-    async set(key, value) {
-      await db.run(query => put(query, key, value))
-    },
-    async delete(key) {
-      await db.run(query => query('DELETE FROM catbird WHERE key = ?', key))
-    },
-    setAll: values =>
+    setAll,
+    set: (key, value) => setAll([[key, value]]),
+    delete: key =>
       db.run(async query => {
-        await query('BEGIN IMMEDIATE')
-        try {
-          for (const [key, value] of values) await put(query, key, value)
-          await query('COMMIT')
-        } catch (error) {
-          await query('ROLLBACK').catch(() => undefined) // SQLite may have done that itself.
-          throw error
-        }
+        const remove = () => transact(query, () => query('DELETE FROM catbird WHERE key = ?', key))
+        await remove().catch(ifFull(() => inSmallSteps(query, remove)))
       }),
   }
+}
+
+/**
+ * Overwriting a value needs room for its copy in the journal. This only frees its pages, and then moves the last pages
+ * of the file into them, which leaves as little behind.
+ */
+async function inSmallSteps(query: Query, remove: () => Promise<void>): Promise<void> {
+  const free = () => pragma(query, 'freelist_count')
+  try {
+    await query('PRAGMA auto_vacuum = INCREMENTAL')
+    await query('PRAGMA secure_delete = FAST')
+    await remove()
+    // The bound is for a database that was created without auto_vacuum.
+    for (let most = await free(); most > 0 && (await free()) > 0; most--) await query('PRAGMA incremental_vacuum(32)')
+  } finally {
+    await query('PRAGMA secure_delete = ON')
+    await query('PRAGMA auto_vacuum = FULL')
+  }
+}
+
+/** The pages are cut off the file. Overwriting them would first copy the whole database into the journal. */
+async function deleteAll(query: Query): Promise<void> {
+  const remove = () => query('DELETE FROM catbird')
+  await query('PRAGMA secure_delete = FAST')
+  await remove().catch(ifFull(() => query('PRAGMA journal_mode = MEMORY').then(remove)))
+}
+
+async function pragma(query: Query, name: string): Promise<number> {
+  const [row] = (await query(`PRAGMA ${name}`)) as [Record<string, unknown>]
+  return Number(row[name])
 }
 
 async function orClose<T>(opened: { close(): Promise<void> }, work: () => Promise<T>): Promise<T> {
