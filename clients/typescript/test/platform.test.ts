@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { Catbird, repositoryIdentity, type Options } from '@catbird/client'
+import { Catbird, indexedDBStore, repositoryIdentity, tsMls, type Options } from '@catbird/client'
 import { decryptPush, newPushReceiver, readNotification, type PushReceiver } from '@catbird/client/push'
 import ts from 'typescript'
 import { gunzip, gzip } from '../src/archive/gzip.js'
@@ -131,11 +131,31 @@ test('a missing API gives an error that says what to install', async () => {
     [{ crypto: undefined }, /Web Crypto.*install react-native-quick-crypto/],
     [{ crypto: { getRandomValues() {} } }, /Web Crypto.*install react-native-quick-crypto/],
     [{ URL: class {}, ReadableStream: undefined }, /URL.*install-expo-modules.*\n.*ReadableStream/],
+    [{ atob: undefined, Blob: undefined }, /atob.*upgrade.*\n.*Blob/],
+    [{ fetch: undefined }, /fetch.*install-expo-modules/],
     [{ fetch: Object.assign(() => assert.fail(), { polyfill: true }) }, /refuse redirects.*install-expo-modules/],
   ]
   for (const [globals, message] of cases)
     for (const call of calls)
       await assert.rejects(withGlobals<Promise<unknown>>(globals, call), { code: 'PlatformUnsupported', message })
+})
+
+test('a Web Crypto that lacks a curve, and a runtime without IndexedDB, give such an error too', async t => {
+  const options = { store: indexedDBStore('chat'), identity: { verify: () => assert.fail() } } as unknown as Options
+  const inNode = () => Catbird.open(options)
+  await assert.rejects('navigator' in globalThis ? withGlobals({ navigator: {} }, inNode) : inNode(), {
+    code: 'PlatformUnsupported',
+    message: /sqliteStore/,
+  })
+  const generateKey = crypto.subtle.generateKey.bind(crypto.subtle) as (...args: unknown[]) => Promise<CryptoKey>
+  for (const name of ['Ed25519', 'X25519']) {
+    const refuse = () => Promise.reject(new DOMException('Unrecognized name', 'NotSupportedError'))
+    const without = (...args: unknown[]) => (JSON.stringify(args).includes(name) ? refuse() : generateKey(...args))
+    const { mock } = t.mock.method(crypto.subtle, 'generateKey', without)
+    const opening = tsMls()
+    mock.restore()
+    await assert.rejects(opening, { code: 'PlatformUnsupported', message: new RegExp(`${name}.*quick-crypto`) })
+  }
 })
 
 test('gzip without CompressionStream has the same format and the same limit', async () => {

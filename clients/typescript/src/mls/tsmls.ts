@@ -5,6 +5,7 @@ import { makeKeyPackageRef } from 'ts-mls/keyPackage.js'
 import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { equal, fromHex, randomId } from '../base/bytes.js'
 import { CatbirdError, toError } from '../base/errors.js'
+import { checkCurves } from '../base/platform.js'
 import type { Engine, Group, Signer } from './engine.js'
 import {
   at,
@@ -32,6 +33,7 @@ export interface TsMlsOptions {
 
 /** Returns the default engine, which uses ts-mls and Web Crypto. */
 export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promise<Engine> {
+  await checkCurves()
   const setup = await createSetup(oldGroupInfo)
   const { suite, config } = setup
 

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import type { Runtime } from './host.js'
 import { compile, installApp, run } from './project.js'
 
-const project = resolve('../../.tools/phones')
+export const project = resolve('../../.tools/phones')
 const system = process.platform === 'darwin' ? 'osx-bin' : 'linux64-bin'
 // Metro keeps its cache in TMPDIR.
 const env = { ...process.env, TMPDIR: `${project}/tmp`, EXPO_OFFLINE: '1', EXPO_NO_TELEMETRY: '1' }
@@ -50,13 +50,19 @@ export async function prepareProject(): Promise<string> {
   return app
 }
 
-/** Bundles the app, checks that today's Hermes compiles the bundle, and returns how to run it in Hermes 0.12. */
-export async function bundle(framework: keyof typeof BUNDLERS): Promise<Runtime> {
+/** Bundles a file of app/, checks that today's Hermes compiles the bundle, and returns the bundle's path. */
+export async function build(framework: keyof typeof BUNDLERS, file: string): Promise<string> {
   const [entry, output] = [`app/${framework}.js`, `${env.TMPDIR}/${framework}.js`]
-  writeFileSync(`${project}/${entry}`, `import '${framework}'\nimport './app.js'\n`)
+  writeFileSync(`${project}/${entry}`, `import '${framework}'\nimport './${file}'\n`)
   await BUNDLERS[framework](entry, output)
   const compiler = `${project}/node_modules/hermes-compiler/hermesc/${system}/hermesc`
   await run(compiler, ['-w', '-emit-binary', '-out', `${output}.hbc`, output])
+  return output
+}
+
+/** Builds the app, and returns how to run it in Hermes 0.12. */
+export async function bundle(framework: keyof typeof BUNDLERS): Promise<Runtime> {
+  const output = await build(framework, 'app.js')
   return {
     command: [`${project}/node_modules/hermes-engine-cli/${system}/hermes`, '-w', '-Xmicrotask-queue', '-prompt='],
     scripts: [await compile('native', 'iife'), readFileSync(output, 'utf8')].map(forOldHermes),

@@ -1,9 +1,11 @@
 // Run by `make test-phones`, which installs React Native, Expo and Hermes.
 import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { before, test } from 'node:test'
 import { within } from '../../src/base/async.js'
 import { cluster, newDid } from '../support/clients.js'
-import { bundle, prepareProject } from './bundles.js'
+import { build, bundle, node, prepareProject, project } from './bundles.js'
 import { startApp } from './host.js'
 import { checkFeatures } from './scenario.js'
 
@@ -49,4 +51,17 @@ test('React Native without Expo bundles the client, whose error says what to ins
     message:
       /lacks:\n- a standard URL.*install-expo-modules.*\n- ReadableStream.*\n- a fetch that can refuse redirects/,
   })
+})
+
+test('the examples of the manual fit the types of their libraries, and Hermes compiles them', async () => {
+  const examplesIn = (page: string) =>
+    Array.from(readFileSync(`../../docs/${page}`, 'utf8').matchAll(/```ts\n(.*?)```/gs), ([, code = '']) => code)
+  const driver = examplesIn('stores.md').find(code => code.includes('op-sqlite')) ?? assert.fail()
+  const given = "declare const agent: import('@catbird/client/atproto').AtprotoAgent, service: string\n"
+  const config = { extends: 'expo/tsconfig.base', compilerOptions: { strict: true }, files: ['manual.ts', 'driver.ts'] }
+  writeFileSync(`${project}/app/manual.ts`, given + examplesIn('phones.md').join('\n'))
+  writeFileSync(`${project}/app/driver.ts`, driver)
+  writeFileSync(`${project}/app/tsconfig.json`, JSON.stringify(config))
+  await node(resolve('node_modules/typescript/bin/tsc'), '--project', 'app')
+  await build('expo', 'manual.ts')
 })
