@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Catbird, type NewMessageOptions, type Store } from '@catbird/client'
+import { memoryStore, type Catbird, type Conversation, type NewMessageOptions, type Store } from '@catbird/client'
 import { backUp } from './support/backups.js'
 import {
   cluster,
@@ -19,6 +19,7 @@ import {
   unreachable,
   until,
 } from './support/clients.js'
+import { Network } from './support/network.js'
 
 const offline = () => Promise.reject(new TypeError('offline'))
 
@@ -197,6 +198,52 @@ test('the stream follows invitations, held messages and successors, and forgets 
     [...store.values.keys()].filter(key => key.startsWith('cursor/')),
     [],
   )
+})
+
+/** Returns the texts that an account has written in a conversation and its predecessors, unsent ones too. */
+async function writtenBy(did: string, chat: Conversation) {
+  const timeline = await chat.timeline()
+  timeline.close()
+  return timeline.entries.flatMap(entry => (entry.kind === 'message' && entry.sender === did ? [entry.text] : []))
+}
+
+test('a reply is sent once, also if its conversation is replaced before or after it', async t => {
+  const { bob: bot, aliceChat, bobChat } = await pair(t)
+  for (const text of ['one', 'two']) await aliceChat.post(text)
+  const answered = await read(t, bot).next()
+  const ids = [await answered.reply('pong'), await answered.reply({ text: 'pong again' })]
+  await texts(bobChat, 'two')
+  await bot.close()
+  const successor = await aliceChat.replace()
+
+  // The bot learns of the replacement only when its reply is refused.
+  const network = new Network()
+  network.refuses = method => method === 'getConvos' && !network.calls.includes('sendMessage')
+  const again = await open(t, { ...bot.options, fetch: network.fetch })
+  const { next } = read(t, again)
+  const one = await next()
+  assert.deepEqual([await one.reply('pong'), await one.reply('pong again')], ids)
+  const late = await (await next()).reply('late')
+  await again.close()
+
+  const last = await open(t, bot.options)
+  assert.equal(await (await read(t, last).next()).reply('late'), late)
+  await texts(successor, 'late')
+  for (const chat of [successor, last.conversation(successor.id)])
+    assert.deepEqual(await writtenBy(bot.did, chat), ['pong', 'pong again', 'late'])
+  assert.equal((await successor.entry(late))?.replyTo?.text, 'two')
+})
+
+test('an invitation is offered again after accept has thrown, and a wrong signal does not block the stream', async t => {
+  const [bot, alice] = await Promise.all([open(t), open(t)])
+  const signal = new AbortController() as unknown as AbortSignal
+  await assert.rejects(bot.messages({ signal }).next(), { code: 'InvalidRequest' })
+  const group = await alice.create({ members: [bot.did] })
+  await group.post('hello')
+  await reaches(bot, group.id, 'active')
+  let calls = 0
+  const accept = () => ++calls > 3 || assert.fail('the database is down')
+  assert.equal((await read(t, bot, { accept }).next()).text, 'hello')
 })
 
 test('loadInbox() waits for the conversations of a new device, and ends offline', async t => {

@@ -115,3 +115,24 @@ test('a new tab opens while all others are frozen, and its sign-out holds when t
   for (const old of frozen) assert.equal(await old.evaluate('stopped'), 'SignedOut')
   assert.deepEqual(await cluster.call(did, 'getDevices', {}), { devices: [] })
 })
+
+test('one tab at a time reads the stream of new messages, and the next one continues', long, async t => {
+  const [bob, { tab }] = await Promise.all([open(t, { identity }), browserOf(t)])
+  const tabs = [await tab(), await tab()]
+  const id = await tabs[0]!.evaluate(async members => (await me.create({ members })).id, [bob.did])
+  const bobChat = await joined(bob, id)
+  const read = `globalThis.seen = []
+    void (async () => {
+      for await (const { text } of me.messages()) if (seen.push(text) && text === 'two') await new Promise(() => {})
+    })()`
+  await tabs[0]!.evaluate(read)
+  await bobChat.post('zero')
+  await tabs[0]!.waitForFunction('seen.length > 0')
+  await tabs[1]!.evaluate(read)
+  for (const text of ['one', 'two']) await bobChat.post(text)
+  await tabs[0]!.waitForFunction('seen.includes("two")')
+  await tabs[1]!.evaluate(id => me.conversation(id).post('own'), id)
+  assert.deepEqual(await Promise.all(tabs.map(page => page.evaluate('seen'))), [['zero', 'one', 'two'], []])
+  await tabs[0]!.evaluate(() => me.close())
+  await tabs[1]!.waitForFunction('seen.join() === "two"')
+})

@@ -97,6 +97,21 @@ test('everyday use', async t => {
     assert.equal(warnings, 1)
   })
 
+  await t.test("another app's content shows as its text, and stays when that is edited", async () => {
+    const custom = { type: 'com.example.poll', value: ['Friday'] }
+    const post = { id, draft: { text: 'Which day?', custom } }
+    const poll = await bob.evaluate(({ id, draft }) => me.conversation(id).post(draft), post)
+    await row(alice, 'Which day?').waitFor()
+    await choose(bob, 'Which day?', 'Edit')
+    await box(bob).fill('Which evening?')
+    await box(bob).press('Enter')
+    await openConversation(alice, 'Bouldering')
+    await message(alice, 'Which evening?').waitFor()
+    assert.doesNotMatch(await alice.locator('body').innerText(), /Friday"|com\.example/)
+    const entry = await alice.evaluate(({ id, poll }) => me.conversation(id).entry(poll), { id, poll })
+    assert.deepEqual(entry?.custom, custom)
+  })
+
   const phone = await demo.open('alice', { device: 'phone', size: 'phone' })
 
   await t.test('an archived conversation leaves the list of all devices, until its next message', async () => {

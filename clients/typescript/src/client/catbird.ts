@@ -197,7 +197,7 @@ export class Catbird {
    * handled when you ask for the next one, so the one in hand comes again after a crash, an exception or `break`.
    */
   messages(options: NewMessageOptions = {}): AsyncGenerator<NewMessage, void> {
-    return newMessages(this, this.#owner, options)
+    return newMessages(this, this.#owner, this.#options.store.sharedName, options)
   }
 
   /** Returns a conversation from the store, or throws ConvoNotFound. */

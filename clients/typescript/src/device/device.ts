@@ -144,6 +144,12 @@ export class Device implements Operations, Backend {
     return this.#timelines.earlierPost(convoId, changeId)
   }
 
+  async discardPost(convoId: string, changeId: string) {
+    const { state, outbox } = this.#actors.get(convoId)
+    const failed = state.current.failed.find(change => change.id === changeId)
+    if (failed) await outbox.discard(failed)
+  }
+
   act(convoId: string, changeId: string, action: Action) {
     return this.#timelines.act(convoId, changeId, action)
   }

@@ -69,6 +69,14 @@ export class Election {
   }
 }
 
+/** Calls `onHeld` once no other tab has the lock, and keeps that until `done`. */
+export async function holdLock(name: string, done: Promise<void>, onHeld: () => void): Promise<void> {
+  await navigator.locks.request(name, () => {
+    onHeld()
+    return done
+  })
+}
+
 /**
  * Returns the options for one turn. `onLost` is called when the store shows that another tab has taken over.
  * A request that changes something first asks the store, so that a thawed tab sends nothing from its old state.

@@ -170,6 +170,8 @@ export interface TimelineOperations {
   post(convoId: string, changeId: string, message: Composed, named: boolean): Promise<string>
   /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
   earlierPost(convoId: string, changeId: string): Promise<string | undefined>
+  /** Removes the failed message with this change id, if there is one. */
+  discardPost(convoId: string, changeId: string): Promise<void>
   act(convoId: string, changeId: string, action: Action): Promise<void>
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
