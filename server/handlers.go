@@ -27,7 +27,9 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	var sessionCreated func(context.Context, string)
 	var status router.AccountStatus // nil with DEV_TOKENS, whose DIDs need not exist
 	if !s.cfg.Auth.DevTokens {
-		r := auth.NewResolver(auth.ResolverConfig{PLCURL: s.cfg.Auth.PLCURL, Transport: documents, Store: s.store, Logger: log, Registerer: s.registry})
+		r := auth.NewResolver(auth.ResolverConfig{
+			PLCURL: s.cfg.Auth.PLCURL, HandleResolverURL: s.cfg.Site.HandleResolver, Transport: documents, Store: s.store, Logger: log, Registerer: s.registry,
+		})
 		checker := auth.NewStatusChecker(auth.StatusConfig{
 			Resolver: r,
 			PLCURL:   s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,

@@ -3,15 +3,39 @@ package auth
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"strings"
 
 	"github.com/bluesky-social/indigo/atproto/identity"
+	"github.com/bluesky-social/indigo/atproto/identity/apidir"
 	"github.com/bluesky-social/indigo/atproto/syntax"
 )
+
+type handleDirectory interface {
+	ResolveHandle(ctx context.Context, handle syntax.Handle) (syntax.DID, error)
+}
+
+func newHandleDirectory(c ResolverConfig, public, private http.RoundTripper) handleDirectory {
+	if c.HandleResolverURL != "" {
+		client := &http.Client{Transport: statusTransport{next: private, allowHTTP: true}, Timeout: c.Timeout, CheckRedirect: refuseRedirect}
+		return &apidir.APIDirectory{Client: client, Host: strings.TrimRight(c.HandleResolverURL, "/"), UserAgent: userAgent}
+	}
+	directory := newDirectory(statusTransport{next: public}, c.Timeout)
+	// A handle's domain may redirect, such as to its www host. The transport checks each target.
+	directory.HTTPClient.CheckRedirect = nil
+	return &directory
+}
+
+// LookUpHandle returns the DID that the domain of a handle names. The caller must check that the DID's document names
+// the handle too. It has no cache and no limit.
+func (r *DIDResolver) LookUpHandle(ctx context.Context, handle syntax.Handle) (syntax.DID, error) {
+	return r.handles.ResolveHandle(ctx, handle)
+}
 
 // ResolveHandle returns the DID of a handle if each of them names the other. It is for operators, so
 // it has no cache and no rate limit.
 func (r *DIDResolver) ResolveHandle(ctx context.Context, handle syntax.Handle) (string, error) {
-	did, err := r.directory.ResolveHandle(ctx, handle)
+	did, err := r.LookUpHandle(ctx, handle)
 	if err != nil {
 		return "", err
 	}
@@ -35,7 +59,7 @@ func (r *DIDResolver) FindHandle(ctx context.Context, did string) (string, error
 	if err != nil {
 		return "", err
 	}
-	named, err := r.directory.ResolveHandle(ctx, handle)
+	named, err := r.LookUpHandle(ctx, handle)
 	if err != nil {
 		return "", err
 	}

@@ -38,8 +38,11 @@ const (
 // ResolverConfig configures a [DIDResolver]. The zero value is ready to use.
 type ResolverConfig struct {
 	// PLCURL is the directory of did:plc; "" means https://plc.directory. The operator
-	// chooses it, so it may be private and use HTTP. That does not apply to any other host.
+	// chooses it, so it may be private and use HTTP. That does not apply to hosts that users choose.
 	PLCURL string
+	// HandleResolverURL is a service with com.atproto.identity.resolveHandle, which may also be
+	// private. "" means that the resolver asks the domain of each handle.
+	HandleResolverURL string
 	// Transport fetches documents. Nil means a transport that connects only to public
 	// addresses; any other transport gives up that protection.
 	Transport http.RoundTripper
@@ -93,6 +96,7 @@ type DIDResolver struct {
 	config         ResolverConfig
 	directory      identity.BaseDirectory
 	plc            *identity.BaseDirectory // for did:plc
+	handles        handleDirectory
 	pause          *directoryPause
 	transports     []*http.Transport // those that the resolver has created
 	refreshLimiter *rate.Limiter
@@ -162,6 +166,7 @@ func NewResolver(c ResolverConfig) *DIDResolver {
 		public, private = r.transports[0], r.transports[1]
 	}
 	r.directory = newDirectory(documentTransport{public}, c.Timeout)
+	r.handles = newHandleDirectory(c, public, private)
 	toPLC := statusTransport{next: public}
 	if c.PLCURL != "" {
 		toPLC = statusTransport{next: private, allowHTTP: true}

@@ -20,7 +20,7 @@ type Site struct {
 	HTTPSPort int    `name:"public-https-port" env:"PUBLIC_HTTPS_PORT" default:"443" help:"Port to which connections to port 443 of SERVICE_DOMAIN arrive."`
 	HTTPPort  int    `name:"public-http-port" env:"PUBLIC_HTTP_PORT" default:"80" help:"Port to which connections to port 80 of SERVICE_DOMAIN arrive. It redirects to HTTPS."`
 
-	HandleResolver string `name:"app-handle-resolver" env:"APP_HANDLE_RESOLVER" help:"URL of a PDS or another service at which the chat app resolves handles. If empty, the node resolves them."`
+	HandleResolver string `name:"app-handle-resolver" env:"APP_HANDLE_RESOLVER" help:"URL of a PDS or another service at which the chat app and catbirdctl resolve handles. If empty, the node resolves them."`
 }
 
 const letsEncrypt = "letsencrypt"
@@ -96,6 +96,8 @@ func (c *Config) completeSite() (err error) {
 func (c *Config) validateSite() error {
 	s := c.Site
 	switch directory := s.Directory(); {
+	case s.HandleResolver != "" && (!isBaseURL(s.HandleResolver) || !strings.HasPrefix(s.HandleResolver, "https:") && !bool(c.Auth.AllowPrivatePDS)):
+		return errors.New("APP_HANDLE_RESOLVER: must be an https URL without credentials or a query")
 	case s.Domain == "" && s.ProxyPort != 0:
 		return errors.New("SERVICE_DOMAIN: is required with BEHIND_PROXY_PORT")
 	case s.Domain == "":
@@ -106,8 +108,6 @@ func (c *Config) validateSite() error {
 		return errors.New("ACME_CA: must be letsencrypt, or the https URL of an ACME directory")
 	case directory != "" && c.Clustered():
 		return errors.New("BEHIND_PROXY_PORT: is required with SERVICE_DOMAIN in a cluster, whose load balancer must provide HTTPS")
-	case s.HandleResolver != "" && (!isBaseURL(s.HandleResolver) || !strings.HasPrefix(s.HandleResolver, "https:") && !bool(c.Auth.AllowPrivatePDS)):
-		return errors.New("APP_HANDLE_RESOLVER: must be an https URL without credentials or a query")
 	case s.ProxyPort != 0 && s.ProxyPort == c.Server.Port:
 		return fmt.Errorf("BEHIND_PROXY_PORT: %d is also SERVER_PORT, which has the metrics; use another one, such as 8082", s.ProxyPort)
 	}
