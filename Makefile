@@ -31,7 +31,7 @@ SLOW_SERVER_TESTS := TestTwoServersOnOneDatabase TestEventsAcrossNodes TestConcu
 	TestDatabaseOutage TestStalledDatabaseAndLostResponses TestOwnerHintAvoidsForwarding TestTraceAcrossNodes \
 	TestPushSurvivesTheKillOfASingleNode TestClusterInAdminAPI TestRedisOutageInAdminAPI TestHangingCollector \
 	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted TestWebPushAndWebhookOnASingleNode \
-	TestDisallowedAccountGetsNoWebPush TestDomainBehindAProxy TestUntrustedCertificateAuthorityInHealth
+	TestDisallowedAccountIsNotNotified TestDomainBehindAProxy TestUntrustedCertificateAuthorityInHealth
 pattern = '^($(subst $() ,|,$(strip $(1))))$$'
 # This is the slowest of the other packages, so it starts next.
 FIRST := catbird/persistence/postgres

@@ -48,12 +48,12 @@ func (s *Server) buildPush(log *slog.Logger) error {
 			return nil
 		})
 		cfg := base
-		cfg.Send, cfg.Registerer = webhook.Send, s.registry
+		cfg.Send, cfg.Registerer = s.toAdmitted(webhook.Send), s.registry
 		notifiers = append(notifiers, push.Start(cfg))
 	}
 	if s.cfg.Push.Web {
 		cfg := base
-		cfg.Send, cfg.Wanted = s.toAdmitted(s.buildWebPush(base.Logger)), s.push.subscribed.Load
+		cfg.Send, cfg.Wanted = s.toAdmitted(s.buildWebPush(base.Logger).Send), s.push.subscribed.Load
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
 		notifiers = append(notifiers, push.Start(cfg))
 	}
@@ -82,10 +82,16 @@ func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {
 	return sender
 }
 
+type sendFunc = func(ctx context.Context, id string, batch []push.Notification) error
+
 // toAdmitted returns a Send that leaves out the accounts that the node refuses.
-func (s *Server) toAdmitted(sender *webpush.Sender) func(context.Context, string, []push.Notification) error {
+func (s *Server) toAdmitted(send sendFunc) sendFunc {
 	return func(ctx context.Context, id string, batch []push.Notification) error {
-		return sender.Send(ctx, id, slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return s.moderator.gate.Check(n.DID) != nil }))
+		batch = slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return s.moderator.gate.Check(n.DID) != nil })
+		if len(batch) == 0 {
+			return nil
+		}
+		return send(ctx, id, batch)
 	}
 }
 

@@ -103,12 +103,12 @@ func TestWebPushAndWebhookOnASingleNode(t *testing.T) {
 	}
 }
 
-func TestDisallowedAccountGetsNoWebPush(t *testing.T) {
+func TestDisallowedAccountIsNotNotified(t *testing.T) {
 	t.Parallel()
 	const inviter, stays, leaves = "did:plc:anybody", "did:plc:stays", "did:plc:leaves"
-	service := newPushService(t, http.StatusCreated)
+	webhook, service := newRecordingWebhook(t), newPushService(t, http.StatusCreated)
 	allowed := "ALLOWED_ACCOUNTS=" + inviter + "," + stays + "," + leaves
-	c := harness.StartProcesses(t, harness.Config{Env: []string{"DATA_DIR=" + sqlitetest.Dir(t), allowLoopback, allowed}}, "a")
+	c := harness.StartProcesses(t, harness.Config{Env: append([]string{"DATA_DIR=" + sqlitetest.Dir(t), allowLoopback, allowed}, webhook.env...)}, "a")
 	api := c.Client(t, "a")
 	invite(t, api.As(inviter), stays, leaves)
 	for _, did := range []string{stays, leaves} {
@@ -117,7 +117,7 @@ func TestDisallowedAccountGetsNoWebPush(t *testing.T) {
 	}
 	_, err := c.Admin("a").Disallow(t.Context(), leaves)
 	succeeds(t, err)
-	_, err = api.As(inviter).SendMessage(t.Context(), catbird.SendMessage{ConvoID: "c0ffee", Ciphertext: []byte("hello")})
+	sent, err := api.As(inviter).SendMessage(t.Context(), catbird.SendMessage{ConvoID: "c0ffee", Ciphertext: []byte("hello")})
 	succeeds(t, err)
 	harness.Await(t, "the push", func() bool { return service.has(stays) })
 	_, err = c.Stop(t.Context(), "a") // sends what is queued
@@ -125,6 +125,7 @@ func TestDisallowedAccountGetsNoWebPush(t *testing.T) {
 	if service.has(leaves) {
 		t.Error("the disallowed account was notified")
 	}
+	webhook.expect(t, push.Notification{DID: stays, ConvoID: "c0ffee", Seq: sent.Seq, Unread: 1})
 }
 
 // The nodes that store the changes have never seen a subscription being made, and their webhook is down.
