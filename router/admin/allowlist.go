@@ -25,6 +25,9 @@ const (
 const publicWarning = "the service is public, so the list of allowed accounts has no effect: " +
 	"set PRIVATE_SERVICE=true to apply it, or use ban to keep one account out"
 
+const newOwnerWarning = "nobody was removed; if %s had another owner when you allowed it, that account is still allowed: " +
+	"find it with catbirdctl allowed"
+
 // Account is a DID with its verified handle, if that was found.
 type Account struct {
 	DID    string `json:"did"`
@@ -92,6 +95,7 @@ func (a *API) withHandles(ctx context.Context, dids []string) []Account {
 // setAccess returns the handler that stores action for an account.
 func (a *API) setAccess(action persistence.Action) func(context.Context, *http.Request) (AccessChange, error) {
 	return func(ctx context.Context, r *http.Request) (AccessChange, error) {
+		name, isDID := conversation.ParseAccount(r.PathValue("account"))
 		did, err := a.resolveAccount(ctx, r.PathValue("account"))
 		if err != nil {
 			return AccessChange{}, err
@@ -101,8 +105,11 @@ func (a *API) setAccess(action persistence.Action) func(context.Context, *http.R
 		if change.WasAllowed, err = gate.SetAccess(ctx, did, action); err != nil {
 			return AccessChange{}, err
 		}
-		a.log.Info("list of allowed accounts changed", "did", did, "action", action)
+		a.log.Info("list of allowed accounts changed", "did", did, "name", name, "action", action)
 		change.Warnings = a.unrecorded(ctx, did)
+		if !isDID && !change.Allowed && !change.WasAllowed {
+			change.Warnings = append(change.Warnings, fmt.Sprintf(newOwnerWarning, name))
+		}
 		if gate.Private() {
 			change.Warnings = append(change.Warnings, a.nodesWithoutList(ctx)...)
 		} else {

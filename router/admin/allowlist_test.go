@@ -51,6 +51,7 @@ func TestAllowByHandle(t *testing.T) {
 		{"GET", "", `"accounts":[` + alice + `}]`},
 		{"DELETE", "https://bsky.app/profile/alice.example.org/post/1", alice + `,"allowed":false,"wasAllowed":true`},
 		{"GET", "", `"private":true,"accounts":[]`},
+		{"DELETE", "alice.example.org", "nobody was removed; if alice.example.org had another owner"},
 		{"PUT", "did:plc:typo", "did:plc:typo is unknown"},
 	} {
 		if got := request(a, c.method, strings.TrimSuffix("/allowed/"+url.PathEscape(c.account), "/"), "").Body.String(); !strings.Contains(got, c.want) {

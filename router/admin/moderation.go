@@ -231,7 +231,7 @@ func (a *API) resolveAccount(ctx context.Context, text string) (string, error) {
 	}
 	did, err := a.cfg.Moderation.ResolveHandle(ctx, handle)
 	if err != nil {
-		return "", invalid("cannot resolve the handle %s, so use the account's DID: %v", handle, err)
+		return "", invalid("cannot resolve the handle %s, so check its spelling, or use the account's DID: %v", handle, err)
 	}
 	return did, nil
 }
