@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"catbird/cluster/dispatch"
@@ -44,8 +45,10 @@ func (n adminNode) Status(ctx context.Context) admin.Status {
 		Name: n.cfg.Cluster.NodeName, State: n.State().String(), Version: n.version,
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),
 		RingVersion: n.cluster.Ring.Table().Version(),
-		Checks:      admin.Checks{Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster, Files: checks.Files},
 		Private:     n.moderator.gate.Private(),
+		Checks: admin.Checks{
+			Database: checks.Database, Redis: checks.Redis, Cluster: checks.Cluster, Files: checks.Files, Problems: strings.Join(checks.problems, "\n"),
+		},
 	}
 }
 

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"catbird/router/admin"
 )
@@ -16,6 +18,7 @@ func (nodesCmd) Run(ctx context.Context, t *tool) error {
 }
 
 // writeNodes writes the members of a cluster, one per line, and marks the one that sent the response.
+// Their problems follow.
 func writeNodes(w io.Writer, v admin.ClusterView) error {
 	t := newTable(w)
 	t.row("NODE", "STATE", "HEALTH", "FLAG", "ACTORS", "PARTITIONS", "RING", "VERSION", "ADDRESS")
@@ -26,7 +29,15 @@ func writeNodes(w io.Writer, v admin.ClusterView) error {
 		}
 		t.row(name, m.State, health(m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), m.Version, m.Address)
 	}
-	return t.Flush()
+	err := t.Flush()
+	for _, m := range v.Members {
+		if m.Checks != nil {
+			for problem := range strings.Lines(m.Checks.Problems) {
+				err = errors.Join(err, printLine(w, "%s: %s", m.Name, strings.TrimSpace(problem)))
+			}
+		}
+	}
+	return err
 }
 
 // Results of health.
@@ -50,6 +61,8 @@ func health(m admin.Member) string {
 		return "redis rejects"
 	case c.Files == "foreign", c.Files == "unusable":
 		return "files " + c.Files
+	case c.Problems != "":
+		return "degraded"
 	default:
 		return healthy
 	}

@@ -15,6 +15,8 @@ type Checks struct {
 	Cluster  string `json:"cluster"`  // how many members the node sees: "alone" or "3 members"
 	// Files is "healthy", "checking", "resuming", "contested", "foreign", "unusable" or "not configured". Older nodes omit it.
 	Files string `json:"files,omitempty"`
+	// Problems has the problems in the node's /health, one on each line. Older nodes omit it.
+	Problems string `json:"problems,omitempty"`
 }
 
 // Status is the status of a node, as the node itself reports it.
