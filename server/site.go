@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"path/filepath"
+	"strings"
 
 	"catbird/persistence/sqlite"
 	"catbird/server/certificate"
@@ -34,6 +35,9 @@ func (s *Server) buildSite(app fs.FS) (err error) {
 	}
 	if app == nil {
 		s.log.Warn("this program was built without the chat app, and serves only the API: use a release, or make build-with-app")
+	}
+	if did, _, _ := strings.Cut(s.cfg.Auth.ServiceDID, "#"); strings.HasPrefix(did, "did:web:") && !strings.EqualFold(did, "did:web:"+cfg.Domain) {
+		s.log.Warn("SERVICE_DID is not that of SERVICE_DOMAIN: keep serving its DID document, or remove the setting", "did", did, "domain", cfg.Domain)
 	}
 	s.site.handler, err = site.New(site.Config{
 		Origin: cfg.Origin(), ServiceDID: s.cfg.Auth.ServiceDID, App: app, Client: http.HandlerFunc(s.serveClient),

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"catbird/test/smalldisk"
 )
 
 // make test-host tests orders and renewals with a real authority, Pebble.
@@ -116,6 +118,15 @@ func TestStoredFiles(t *testing.T) {
 	if m, _ := newManager(t, cfg); hasCertificate(m) || m.accountKey == nil {
 		t.Error("damaged files are not replaced")
 	}
+}
+
+func TestStartWithAFullDisk(t *testing.T) {
+	smalldisk.Run(t, 1<<20, func(t *testing.T, d smalldisk.Disk) {
+		d.Fill(t)
+		if m, _ := newManager(t, Config{Domain: "chat.test", Dir: filepath.Join(string(d), "secrets")}); m.accountKey == nil {
+			t.Error("there is no account key")
+		}
+	})
 }
 
 func TestRedirectStaysOnTheDomain(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 const accountFile = "acme-account.pem"
@@ -44,7 +45,12 @@ func (m *Manager) loadAccountKey() (crypto.Signer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return key, m.write(accountFile, text)
+	if err := m.write(accountFile, text); errors.Is(err, syscall.ENOSPC) { // a node must start with a full disk
+		m.cfg.Logger.Warn("cannot store the ACME account key: using it until the node stops", "error", err)
+	} else if err != nil {
+		return nil, err
+	}
+	return key, nil
 }
 
 // loadCertificate returns nil if no usable certificate is stored.
