@@ -50,7 +50,7 @@ function accountIn(text: string): string {
     .replace(/\p{Cf}/gu, '')
     .trim()
     .replace(/^(?:(?:https?:\/\/)?[^/]+\/profile\/|at:\/\/)([^/?#]+).*/i, '$1')
-    .replace(/^@/, '')
+    .replace(/^@|[./]+$/g, '')
   return account.startsWith('did:') ? account : account.toLowerCase()
 }
 
@@ -81,8 +81,15 @@ export class OAuth {
   /** Goes to the sign-in page of the account's server. */
   async signIn(text: string): Promise<void> {
     const account = accountIn(text)
+    const authorize = (name: string) => this.client.authorize(name, { state: linkFragment() || undefined })
     try {
-      location.assign(await this.client.authorize(account, { state: linkFragment() || undefined }))
+      const url = await authorize(account).catch((error: unknown) => {
+        // A URL names the account's server, or else is a handle from an address bar.
+        const handle = /^https?:\/\/([^/:]+)$/.exec(account)?.[1]
+        if (!handle || !(error instanceof OAuthResolverError)) throw error
+        return authorize(handle)
+      })
+      location.assign(url)
     } catch (cause) {
       if (!(cause instanceof OAuthResolverError)) throw cause
       throw new Error(`No account was found for “${account}”. Check the spelling and your connection.`, { cause })
