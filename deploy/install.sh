@@ -2,7 +2,8 @@
 # Usage, as root in an unpacked release: sh deploy/install.sh [SETTING=value]...
 #
 # Installs or upgrades Catbird as a systemd service, and restarts it. The given settings replace those in
-# /etc/catbird/catbird.env; all others and the data stay. DESTDIR is put before every path. See docs/install.md.
+# /etc/catbird/catbird.env, unless the server does not start with them. All others and the data stay. DESTDIR is put
+# before every path. See docs/install.md.
 set -eu
 cd "$(dirname "$0")/.."
 bin=${DESTDIR-}/usr/local/bin
@@ -13,16 +14,30 @@ fail() {
 	printf 'install.sh: %s\n' "$1" >&2
 	exit 1
 }
+confirm() {
+	printf '%s [y/N] ' "$1"
+	read -r answer || echo
+	case $answer in [yY] | [yY][eE][sS]) ;; *) fail "nothing was changed: $2" ;; esac
+}
+# value TEXT NAME prints the value of a setting.
+value() { printf '%s\n' "$1" | sed -n "s/^$2=//p" | tail -n 1; }
+has() { [ -n "$(value "$text" "$1")" ]; }
+put() { text=$(printf '%s\n' "$text" | sed "/^${1%%=*}=/d" && printf '%s\n' "$1"); }
+needs_certificate() { has SERVICE_DOMAIN && ! value "$text" BEHIND_PROXY_PORT | grep -q '[1-9]'; }
+save() {
+	(umask 077 && printf '%s\n' "$1" >"$settings.new")
+	mv "$settings.new" "$settings"
+}
+log() { journalctl --unit=catbird-server --since="@$started" --output=cat --no-pager; }
+logged() { log | grep -Eq "$1"; }
 
 command -v systemctl >/dev/null || fail "this machine has no systemd: use the image, or run ./catbird-server yourself"
 [ -n "${DESTDIR-}" ] || [ "$(id -u)" = 0 ] || fail "run this as root"
 help=$(./catbird-server serve --help) || fail "use an unpacked release for this machine's platform"
 
-if [ -e "$settings" ]; then
-	text=$(cat "$settings")
-else
-	text=$(grep -v '^SERVICE_DID=' deploy/systemd/catbird.env)
-fi
+previous=
+[ ! -e "$settings" ] || previous=$(cat "$settings")
+text=${previous:-$(grep -v '^SERVICE_DID=' deploy/systemd/catbird.env)}
 for setting; do
 	name=${setting%%=*}
 	case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, such as SERVICE_DOMAIN=chat.example.org" ;; esac
@@ -30,15 +45,25 @@ for setting; do
 	[ "$(printf %s "$setting" | wc -l)" -eq 0 ] || fail "the value of $name has several lines"
 	# systemd would remove quotes and backslashes.
 	case ${setting#*=} in *[\\\"\']*) setting="$name=\"$(printf %s "${setting#*=}" | sed 's/[\\"]/\\&/g')\"" ;; esac
-	text=$(printf '%s\n' "$text" | sed "/^$name=/d" && printf '%s\n' "$setting")
+	put "$setting"
 done
-has() { printf '%s\n' "$text" | grep -Eq "^($1)=."; }
-has 'SERVICE_DOMAIN|SERVICE_DID|DEV_TOKENS' || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org ACME_CA=letsencrypt"
+has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org"
+domain=$(value "$previous" SERVICE_DOMAIN)
+if [ -n "$domain" ] && [ "$domain" != "$(value "$text" SERVICE_DOMAIN)" ]; then
+	confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/domain.md"
+fi
+if needs_certificate && ! has ACME_CA; then
+	confirm "The certificate comes from Let's Encrypt. Do you accept its terms, https://letsencrypt.org/repository/ ?" \
+		"answer yes, or set ACME_CA, or BEHIND_PROXY_PORT if your own proxy provides HTTPS"
+	put ACME_CA=letsencrypt
+fi
 
 install -d -m 0755 "$bin" "$units" "$(dirname "$settings")"
-install -m 0755 catbird-server catbirdctl "$bin/"
-(umask 077 && printf '%s\n' "$text" >"$settings.new")
-mv "$settings.new" "$settings"
+# A full disk must not leave half a program.
+trap 'rm -f "$bin/catbird-server.new" "$bin/catbirdctl.new"' EXIT
+for program in catbird-server catbirdctl; do install -m 0755 $program "$bin/$program.new"; done
+for program in catbird-server catbirdctl; do mv "$bin/$program.new" "$bin/$program"; done
+save "$text"
 install -m 0644 deploy/systemd/*.service deploy/systemd/*.timer "$units/"
 if has SERVICE_DOMAIN; then
 	install -D -m 0644 deploy/systemd/ports.conf "$units/catbird-server.service.d/ports.conf"
@@ -47,9 +72,26 @@ fi
 systemctl daemon-reload
 systemctl enable --quiet --now catbird-check.timer
 systemctl enable --quiet catbird-server
+systemctl stop catbird-server
 started=$(date +%s)
-systemctl restart catbird-server
-sleep 3 # A node with a wrong setting or a taken port exits at once, and systemd restarts it after five seconds.
-journalctl --unit=catbird-server --since="@$started" --output=cat --no-pager | sed '/database migrated/d' | tail -n 20
-systemctl is-active --quiet catbird-server || fail "the server has stopped: correct the setting that its log names, and run this again"
+systemctl start catbird-server
+# After an exit, systemd waits five seconds until it starts the server again, so this loop cannot miss one.
+for _ in $(seq 30); do
+	sleep 1
+	systemctl is-active --quiet catbird-server || break
+	logged 'node ready' || continue
+	if ! needs_certificate || logged 'new certificate|certificate loaded|cannot update the certificate'; then break; fi
+done
+log | sed '/database migrated/d' | tail -n 20
+
+if ! systemctl is-active --quiet catbird-server; then
+	advice="correct what its log names, and run this again"
+	if [ -z "$previous" ] || [ "$previous" = "$text" ]; then fail "the server has stopped: $advice"; fi
+	save "$previous"
+	systemctl restart catbird-server
+	fail "the server does not start with the new settings, so it has the previous ones again: $advice"
+fi
+if logged 'cannot update the certificate' && ! logged 'new certificate|certificate loaded'; then
+	fail "the server is running, but has no certificate yet: its log says why"
+fi
 echo "Catbird is running. To follow its log: journalctl -fu catbird-server"

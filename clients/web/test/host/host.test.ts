@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { createHash, X509Certificate } from 'node:crypto'
-import { readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, freePort, LOOPBACK_ONLY, Network, type Account } from '../../../typescript/test/pds/network.js'
@@ -14,28 +14,41 @@ import { box, button, message, say } from '../chat-support.js'
 import { photo } from '../samples.js'
 import { watchedContext } from '../support.js'
 import { observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
-import { directory, DOMAIN, install, installed, request, serve, startPebble, type Program } from './machine.js'
+import {
+  DATA_DIR,
+  directory,
+  DOMAIN,
+  installed,
+  request,
+  SETTINGS,
+  startPebble,
+  Systemd,
+  type Pebble,
+} from './machine.js'
 
 const HOME = `https://${DOMAIN}/`
 const [http, https, clients, internal] = await Promise.all([freePort(), freePort(), freePort(), freePort()])
-const data = join(directory, 'data')
 const problems: string[] = []
-let pebble: Awaited<ReturnType<typeof startPebble>>
+let pebble: Pebble
+let systemd: Systemd
 let pushService: Awaited<ReturnType<typeof startPushService>>
 let network: Network
 let browser: Browser
-let server: Program | undefined
+let bobAccount: Account
 let alice: Page
 let bob: Page
 
-const start = (more: Record<string, string> = {}) =>
-  (server = serve({ DATA_DIR: data, SSL_CERT_FILE: pebble.apiRoot, ...more }))
 const visit = (path: string, options = {}) => request(https, path, { servername: DOMAIN, ca: pebble.root, ...options })
 const run = (program: string, ...args: string[]) =>
-  execFileSync(installed(`usr/local/bin/${program}`), args, { env: {}, encoding: 'utf8' })
+  execFileSync(installed(`usr/local/bin/${program}`), args, {
+    env: { CATBIRD_NODE: `https://127.0.0.1:${internal}` },
+    encoding: 'utf8',
+  })
 
 before(async () => {
   pebble = await startPebble(http, https)
+  systemd = new Systemd(pebble)
+  await systemd.listen()
   pushService = await startPushService()
   writeFileSync(join(directory, 'root.pem'), pebble.root)
   network = await Network.start({ hosted: { domain: DOMAIN, port: https, rootFile: join(directory, 'root.pem') } })
@@ -48,70 +61,83 @@ before(async () => {
 
 after(async () => {
   await browser.close()
-  await Promise.all([server?.stop(), pebble.stop(), network.close(), pushService.close()])
+  await Promise.all([systemd.close(), pebble.stop(), network.close(), pushService.close()])
   assert.deepEqual(problems, [])
 })
 
-test('the script refuses wrong arguments, installs, and keeps the settings in an upgrade', () => {
-  assert.throws(() => install(), /name your domain/)
-  assert.throws(() => install(DOMAIN), /SETTING=value/)
-  assert.throws(() => install(`SERVICE_DOMAN=${DOMAIN}`), /SERVICE_DOMAN is not a setting/)
-  install(
-    `SERVICE_DOMAIN=${HOME.toUpperCase()}`,
-    `ACME_CA=${pebble.url}`,
+test('the script refuses wrong arguments, asks about the terms, and says if there is no certificate', async () => {
+  await assert.rejects(systemd.install([]), /name your domain/)
+  await assert.rejects(systemd.install([DOMAIN]), /SETTING=value/)
+  await assert.rejects(systemd.install([`SERVICE_DOMAN=${DOMAIN}`]), /SERVICE_DOMAN is not a setting/)
+  const settings = Object.entries({
+    SERVICE_DOMAIN: HOME.toUpperCase(),
     // The others keep everything on loopback.
-    ...Object.entries({
-      PUBLIC_HOST: '127.0.0.1',
-      PUBLIC_HTTP_PORT: http,
-      PUBLIC_HTTPS_PORT: https,
-      SERVER_PORT: clients,
-      INTERNAL_PORT: internal,
-      PLC_URL: network.plcUrl,
-      APP_HANDLE_RESOLVER: network.handleResolver,
-      ALLOW_PRIVATE_PDS: true,
-      WEB_PUSH_ALLOW_HOSTS: '127.0.0.1',
-      DRAIN_DELAY: '0s',
-    }).map(pair => pair.join('=')),
-  )
-  const file = installed('etc/catbird/catbird.env')
-  const settings = readFileSync(file, 'utf8')
-  install()
-  assert.deepEqual([readFileSync(file, 'utf8'), statSync(file).mode & 0o777], [settings, 0o600])
+    PUBLIC_HOST: '127.0.0.1',
+    PUBLIC_HTTP_PORT: 0, // The authority reaches neither port.
+    PUBLIC_HTTPS_PORT: 0,
+    SERVER_PORT: clients,
+    INTERNAL_PORT: internal,
+    PLC_URL: network.plcUrl,
+    APP_HANDLE_RESOLVER: network.handleResolver,
+    ALLOW_PRIVATE_PDS: true,
+    WEB_PUSH_ALLOW_HOSTS: '127.0.0.1',
+    DRAIN_DELAY: '0s',
+  }).map(pair => pair.join('='))
+  await assert.rejects(systemd.install(settings, '\n'), /nothing was changed: answer yes/)
+  assert.ok(!existsSync(installed('')))
+  const refused = {
+    stderr: /no certificate yet/,
+    stdout: /accept its terms.*has refused; check that the domain .*connect/s,
+  }
+  await assert.rejects(systemd.install(settings, 'y\n'), refused)
+  assert.match(readFileSync(SETTINGS, 'utf8'), /^ACME_CA=letsencrypt$/m)
+  assert.match(run('catbirdctl', 'nodes'), /degraded.*the certificate of .* has refused/s)
   assert.match(readFileSync(installed('etc/systemd/system/catbird-server.service.d/ports.conf'), 'utf8'), /NET_BIND/)
+  await systemd.server!.stop()
 })
 
-test('either port is enough for a certificate, and the log explains a refusal', async () => {
+test('either port is enough for a certificate, and the log warns about the DID of another domain', async () => {
   const cases: [Record<string, string>, RegExp][] = [
-    [{ PUBLIC_HTTP_PORT: '0' }, /"new certificate"/],
-    [{ PUBLIC_HTTPS_PORT: '0' }, /"new certificate"/],
-    [{ PUBLIC_HTTP_PORT: '0', PUBLIC_HTTPS_PORT: '0' }, /has refused; check that the domain .*connect/],
+    [{ PUBLIC_HTTP_PORT: String(http) }, /"new certificate"/],
+    [{ PUBLIC_HTTPS_PORT: String(https), SERVICE_DID: 'did:web:old.test' }, /SERVICE_DID is not.*"new certificate"/s],
   ]
-  for (const [index, [ports, line]] of cases.entries()) {
-    const node = start({ ...ports, DATA_DIR: join(directory, `other-${index}`) })
+  for (const [index, [settings, line]] of cases.entries()) {
+    const node = systemd.start({ ...settings, DATA_DIR: join(directory, `other-${index}`) })
     await node.logs(line).finally(() => node.stop())
   }
 })
 
+test('an upgrade keeps the settings, and so does a mistake', async () => {
+  const output = await systemd.install([`PUBLIC_HTTP_PORT=${http}`, `PUBLIC_HTTPS_PORT=${https}`])
+  assert.match(output, /the service is public.*Catbird is running/s)
+  const settings = readFileSync(SETTINGS, 'utf8')
+  await assert.rejects(systemd.install(['SERVICE_DOMAIN=other.test']), { stdout: /Change the domain\?/ })
+  await assert.rejects(systemd.install(['PRIVATE_SERVICE=true']), { stdout: /OPERATOR_CONTACT/, stderr: /previous/ })
+  await systemd.server!.logs(/"node ready"/)
+  await assert.rejects(systemd.install([], '', '1000')) // like a full disk
+  assert.ok(run('catbird-server', 'version'))
+  await systemd.install([])
+  assert.deepEqual([readFileSync(SETTINGS, 'utf8'), statSync(SETTINGS).mode & 0o777], [settings, 0o600])
+})
+
 test('the domain has a valid certificate, and neither metrics nor the admin API', async () => {
-  await start().logs(/"new certificate"/)
-  await server!.logs(/"node ready"/)
   assert.equal(JSON.parse(String((await visit('/.well-known/did.json')).body)).id, `did:web:${DOMAIN}`)
   assert.match(String((await visit('/')).headers['content-security-policy']), /script-src 'self';.*frame-ancestors/)
   for (const path of ['/metrics', '/health', '/admin/v1/node', '/peer/v1/call'])
     assert.equal((await visit(path)).status, 404, path)
-  assert.match(server!.output, /"clients":"127\.0\.0\.1:\d+","internal":"127\.0\.0\.1:/)
+  assert.match(systemd.server!.output, /"clients":"127\.0\.0\.1:\d+","internal":"127\.0\.0\.1:/)
   assert.ok((await fetch(`http://127.0.0.1:${clients}/metrics`)).ok)
   const redirect = await fetch(`http://127.0.0.1:${http}/?a`, { redirect: 'manual' })
   assert.equal(redirect.headers.get('location'), `${HOME}?a`)
 })
 
-async function signIn({ handle, password }: Account): Promise<Page> {
+async function signIn({ password }: Account, typed: string): Promise<Page> {
   const origins = [HOME, network.plcUrl, network.handleResolver, ...network.pdsUrls].map(url => new URL(url).origin)
   const page = await (await watchedContext(browser, origins, problems, false, WITH_WORKER)).newPage()
+  await page.route('https://bob.test/**', route => route.fulfill({ status: 404 })) // It is no PDS.
   await page.goto(HOME)
-  await submit(page, 'Your handle', handle)
+  await submit(page, 'Your handle', typed)
   assert.match(await approveOAuth(page, password), new RegExp(DOMAIN))
-  await list(page).getByText(handle).waitFor()
   return page
 }
 
@@ -122,9 +148,19 @@ async function talk(text: string): Promise<void> {
   await message(alice, `Re: ${text}`).waitFor()
 }
 
-test('two people sign in with OAuth, and chat', async () => {
-  alice = await signIn(await network.createAccount('alice'))
-  bob = await signIn(await network.createAccount('bob', 1))
+test('two people are allowed by their handles, sign in with OAuth, and chat', async () => {
+  const output = await systemd.install(['PRIVATE_SERVICE=true', 'OPERATOR_CONTACT=@alice.test'])
+  assert.match(output, /the service is private/)
+  const account = await network.createAccount('alice')
+  assert.match(run('catbirdctl', 'allow', '@Alice.Test'), /@alice\.test .* is allowed/)
+  alice = await signIn(account, '@Alice.Test.')
+  await list(alice).getByText('alice.test').waitFor()
+  bobAccount = await network.createAccount('bob', 1)
+  bob = await signIn(bobAccount, 'https://bob.test/')
+  await bob.getByText('ask @alice.test to allow yours').waitFor()
+  run('catbirdctl', 'allow', 'https://bob.test/')
+  await press(bob, 'Try again')
+  await list(bob).getByText('bob.test').waitFor()
   await press(alice, 'New chat')
   await submit(alice, 'Handle', 'bob.test')
   await heading(alice, 'bob.test')
@@ -144,8 +180,10 @@ test('a photo arrives, and a file on the server cannot run', async () => {
 
   // Clients encrypt files, but an account can upload any bytes.
   const url = (await download).url()
-  const [name] = readdirSync(join(data, 'blobs'), { recursive: true, encoding: 'utf8' }).filter(n => /uploads_/.test(n))
-  const file = join(data, 'blobs', name!)
+  const [name] = readdirSync(join(DATA_DIR, 'blobs'), { recursive: true, encoding: 'utf8' }).filter(n =>
+    /uploads_/.test(n),
+  )
+  const file = join(DATA_DIR, 'blobs', name!)
   const encrypted = readFileSync(file)
   writeFileSync(file, 'localStorage.ran = 1 // <script>localStorage.ran = 1</script>')
   const page = await bob.context().newPage()
@@ -165,18 +203,26 @@ test('a photo arrives, and a file on the server cannot run', async () => {
   writeFileSync(file, encrypted)
 })
 
+test('a disallowed account is shut out at once, and continues when it is allowed again', async () => {
+  run('catbirdctl', 'disallow', 'bob.test')
+  await heading(bob, 'This service is private')
+  await say(alice, 'While you were out')
+  run('catbirdctl', 'allow', bobAccount.did)
+  await message(bob, 'While you were out').waitFor()
+})
+
 test('the certificate is renewed while people chat', async () => {
-  const from = server!.output.length
+  const from = systemd.server!.output.length
   const { certificate } = await visit('/')
-  await server!.logs(/"new certificate"/, from)
+  await systemd.server!.logs(/"new certificate"/, from)
   const renewed = (await visit('/')).certificate
   assert.notEqual(renewed.serialNumber, certificate.serialNumber)
   assert.ok(Date.parse(renewed.validFrom) < Date.parse(certificate.validTo), 'the first one had expired')
   await talk('After the renewal')
-  assert.doesNotMatch(server!.output, /"level":"ERROR"/i)
+  assert.doesNotMatch(systemd.server!.output, /"level":"ERROR"/i)
 })
 
-test('a restart and a restore keep the certificate and Web Push, while the authority is down', async () => {
+test('a restart and a new machine keep the certificate, the accounts and Web Push, while the authority is down', async () => {
   const pushes = pushService.subscribe()
   await usePushService(bob.context(), pushes.subscription)
   await bob.reload()
@@ -186,21 +232,24 @@ test('a restart and a restore keep the certificate and Web Push, while the autho
 
   await pebble.stop()
   const served = async () => (await visit('/', { rejectUnauthorized: false })).certificate.fingerprint256 // It expires.
-  await server!.logs(/cannot update the certificate.*connection refused/)
+  await systemd.server!.logs(/cannot update the certificate.*connection refused/)
   const certificate = await served()
-  assert.equal(await server!.stop(), 0)
-  await start().logs(/"node ready"/)
+  assert.equal(await systemd.server!.stop(), 0)
+  await systemd.start().logs(/"node ready"/)
   assert.equal(await served(), certificate)
   await talk('After the restart')
 
-  run('catbird-server', 'backup', '--data-dir', data, join(directory, 'backup.db'))
-  assert.equal(await server!.stop(), 0)
-  renameSync(data, join(directory, 'lost'))
-  run('catbird-server', 'restore', '--data-dir', data, join(directory, 'backup.db'))
-  await start().logs(/"node ready"/)
+  const [backup, settings] = [join(directory, 'backup.db'), readFileSync(SETTINGS)]
+  run('catbird-server', 'backup', '--data-dir', DATA_DIR, backup)
+  assert.equal(await systemd.server!.stop(), 0)
+  for (const lost of ['etc', 'var']) rmSync(installed(lost), { recursive: true })
+  mkdirSync(dirname(SETTINGS), { recursive: true })
+  writeFileSync(SETTINGS, settings)
+  run('catbird-server', 'restore', '--data-dir', DATA_DIR, backup)
+  await systemd.install([])
   assert.equal(await served(), certificate)
   await talk('After the restore')
-  run('catbirdctl', 'check', '--node', `https://127.0.0.1:${internal}`)
+  run('catbirdctl', 'check')
 
   const worker = await observeWorker(bob.context(), HOME)
   await bob.goto('about:blank')

@@ -1,15 +1,17 @@
 // A machine on loopback that installs the release archive, and Pebble as its certificate authority.
 import assert from 'node:assert/strict'
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process'
+import { EventEmitter, once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import type { IncomingMessage } from 'node:http'
+import { createServer, type IncomingMessage } from 'node:http'
 import { get, type RequestOptions } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TLSSocket } from 'node:tls'
+import { promisify } from 'node:util'
 import { root } from '../../../typescript/test/pds/installation.js'
 import { freePort } from '../../../typescript/test/pds/network.js'
 
@@ -28,6 +30,8 @@ process.once('exit', () => {
 /** A running program and its output. */
 export class Program {
   output = ''
+  running = true
+  private readonly events = new EventEmitter()
   private readonly child: ChildProcess
   private readonly ended: Promise<unknown[]>
 
@@ -35,13 +39,24 @@ export class Program {
     this.child = spawn(path, args, { env, cwd: directory })
     this.ended = once(this.child, 'close')
     children.push(this.child)
-    for (const stream of [this.child.stdout, this.child.stderr]) stream?.on('data', data => (this.output += data))
+    for (const stream of [this.child.stdout, this.child.stderr])
+      stream?.on('data', data => {
+        this.output += data
+        this.events.emit('change')
+      })
+    this.child.once('close', () => {
+      this.running = false
+      this.events.emit('change')
+    })
   }
 
   /** Waits until the output after the offset `from` matches. */
   async logs(pattern: RegExp, from = 0): Promise<void> {
-    for (const end = Date.now() + PATIENCE_MS; !pattern.test(this.output.slice(from)); await sleep(50))
-      assert.ok(this.child.exitCode === null && Date.now() < end, `no ${pattern} in:\n${this.output}`)
+    const signal = AbortSignal.timeout(PATIENCE_MS)
+    while (!pattern.test(this.output.slice(from))) {
+      assert.ok(this.running && !signal.aborted, `no ${pattern} in:\n${this.output}`)
+      await once(this.events, 'change', { signal }).catch(() => undefined)
+    }
   }
 
   /** Returns the exit code. */
@@ -65,6 +80,8 @@ export async function request(port: number, path: string, options: RequestOption
   const certificate = (response.socket as TLSSocket).getPeerX509Certificate()!
   return { status: response.statusCode, headers: response.headers, certificate, body: await buffer(response) }
 }
+
+export type Pebble = Awaited<ReturnType<typeof startPebble>>
 
 /** Starts Pebble, which verifies every domain on these two ports of 127.0.0.1. */
 export async function startPebble(httpPort: number, tlsPort: number) {
@@ -120,19 +137,60 @@ function unpack(): string {
 
 const release = unpack()
 export const installed = (path: string) => join(directory, 'machine', path)
+export const SETTINGS = installed('etc/catbird/catbird.env')
+export const DATA_DIR = installed('var/lib/private/catbird')
 
-/** Runs the release's script. The test takes the place of systemd, so its two commands do nothing. */
-export function install(...args: string[]): void {
-  const commands = join(directory, 'commands')
-  mkdirSync(commands, { recursive: true })
-  for (const name of ['systemctl', 'journalctl']) writeFileSync(join(commands, name), '#!/bin/sh\n', { mode: 0o755 })
-  const env = { PATH: `${commands}:${process.env.PATH}`, DESTDIR: installed('') }
-  execFileSync('sh', ['deploy/install.sh', ...args], { cwd: release, env, stdio: 'pipe' })
-}
+/** Takes the place of systemd. Its commands `systemctl` and `journalctl` call this process. */
+export class Systemd {
+  server?: Program
+  private readonly commands = join(directory, 'commands')
+  private readonly listener = createServer((request, response) => {
+    void this.run(request.url!.slice(1)).then(output => response.end(output))
+  })
 
-/** Starts the installed server with the installed settings, and `more`. */
-export function serve(more: Record<string, string>): Program {
-  const lines = readFileSync(installed('etc/catbird/catbird.env'), 'utf8').matchAll(/^(\w+)=(.*)$/gm)
-  const settings = Object.fromEntries([...lines].map(([, name, value]) => [name!, value!]))
-  return new Program(installed('usr/local/bin/catbird-server'), ['serve'], { ...settings, ...more })
+  constructor(private readonly pebble: Pebble) {}
+
+  async listen(): Promise<void> {
+    await once(this.listener.listen(0, '127.0.0.1'), 'listening')
+    const url = `http://127.0.0.1:${(this.listener.address() as AddressInfo).port}/`
+    const script = `#!${process.execPath}
+      fetch('${url}' + process.argv[2]).then(response => response.text()).then(text => {
+        if (text === 'inactive') process.exitCode = 3
+        else process.stdout.write(text)
+      })`
+    mkdirSync(this.commands)
+    for (const name of ['systemctl', 'journalctl']) writeFileSync(join(this.commands, name), script, { mode: 0o755 })
+  }
+
+  private async run(verb: string): Promise<string> {
+    if (verb === 'stop' || verb === 'restart') await this.server?.stop()
+    if (verb === 'start' || verb === 'restart') this.start()
+    if (verb === 'is-active' && !this.server?.running) return 'inactive'
+    return verb.startsWith('--unit=') ? this.server!.output : ''
+  }
+
+  /** Starts the installed server with the installed settings, and `more`. Pebble stands for Let's Encrypt. */
+  start(more: Record<string, string> = {}): Program {
+    const lines = [...readFileSync(SETTINGS, 'utf8').matchAll(/^(\w+)=(.*)$/gm)]
+    return (this.server = new Program(installed('usr/local/bin/catbird-server'), ['serve'], {
+      ...Object.fromEntries(lines.map(([, name, value]) => [name!, value!])),
+      DATA_DIR,
+      SSL_CERT_FILE: this.pebble.apiRoot,
+      ACME_CA: this.pebble.url,
+      ...more,
+    }))
+  }
+
+  /** Runs the release's script, and returns its output. `answers` is what the operator types. */
+  async install(args: string[], answers = '', maxFileBlocks = 'unlimited'): Promise<string> {
+    const env = { PATH: `${this.commands}:${process.env.PATH}`, DESTDIR: installed('') }
+    const command = `ulimit -c 0 && ulimit -f ${maxFileBlocks} && sh deploy/install.sh "$@"`
+    const script = promisify(execFile)('sh', ['-c', command, 'sh', ...args], { cwd: release, env })
+    script.child.stdin?.end(answers)
+    return (await script).stdout
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.server?.stop(), once(this.listener.close(), 'close')])
+  }
 }
