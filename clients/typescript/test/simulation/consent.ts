@@ -41,9 +41,9 @@ export class Consent {
   noteRequest({ account, name }: Device, { method, input, status }: Exchange): void {
     if (!input.startsWith('{')) return
     const { ledger, problems } = this.world
-    const { groupId, convoId: convo = groupId, newConvoId, commit, direct, initialMembers } = JSON.parse(input)
+    const { groupId, convoId: convo = groupId, newConvoId, commit, directWith, initialMembers } = JSON.parse(input)
     if (method === 'createConvo') this.give(account, convo)
-    const invitee = direct && this.world.accounts.find(({ did }) => initialMembers.includes(did))
+    const invitee = directWith && this.world.accounts.find(({ did }) => initialMembers.includes(did))
     if (invitee) this.#directs.set(convo, { creator: account, invitee })
     this.#extendToDirects()
     if (method === 'replaceConvo') this.#predecessors.set(newConvoId, convo)
