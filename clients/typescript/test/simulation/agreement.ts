@@ -26,6 +26,8 @@ export async function disagreements(world: World): Promise<string[]> {
       // Apps see no admin in a direct conversation.
       const admins = info.direct ? [] : members.filter(m => m.admin).map(m => m.did)
       expect('the admins are', sorted(info.admins), sorted(admins))
+      const heir = world.wasRestored ? undefined : world.heirs.get(id)
+      if (heir) expect('the successor is', sorted(info.admins), heir.did)
       expect('having an admin is', info.admins.length > 0, !info.direct)
       expect('unconfirmed is', JSON.stringify(info.unconfirmed), undefined)
       if (world.kind === 'plain') expect('protected is', info.protected, false)

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Deferred } from '../../src/base/async.js'
 
 /** Devices' clocks and timers run this much faster than real time, so that their timeouts fit into a test. */
 const SPEED = 5
@@ -11,16 +12,27 @@ const realTimeout = globalThis.setTimeout
 Date.now = () => current.getStore()?.now() ?? realNow()
 performance.now = () => realElapsed() * (current.getStore() ? SPEED : 1)
 globalThis.setTimeout = new Proxy(realTimeout, {
-  apply: (target, _, [callback, ms = 0, ...args]) => target(callback, current.getStore() ? ms / SPEED : ms, ...args),
+  apply(target, _, [callback, ms = 0, ...args]) {
+    const clock = current.getStore()
+    if (!clock) return target(callback, ms, ...args)
+    const timer: NodeJS.Timeout = target(() => (clock.frozen ? timer.refresh() : callback(...args)), ms / SPEED)
+    return timer
+  },
 })
 
 /** The clock of one device. Code outside run() keeps the real time. */
 export class Clock {
   offsetMs = 0
+  /** No timer fires until this resolves. */
+  frozen?: Deferred
   readonly #started = realNow()
 
   now(): number {
     return this.#started + (realNow() - this.#started) * SPEED + this.offsetMs
+  }
+
+  async awake(): Promise<void> {
+    await this.frozen?.promise
   }
 
   /** Runs `work`, and everything that it starts, with this clock. */
@@ -29,4 +41,5 @@ export class Clock {
   }
 }
 
+export const currentClock = () => current.getStore()
 export const inRealTime = <T>(work: () => T): T => current.run(undefined, work)

@@ -1,14 +1,18 @@
 import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
+import { importClient, RELEASES, releasedUrl } from '../support/released.js'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
 import type { Gap, Sent } from './ledger.js'
 import { Link, type Exchange } from './link.js'
 import type { Draft } from './posts.js'
+import type { Browser, Tab } from './tabs.js'
 import { Traffic } from './traffic.js'
 import { User } from './user.js'
 import type { World } from './world.js'
 
-export const codeOf = (error: unknown) => (error instanceof CatbirdError ? error.code : String(error))
+/** Each release has its own class of errors. */
+export const codeOf = (error: unknown) =>
+  error instanceof Error && error.name === 'CatbirdError' ? (error as CatbirdError).code : String(error)
 /** After these errors, a stored change continues when the client is opened again. */
 export const INTERRUPTED = ['Closed', 'StoreFailed']
 
@@ -22,6 +26,10 @@ export class Device {
   readonly user: User
   readonly installedAt: number
   client?: Catbird
+  /** Set if the app runs in two tabs. `client` is that of the visible one. */
+  browser?: Browser
+  /** Set while the app has an earlier release. It then reads and answers nothing. */
+  release?: keyof typeof RELEASES
   /** The messages that the open client has yielded, by conversation. */
   shown = new Map<string, Message[]>()
   values = new Map<string, Uint8Array>()
@@ -55,14 +63,18 @@ export class Device {
     this.#url = this.link.listen()
   }
 
-  chat(id: string): Conversation | undefined {
-    return this.client?.conversations().find(c => c.id === id)
+  chat(id: string, client = this.client): Conversation | undefined {
+    return client?.conversations().find(c => c.id === id)
   }
 
   /** A conversation lists only its latest gaps. Earlier ones were events. */
   gaps(id: string): Gap[] {
     const listed = this.chat(id)?.info.gaps ?? []
     return listed.length < MAX_LISTED_GAPS ? listed : [...(this.#gaps.get(id) ?? []), ...listed]
+  }
+
+  hasText(text: string): boolean {
+    return [...this.values.values()].some(value => Buffer.from(value).includes(text))
   }
 
   /** Does what the app has left to do: opens the client, and accepts invitations. */
@@ -111,33 +123,41 @@ export class Device {
     this.#unsent.clear()
   }
 
-  /** Without a draft, it uses send() for half of the messages and post() for the others. */
-  send(convo: string, fresh = false, draft?: Draft): Promise<void> {
+  /** Uses post() with a draft, send() with false, and otherwise each for half of the messages. */
+  send(convo: string, fresh = false, draft?: Draft | false, tab?: Tab): Promise<void> {
     const { ledger } = this.world
     const text = `<m${ledger.sent.size + 1}>` // With the brackets, it can be searched for in a store.
     const span = { from: ledger.now(), to: Infinity }
     const holder = { device: this.name, account: this.account.name }
     const message: Sent = { text, convo, ...holder, ...span, outcome: 'pending', seqs: new Set(), fresh }
-    message.draft = draft ?? (this.world.random(text).chance(0.5) ? {} : undefined)
-    message.withdrawn = draft?.expiresIn !== undefined
+    draft ??= this.release !== '0.2' && this.world.random(text).chance(0.5) && {}
+    message.draft = draft || undefined
+    message.withdrawn = message.draft?.expiresIn !== undefined
+    message.inBackground = tab !== undefined
     ledger.sent.set(text, message)
-    this.world.withdrawals.timers.set(message, this.chat(convo)?.info.timer)
+    this.world.withdrawals.timers.set(message, this.chat(convo, tab?.client)?.info.timer)
     this.world.consent.give(this.account, convo)
     this.#unsent.add(message)
     this.world.note(
       `${this.name} sends ${text} to ${convo}${message.draft ? ` as a post ${Object.keys(message.draft).join()}` : ''}`,
     )
-    return this.#submit(message, true)
+    return this.#submit(message, true, tab)
   }
 
-  async #submit(message: Sent, isFirst = false): Promise<void> {
+  async #submit(message: Sent, isFirst = false, tab?: Tab): Promise<void> {
     const { text, convo, draft } = message
-    const options = { id: text.slice(1, -1) }
+    const { values } = this
+    // The app now clears what the user has typed. The text of a failed send() is not kept.
+    const onStored = () => {
+      if (draft && !message.withdrawn && !this.retired && this.values === values && !this.hasText(text))
+        this.world.problems.push(`${this.name} reports ${text} as stored, but has not stored it`)
+    }
+    const options = { id: text.slice(1, -1), ...(this.browser && isFirst && { onStored }) }
     const { accounts, devices } = this.world
     const { deviceless } = this.traffic.of(convo)
     const gone = accounts.filter(account => deviceless.includes(account.did))
-    const sending = this.clock.run(async () => {
-      const chat = this.client?.conversation(convo)
+    const sending = (tab ?? this.clock).run(async () => {
+      const chat = (tab ?? this).client?.conversation(convo)
       if (!chat) throw new CatbirdError('Closed', 'the app is not running')
       await (draft ? chat.post({ ...draft, text }, options) : chat.send(text, options))
     })
@@ -170,7 +190,13 @@ export class Device {
       fetch: this.link.fetch,
     }
     try {
-      this.#watch(await this.clock.run(() => Catbird.open(options)))
+      if (this.release) {
+        const released = await importClient(releasedUrl(RELEASES[this.release]))
+        this.client = await this.clock.run(() => released.Catbird.open(options))
+        return
+      }
+      const open = () => this.browser?.open(options, client => this.#watchEnd(client)) ?? Catbird.open(options)
+      this.#watch(await this.clock.run(open))
       if (!this.#impaired) this.soundSince = Math.min(this.soundSince, world.ledger.now())
       for (const message of this.#unsent) void this.#submit(message)
     } catch (error) {
@@ -201,12 +227,17 @@ export class Device {
       this.#gaps.set(chat.id, [...(this.#gaps.get(chat.id) ?? []), gap])
       world.trace(`${name} ${chat.id}: gap ${JSON.stringify(gap)}`)
     })
+    this.#watchEnd(client)
+  }
+
+  #watchEnd(client: Catbird): void {
+    const { world, name } = this
     client.on('close', ({ code, message }) => {
-      if (code === 'Closed') return
+      if (code === 'Closed' || (code === 'SignedOut' && this.#ended)) return
       world.trace(`${name} stops: ${code}`)
       if (code === 'DeviceRemoved' && this.retired) this.running = false
       else if (!message.includes('the disk is full')) world.problems.push(`${name} stopped with ${code}: ${message}`)
-      if (this.client === client) void this.close()
+      if ([this.client, this.browser?.background?.client].includes(client)) void this.close()
     })
   }
 
@@ -214,7 +245,7 @@ export class Device {
     if (this.#opening) await this.#opening
     const { client } = this
     this.client = undefined
-    await client?.close()
+    await Promise.all([client?.close(), this.browser?.closeBackground()])
   }
 
   /** Reads the new messages of a conversation, and accepts it. A failure is repeated by the next tend(). */

@@ -1,34 +1,73 @@
 // How conversations end and age. Absences happen during a run. The rest destroys what the ledger checks, so it comes
 // last, on the stores that the faults have left.
 import type { Conversation } from '@catbird/client'
+import type { Account } from './account.js'
 import { codeOf, type Device } from './device.js'
+import { Guest } from './guest.js'
 import type { Random } from './random.js'
-import type { Steps } from './stories.js'
+import { finish, pause, waitFor, type Steps } from './steps.js'
 import type { World } from './world.js'
 
 /** Waits until there are no problems. */
 type Until = (problems: () => string[] | Promise<string[]>) => Promise<void>
 
+const MONTH_MS = 30 * 86_400_000
+
 const unless = (holds: unknown, problem: string) => (holds ? [] : [problem])
+
+function* whileAbsent(world: World, random: Random, devices: Device[], steps: Steps): Steps {
+  const names = devices.map(({ name }) => name).join(', ')
+  world.note(`${names}: away for a year`)
+  world.count('absence')
+  for (const device of devices) {
+    world.ledger.causes.push({ kind: 'absence', device: device.name })
+    device.running = false
+  }
+  const close = () => Promise.all(devices.map(device => device.close()))
+  const age = ({ account, deviceId }: Device) => world.cluster.age(account.did, deviceId, random.between(366, 800))
+  yield* finish(close().then(() => Promise.all(devices.map(age))))
+  yield* steps
+  world.note(`${names}: back`)
+  yield close() // A fault may have started one, and no session lasts a year.
+  for (const device of devices) device.running = !device.retired
+}
 
 /** A device is not seen for more than a year. When it returns, nobody may be asked anything. */
 export function* absence(world: World, random: Random): Steps {
   const device = random.pick(world.remaining.filter(d => d.client))
-  if (!device) return
-  world.note(`${device.name} is away for a year`)
-  world.count('absence')
-  world.ledger.causes.push({ kind: 'absence', device: device.name })
-  device.running = false
-  const progress = { aged: false }
-  const aging = device.close().then(async () => {
-    await world.cluster.age(device.account.did, device.deviceId, random.between(366, 800))
-    progress.aged = true
-  })
-  while (!progress.aged) yield aging
-  for (let steps = random.between(2, 8); steps > 0; steps--) yield undefined
-  world.note(`${device.name} returns`)
-  yield device.close() // A fault may have started it, and no session lasts a year.
-  device.running = true
+  if (device) yield* whileAbsent(world, random, [device], pause(random.between(2, 8)))
+}
+
+async function isActive({ cluster }: World, { did }: Account): Promise<boolean> {
+  const { devices } = await cluster.call<{ devices: { lastSeenAt?: string }[] }>(did, 'getDevices', {})
+  return devices.some(({ lastSeenAt = '' }) => Date.now() - Date.parse(lastSeenAt) < MONTH_MS)
+}
+
+/** The only admin leaves or erases its account, while the next member in line has not been seen for a year. */
+export function* succession(world: World, random: Random): Steps {
+  const accounts = world.remaining.flatMap(({ client, account }) => (client ? [account] : []))
+  const absent = random.pick(accounts)
+  const heir = random.pick(accounts.filter(account => account !== absent))
+  if (!absent || !heir || world.guests.has('founder')) return
+  const founder = new Guest(world, 'founder')
+  const invite = async () => (await founder.invite(absent)).add(heir.did)
+  yield* founder.attempt(`invites ${absent.name}, and then ${heir.name}`, invite)
+  const { chat } = founder
+  const hasAccepted = ({ name }: Account) => world.ledger.accepted.some(a => a.account === name && a.convo === chat?.id)
+  yield* waitFor(() => hasAccepted(absent) && hasAccepted(heir))
+  // Faults and other stories can bring a device back, or take one away.
+  const isClear = async () => hasAccepted(heir) && (await isActive(world, heir)) && !(await isActive(world, absent))
+  const erases = random.chance(0.5)
+  const go = async () => {
+    const wasClear = await isClear()
+    await (erases ? founder.erase(chat!.id) : chat!.leave())
+    if (!wasClear || !(await isClear())) return
+    world.trace(`${heir.name} must succeed in ${chat!.id}`)
+    world.heirs.set(chat!.id, heir)
+  }
+  const devices = world.devices.filter(({ account }) => account === absent)
+  if (chat) yield* whileAbsent(world, random, devices, founder.attempt(erases ? 'deletes its account' : 'leaves', go))
+  yield founder.client?.close()
 }
 
 /** Ends a direct conversation by a block or by deleting an account, and then makes a device forget what has ended. */

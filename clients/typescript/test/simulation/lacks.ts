@@ -4,7 +4,7 @@ import { inviteRefusals, pickChat, refusals, type Action } from './actions.js'
 import type { Device } from './device.js'
 import type { Cause, Sent, Span } from './ledger.js'
 import type { Random } from './random.js'
-import { waitFor, type Steps } from './stories.js'
+import { finish, waitFor, type Steps } from './steps.js'
 import type { World } from './world.js'
 
 type Field = 'name' | 'description' | 'picture'
@@ -76,10 +76,9 @@ export function* onlyDeviceLost(world: World, random: Random): Steps {
   const { id } = found
   if (id === undefined || lost.retired || world.remaining.length < 3) return
   const wipes = random.chance(0.5)
-  const progress = { ended: false }
-  const ending = lost.end(wipes).then(() => (progress.ended = true))
+  const ending = lost.end(wipes)
   world.count(wipes ? 'reinstall' : 'signOut')
-  while (!progress.ended) yield ending
+  yield* finish(ending)
   const sending = sender.retired ? undefined : sender.send(id)
   const sent = sending && [...world.ledger.sent.values()].at(-1)
   yield sending
@@ -127,7 +126,9 @@ export async function lackProblems(world: World): Promise<string[]> {
 
 /** Each field has a value that somebody has set, and that no later call has replaced. */
 function* profileProblems(world: World, device: Device, { id, info }: Conversation): Generator<string> {
-  if (info.direct || world.hostile || isProfileLost(world, id) || id === world.withdrawals.guestChat) return
+  // A guest may be gone before any other device has its profile.
+  const isOfGuest = [...world.guests.values()].some(({ chat }) => chat?.id === id)
+  if (info.direct || world.hostile || isProfileLost(world, id) || isOfGuest) return
   if (info.profileMissing) yield `${device.name} in ${id} lacks the profile`
   const chain = [id]
   for (let at = info.replaces; at && !chain.includes(at); at = device.chat(at)?.info.replaces) chain.push(at)

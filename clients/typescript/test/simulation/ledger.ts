@@ -17,6 +17,8 @@ export interface Sent extends Span, Holder {
   seqs: Set<number>
   /** Sent after all faults have ended. Every member device must show it, whatever its gaps. */
   fresh?: boolean
+  /** Written in the device's background tab. Messages are in order only within a tab. */
+  inBackground?: boolean
   /** Set if it is sent with post(). */
   draft?: Draft
   /** Its attachments, once a device has shown it. */
@@ -177,12 +179,13 @@ export class Ledger {
       if (m?.convo !== view.convo) yield `shows ${text}, which nobody sent there`
       else if (seen.has(text)) yield `shows ${text} twice`
       else {
-        const late = m.from < (latest.get(m.device)?.from ?? 0)
+        const tab = m.inBackground ? `${m.device}, background` : m.device
+        const late = m.from < (latest.get(tab)?.from ?? 0)
         if ((late && !this.#isSecondChance(m, view)) || (inLogOrder && seq <= lastSeq))
           yield `shows ${text} out of order`
         if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
-        if (!late) latest.set(m.device, m)
+        if (!late) latest.set(tab, m)
       }
       seen.add(text)
       lastSeq = seq

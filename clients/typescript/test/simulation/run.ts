@@ -12,7 +12,8 @@ import { lackProblems } from './lacks.js'
 import type { View } from './ledger.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
-import { stories, type Steps } from './stories.js'
+import type { Steps } from './steps.js'
+import { stories } from './stories.js'
 import { timelineProblems } from './timelines.js'
 import { withdrawalProblems } from './withdrawals.js'
 import { World } from './world.js'
@@ -28,11 +29,11 @@ const STORIES = process.env.STORIES?.split(',').filter(Boolean)
 type Listed = { id: string; replacedBy?: string }
 
 /** Runs one seed, and throws a report with all steps if the promise is broken. Returns the ledger and the views. */
-export async function simulate(cluster: Cluster, seed: number, steps: number) {
+export async function simulate(cluster: Cluster, seed: number, steps: number, untold: string[] = []) {
   const world = new World(cluster, seed)
   try {
     await populate(world)
-    await play(world, steps)
+    await play(world, steps, untold)
     await finishCalls(world)
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
@@ -49,8 +50,9 @@ export async function simulate(cluster: Cluster, seed: number, steps: number) {
   } catch (error) {
     throw new Error(report(world, error), { cause: error })
   } finally {
-    for (const device of world.devices) device.link.close()
-    await Promise.all(world.devices.map(device => device.close()))
+    const devices = [...world.devices, ...(world.veteran?.release ? [world.veteran] : [])]
+    for (const device of devices) device.link.close()
+    await Promise.all(devices.map(device => device.close()))
   }
 }
 
@@ -63,12 +65,12 @@ async function populate(world: World): Promise<void> {
   await world.tend()
 }
 
-async function play(world: World, steps: number): Promise<void> {
+async function play(world: World, steps: number, untold: string[]): Promise<void> {
   // Each run has only some kinds of faults. With all of them, almost any gap would have a cause.
   const choose = world.random('faults')
   const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35))
   for (const kind of kinds) if (!(kind in faults)) throw new Error(`unknown fault ${kind}`)
-  const plots = STORIES ?? Object.keys(stories).filter(() => choose.chance(0.7))
+  const plots = STORIES ?? Object.keys(stories).filter(plot => !untold.includes(plot) && choose.chance(0.7))
   for (const plot of plots) if (!(plot in stories)) throw new Error(`unknown story ${plot}`)
   world.note(`${world.kind}, with the faults: ${kinds.join(', ')}; and the stories: ${plots.join(', ')}`)
   const told = new Set<Steps>()
@@ -271,7 +273,7 @@ async function collectViews(world: World): Promise<View[]> {
       messages: (device.shown.get(convo) ?? []).filter(
         m =>
           m.sender !== world.hostile?.mallory.did &&
-          !world.withdrawals.isGuest(m.sender) &&
+          ![...world.guests.values()].some(({ account }) => account.did === m.sender) &&
           !m.erased &&
           (m.typed?.kind ?? 'message') === 'message',
       ),

@@ -1,29 +1,19 @@
-// What happens to honest accounts and their devices. A story takes several steps, and yields the call of each.
-import { setTimeout as sleep } from 'node:timers/promises'
+// What happens to honest accounts and their devices.
 import { pickChat, setMember, type Choice } from './actions.js'
 import type { Account } from './account.js'
 import type { Device } from './device.js'
 import { onlyDeviceLost, renameFromNewDevice } from './lacks.js'
-import { absence } from './endings.js'
+import { absence, succession } from './endings.js'
 import type { Random } from './random.js'
+import { oldRelease } from './releases.js'
+import { finish, pause, waitFor, type Steps } from './steps.js'
+import { frozenTab } from './tabs.js'
 import { withdrawalStories } from './withdrawals.js'
 import type { Group, World } from './world.js'
 
-export type Steps = Generator<Promise<unknown> | undefined, void>
 type Story = (world: World, random: Random) => Steps
 
 const MAX_INSTALLATIONS = 12
-/** How many steps a story waits for something before it gives up. */
-const PATIENCE = 8
-const WAIT_MS = 250
-
-function* pause(steps: number): Steps {
-  for (let i = 0; i < steps; i++) yield undefined
-}
-
-export function* waitFor(condition: () => unknown): Steps {
-  for (let i = 0; i < PATIENCE && !condition(); i++) yield sleep(WAIT_MS)
-}
 
 /** Returns the account's device that can write in the group. */
 function chatOf(world: World, account: Account, { id }: Group): Choice | undefined {
@@ -73,9 +63,7 @@ function* giveUp(world: World, random: Random, wipes: boolean): Steps {
   yield end() // The user does not wait for ever.
   if (!ending) return
   world.count(wipes ? 'reinstall' : 'signOut')
-  const progress = { ended: false }
-  void ending.then(() => (progress.ended = true))
-  while (!progress.ended) yield ending
+  yield* finish(ending)
   yield* pause(wipes ? 0 : random.between(0, 4))
   if (!wipes && world.devicesOf(device.account).length > 0) return
   const { name } = world.install(device.account, random.chance(0.5) ? device.deviceId : undefined)
@@ -141,4 +129,7 @@ export const stories: Record<string, Story> = {
   ...withdrawalStories,
   onlyDeviceLost,
   renameFromNewDevice,
+  frozenTab,
+  oldRelease,
+  succession,
 }

@@ -1,21 +1,19 @@
 // Deletions that devices cannot read in the log, messages that are taken back unsent, and the timer.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Catbird, memoryStore, type Conversation, type MessageEntry } from '@catbird/client'
-import { Account } from './account.js'
+import type { Conversation, MessageEntry } from '@catbird/client'
 import { pickChat, refusals, setMember } from './actions.js'
-import { inRealTime } from './clock.js'
 import type { Device } from './device.js'
+import { Guest } from './guest.js'
 import type { Sent } from './ledger.js'
 import { amend } from './posts.js'
 import type { Random } from './random.js'
-import type { Steps } from './stories.js'
+import { waitFor, WAIT_MS, type Steps } from './steps.js'
 import { isLasting } from './timelines.js'
 import type { World } from './world.js'
 
 /** No message of a run lives that long. */
 const TIMERS = [0, 3600, 7200, 86_400]
-const PATIENCE = 8
-const WAIT_MS = 250
+const HOUR_MS = 3_600_000
 
 interface Setting {
   convo: string
@@ -30,21 +28,9 @@ export class Withdrawals {
   /** The timer that a device showed when it sent a message. */
   readonly timers = new Map<Sent, number | undefined>()
   readonly canceled: Sent[] = []
-  /** The accounts that have erased themselves, with the texts that they had deleted before. */
-  readonly guests = new Map<Account, { convo: string; text: string } | undefined>()
-  /** The guest may be gone before any other device has its profile. */
-  guestChat?: string
-
-  isGuest(did: string): boolean {
-    return [...this.guests.keys()].some(guest => guest.did === did)
-  }
+  /** The text that the guest has deleted before it erased its account. */
+  regret?: { convo: string; text: string }
 }
-
-function* waitFor(condition: () => unknown): Steps {
-  for (let i = 0; i < PATIENCE && !condition(); i++) yield sleep(WAIT_MS)
-}
-
-const hasText = ({ values }: Device, text: string) => [...values.values()].some(v => Buffer.from(v).includes(text))
 
 function* whileAway(world: World, device: Device, steps: Steps): Steps {
   world.note(`${device.name} is away`)
@@ -105,44 +91,21 @@ function* removedAuthor(world: World, random: Random): Steps {
 /** A stranger writes to an account. While a device is away, it deletes its message and then its account. */
 function* erasedAuthor(world: World, random: Random): Steps {
   const reader = random.pick(world.remaining.filter(device => device.client))
-  const { guests } = world.withdrawals
-  if (!reader || guests.size > 0) return
-  const guest = new Account('guest')
-  guests.set(guest, undefined)
-  world.everybody.push(guest)
+  if (!reader || world.guests.has('guest')) return
+  const guest = new Guest(world, 'guest')
   const text = '<regret of the guest>'
-  const story: { chat?: Conversation; client?: Catbird; id?: string } = {}
-  const write = async () => {
-    const { cluster, protection } = world
-    const [service, token, identity] = [cluster.url, () => cluster.token(guest.did), guest.identity(world.everybody)]
-    const options = { service, did: guest.did, deviceId: 'guest', token, identity, protection, store: memoryStore() }
-    story.client = await Catbird.open(options)
-    story.chat = await story.client.create({ name: 'Climbing', members: [reader.account.did] })
-    world.withdrawals.guestChat = story.chat.id
-    story.id = await story.chat.post(text)
+  const posted: { id?: string } = {}
+  const write = async () => (posted.id = await (await guest.invite(reader.account)).post(text))
+  const regret = async ({ chat } = guest) => {
+    if (!chat || !posted.id) return
+    await chat.delete(posted.id)
+    world.withdrawals.regret = { convo: chat.id, text }
+    await guest.erase(chat.id)
   }
-  const regret = async ({ chat, client, id } = story) => {
-    if (!chat || !id) return
-    await chat.delete(id)
-    guests.set(guest, { convo: chat.id, text })
-    world.ledger.causes.push({ kind: 'erasedFounder', convo: chat.id })
-    await client?.deleteAccount()
-    while (!(await world.cluster.call(guest.did, 'createSession', {}).catch(() => false))) await sleep(WAIT_MS)
-  }
-  /** Faults can keep the guest from getting anywhere. It then gives up. */
-  function* attempt(name: string, work: () => Promise<void>): Steps {
-    const progress = { isDone: false }
-    world.note(`the guest ${name}`)
-    const done = inRealTime(work).catch((error: unknown) => {
-      world.trace(`the guest fails: ${String(error)}`)
-    })
-    void done.then(() => (progress.isDone = true))
-    for (let i = 0; i < PATIENCE && !progress.isDone; i++) yield done
-  }
-  yield* attempt(`writes to ${reader.account.name}`, write)
-  yield* waitFor(() => hasText(reader, text))
-  yield* whileAway(world, reader, attempt('deletes its message and its account', regret))
-  yield story.client?.close()
+  yield* guest.attempt(`writes to ${reader.account.name}`, write)
+  yield* waitFor(() => reader.hasText(text))
+  yield* whileAway(world, reader, guest.attempt('deletes its message and its account', regret))
+  yield guest.client?.close()
 }
 
 /** A device without a connection writes a message, and deletes it. */
@@ -191,7 +154,28 @@ function* timer(world: World, random: Random): Steps {
   })
 }
 
-export const withdrawalStories = { lateDeletion, removedAuthor, erasedAuthor, secondThoughts, timer }
+/** A device sleeps past the end of a disappearing message, and wakes without a connection. */
+function* oversleeping(world: World, random: Random): Steps {
+  const choice = pickChat(world, random)
+  if (!choice) return
+  const { device, chat } = choice
+  const sending = device.send(chat.id, false, { expiresIn: 20 })
+  const sent = [...world.ledger.sent.values()].at(-1)
+  yield sending
+  const id = sent?.id
+  if (id === undefined || sent?.outcome !== 'resolved' || device.link.offline) return
+  const wake = async () => {
+    device.link.offline = true
+    await sleep(WAIT_MS) // The last response can still tell the time.
+    if (!device.link.offline) return
+    device.clock.offsetMs += HOUR_MS // Timers and performance.now() stand still during sleep.
+    const entry = await device.chat(chat.id)?.entry(id)
+    if (entry && !entry.deleted && device.link.offline) world.problems.push(`${device.name} wakes with ${sent.text}`)
+  }
+  yield world.call(device, 'sleeps for an hour', () => false, wake).finally(() => (device.link.offline = false))
+}
+
+export const withdrawalStories = { lateDeletion, removedAuthor, erasedAuthor, secondThoughts, timer, oversleeping }
 
 const settingsIn = (world: World, convo: string) =>
   world.withdrawals.settings.filter(setting => world.consent.lineage(convo).includes(setting.convo))
@@ -234,10 +218,10 @@ async function undeleted(world: World): Promise<string[]> {
     const counts = kind === 'delete' && resolved && isLasting(world, amendment) && !world.ledger.hasLostKey(by.name)
     return counts ? [target] : []
   })
-  const ofGuests = world.wasRestored ? [] : [...world.withdrawals.guests.values()].flatMap(regret => regret ?? [])
+  const { regret } = world.withdrawals
   const problems: string[] = []
-  for (const { convo, text } of [...deleted, ...ofGuests]) {
-    for (const device of world.remaining.filter(other => hasText(other, text)))
+  for (const { convo, text } of [...deleted, ...(regret && !world.wasRestored ? [regret] : [])]) {
+    for (const device of world.remaining.filter(other => other.hasText(text)))
       if (await world.isMember(device.account, convo)) problems.push(`${device.name} has the deleted ${text}`)
   }
   return problems
@@ -255,7 +239,7 @@ function* editsForNewcomers(world: World): Generator<string> {
         p =>
           p.convo === target.convo && p.account === device.account.name && p.member && (p.invitedAt ?? 0) < target.to,
       )
-      if (isNewcomer && !isFounder && hasText(device, target.text))
+      if (isNewcomer && !isFounder && device.hasText(target.text))
         yield `${device.name} keeps an edit of ${target.text}, which is from before it joined`
     }
   }

@@ -5,6 +5,7 @@ import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
 import { Files } from './files.js'
+import type { Guest } from './guest.js'
 import { Hostile } from './hostile.js'
 import type { Missed, Renaming } from './lacks.js'
 import { Ledger } from './ledger.js'
@@ -34,6 +35,12 @@ export class World {
   readonly hostile?: Hostile
   /** The accounts, including hostile ones. */
   readonly everybody: Account[]
+  /** By name. */
+  readonly guests = new Map<string, Guest>()
+  /** The device that has started with an earlier release. It is one of `devices` once it is updated. */
+  veteran?: Device
+  /** The account that must have succeeded the only admin, by conversation. */
+  readonly heirs = new Map<string, Account>()
   readonly consent = new Consent(this)
   /** The conversations that a device has reported as protected. */
   readonly seenProtected = new Set<string>()
