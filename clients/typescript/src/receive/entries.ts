@@ -94,7 +94,10 @@ export class Entries {
     else patch = await this.#applyMessage(group, entry, message, header)
     if (patch && (header?.isProposal || (isCommit && !group)))
       patch = [patch, await this.guard.notePublic(message, header)]
-    if (!patch) return state.update(dropGroup(state.current), membership.joining())
+    if (!patch) {
+      await this.guard.startInTime()
+      return state.update(dropGroup(state.current), membership.joining())
+    }
     await (isCommit ? state.update(read, patch) : state.updateSoon(read, patch))
   }
 

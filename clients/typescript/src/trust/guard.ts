@@ -15,11 +15,11 @@ import { listedIn } from '../state/info.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import { shownProfile } from '../state/profiles.js'
-import { basisOf, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
+import { basisOf, hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { recorded } from './events.js'
-import type { Starts } from './starts.js'
+import { INVITER_PATIENCE_MS, type Starts } from './starts.js'
 import type { Trust } from './trust.js'
 
 /** A commit that continues the device's state. `by` is the leaf that has signed it. */
@@ -220,6 +220,16 @@ export class Guard {
       else await state.update(recorded(state.current, this.#self, answer(rosterLog, key, verified, this.#self)))
     }
     await this.starts.run(isCaughtUp)
+  }
+
+  /** Starts the roster if that is due. Call it before the keys are dropped: after a rejoin, no earlier commit counts. */
+  async startInTime(): Promise<void> {
+    if (!this.trust.mayLookUp || !hasBasis(this.state.current, this.#self) || hasStarted(this.roster)) return
+    await this.settle(false)
+    for (let waited = 0; this.starts.awaitsLookup && waited <= INVITER_PATIENCE_MS; waited += 250) {
+      await this.context.wait(({ lifetime }) => lifetime.sleep(250))
+      await this.settle(false)
+    }
   }
 
   /** Reports whether `did` can delete the messages of others in the current epoch. */

@@ -23,7 +23,7 @@ import type { Predecessor } from './predecessor.js'
 import type { Trust } from './trust.js'
 
 /** How long an accepted invitation waits for its signer's lookup. An account that is deactivated never answers. */
-const INVITER_PATIENCE_MS = 10_000
+export const INVITER_PATIENCE_MS = 10_000
 
 /** What a welcome to a protected conversation shows. */
 export interface Welcomed {

@@ -385,3 +385,31 @@ for (const obstacle of ['a pending message', 'a slow lookup']) {
     assert.equal(chat.info.unconfirmed, undefined)
   })
 }
+
+for (const start of ['an invitation', 'a predecessor']) {
+  const skip = !LONG && start === 'an invitation'
+  test(`a device that loses its leaf before it starts from ${start} has proof of later members`, { skip }, async t => {
+    const network = new Network()
+    const [alice, bob, carol] = await Promise.all([open(t), open(t, { fetch: network.fetch }), open(t)])
+    let chat = await alice.create({ members: [bob.did] })
+    const invitation = await reaches(bob, chat.id, 'active')
+    if (start === 'an invitation') network.refuses = method => method === 'getMessages'
+    await invitation.accept()
+    await (start === 'an invitation' ? network.refused.promise : invitation.send('hello'))
+    await bob.close()
+    if (start === 'a predecessor') chat = await chat.replace()
+    await chat.add(carol.did)
+    await cluster.age(bob.did, bob.deviceId, 366)
+    await (await joined(carol, chat.id)).send('away')
+
+    const { identity } = bob.options
+    let failures = 1
+    const verify: typeof identity.verify = (key, store) =>
+      key.did === alice.did && failures-- > 0 ? Promise.reject(new Error('no answer')) : identity.verify(key, store)
+    network.mend()
+    const back = await open(t, { ...bob.options, identity: { ...identity, verify } })
+    await until(back, 'gap', () => back.conversations().some(({ info }) => info.gaps.length > 0))
+    await back.conversation(chat.id).send('back')
+    assert.equal(back.conversation(chat.id).info.unconfirmed, undefined)
+  })
+}
