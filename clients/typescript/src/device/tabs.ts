@@ -157,6 +157,8 @@ export class SharedDevice implements Backend {
     const device = await (options.store.preempts ? open() : navigator.locks.request(name, { signal: ended }, open))
     try {
       turn.device = device
+      // A call with this term shows that its tab has repeated its earlier calls since the device is open.
+      if (!ended.aborted) turn.term = ++this.#term
       this.#report(turn, { kind: 'elected' })
       await device.announce()
       if (!ended.aborted) await new Promise(resolve => ended.addEventListener('abort', resolve))
@@ -189,7 +191,10 @@ export class SharedDevice implements Backend {
       this.#term = term
       this.#unanswered = 0
       this.#election.resign()
+      if (this.#wasOpen && packet.kind !== 'elected') this.#repeat() // This tab may have missed the election.
     }
+    // Its tab will repeat it after its earlier calls. A new tab has none, and learns the term from the answer.
+    if (packet.kind === 'call' && term < this.#term && packet.method !== 'announce') return
     if (packet.kind === 'call' || packet.kind === 'ping') this.#answer(packet)
     else if (term === this.#term) this.#follow(packet) // A thawed leader may report its old state.
   }
@@ -226,7 +231,11 @@ export class SharedDevice implements Backend {
         break
       }
       case 'elected':
-        for (const { call, result } of this.#calls.values()) this.#submit(call, result)
+        this.#repeat()
     }
+  }
+
+  #repeat(): void {
+    for (const { call, result } of this.#calls.values()) this.#submit(call, result)
   }
 }

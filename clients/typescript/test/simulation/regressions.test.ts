@@ -22,6 +22,8 @@ import {
 import { LONG } from '../support/cluster.js'
 import { forgeJoin } from '../support/mls.js'
 import { Network } from '../support/network.js'
+import { Clock } from './clock.js'
+import { Browser } from './tabs.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -413,3 +415,23 @@ for (const start of ['an invitation', 'a predecessor']) {
     assert.equal(back.conversation(chat.id).info.unconfirmed, undefined)
   })
 }
+
+test('what a tab writes while another one takes over stays behind its earlier messages', { skip: !LONG }, async t => {
+  const { alice, bobChat, id } = await pair(t, { store: copyableStore(), fetch })
+  await alice.close()
+  const clock = new Clock()
+  const browser = new Browser(clock, assert.fail)
+  const visible = await clock.run(() => browser.open(alice.options, () => undefined))
+  t.after(() => Promise.all([visible.close(), browser.closeBackground()]))
+  const tab = browser.background!
+  const sent: string[] = []
+  const write = () => tab.run(() => tab.client!.conversation(id).send(sent[sent.push(String(sent.length)) - 1]!))
+  tab.freeze()
+  const first = write()
+  // The new leader announces its conversations before the other tab has learned of the election.
+  const stop = visible.on('change', () => browser.writer?.tab === clock && sent.length < 5 && void write())
+  await first
+  stop()
+  await write()
+  await assertTexts(bobChat, ...sent)
+})
