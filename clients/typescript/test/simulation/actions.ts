@@ -204,14 +204,17 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
   const uncertain = memberships.filter(m => !m.period).map(m => m.account)
   const from = world.ledger.now()
   const [usual, lacked] = [refusals(world, device, chat), lacksRight(world, device, chat)]
+  const wasPlain = !chat.info.protected
   const cause = { kind: 'replace', convo: group.id } as const
   group.replaced = true
   world.ledger.causes.push(cause)
   const isRefusal = (code: string) => {
-    if (code !== 'NotAuthorized') return code !== 'GroupBroken' && usual(code)
+    // The server refuses the plain successor if an upgrade comes first.
+    const isOvertaken = code === 'InvalidRequest' && wasPlain && world.seenProtected.has(chat.id)
+    if (code !== 'NotAuthorized' && !isOvertaken) return code !== 'GroupBroken' && usual(code)
     group.replaced = false
     world.ledger.causes.splice(world.ledger.causes.indexOf(cause), 1)
-    return lacked()
+    return isOvertaken || lacked()
   }
   return world.call(device, `replaces ${chat.id}`, isRefusal, async () =>
     world.addGroup((await chat.replace({ without })).id, device, members, from, uncertain),

@@ -96,7 +96,7 @@ export class Ledger {
   readonly gone: Holder[] = []
   /** The bookmarks that the server has stored. */
   readonly bookmarks: (Holder & { convo: string; at: number })[] = []
-  /** The times during which devices have shown something as unconfirmed. */
+  /** The times during which devices have shown something as unconfirmed, or an accepted invitation. */
   readonly doubts: (Span & { device: string; convo: string })[] = []
   /** The conversations that a hostile member can break, because they were plain. */
   readonly breakable = new Set<string>()

@@ -39,7 +39,7 @@ export class User {
     this.#shown.delete(chat.id)
     if (!kind) return undefined
     const span = { convo: chat.id, device: this.device.name, from: ledger.now(), to: Infinity }
-    if (kind === 'unconfirmed') ledger.doubts.push(span)
+    if (kind !== 'invitation') ledger.doubts.push(span)
     const shown = { kind, since: performance.now(), span }
     this.#shown.set(chat.id, shown)
     return shown
