@@ -101,6 +101,7 @@ func replaceDatabase(file, backup string) error {
 }
 
 // expire ends the retention of a conversation's application messages up to a sequence number, and of their files.
+// A message that has yet to disappear leaves no tombstone.
 func (d *databaseControls) expire(ctx context.Context, query url.Values) (string, error) {
 	seq, err := strconv.ParseInt(query.Get("seq"), 10, 64)
 	if err != nil {
@@ -110,7 +111,8 @@ func (d *databaseControls) expire(ctx context.Context, query url.Values) (string
 		UPDATE catbird_attachments SET expires_at = min(expires_at, ?1) WHERE convo_id = ?2 AND seq <= ?3;
 		UPDATE catbird_uploads AS u SET expires_at = (SELECT max(expires_at) FROM catbird_attachments WHERE upload_id = u.id)
 		WHERE id IN (SELECT upload_id FROM catbird_attachments WHERE convo_id = ?2 AND seq <= ?3);
-		UPDATE messages SET expires_at = min(expires_at, ?1)
+		UPDATE messages SET expires_at = min(expires_at, ?1),
+			catbird_kept_until = iif(expires_at > ?1, min(catbird_kept_until, ?1), catbird_kept_until)
 		WHERE convo_id = ?2 AND seq <= ?3 AND message_type = 'app' AND expires_at IS NOT NULL`,
 		time.Now().UnixMicro(), query.Get("convo"), seq)
 }
