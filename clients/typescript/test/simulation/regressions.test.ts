@@ -435,3 +435,18 @@ test('what a tab writes while another one takes over stays behind its earlier me
   await write()
   await assertTexts(bobChat, ...sent)
 })
+
+test('a successor has the members of an invitation whose signer was still being looked up', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const first = await alice.create({ members: [bob.did] })
+  const invitation = await reaches(bob, first.id, 'active')
+  unreachable.add(alice.did)
+  t.after(() => unreachable.delete(alice.did))
+  void invitation.accept().catch(() => undefined)
+  await until(bob, 'change', () => invitation.info.accepted)
+  const { id } = await first.replace()
+  await until(bob, 'change', () => bob.conversations().some(chat => chat.id === id))
+  unreachable.delete(alice.did)
+  await bob.conversation(id).send('hello')
+  assert.equal(bob.conversation(id).info.unconfirmed, undefined)
+})
