@@ -86,7 +86,10 @@ export const faults: Record<string, Fault> = {
   lostResponses: (_, { link }) => set(link, 'lossy', true, false),
   tokenHangs: (_, device) => failToken(device, 'hangs'),
   tokenThrows: (_, device) => failToken(device, 'throws'),
-  fullStore: (_, device, random) => set(device, 'writesLeft', random.between(0, 6), Infinity),
+  fullStore(world, device, random) {
+    world.ledger.causes.push({ kind: 'fullStore', device: device.name })
+    return set(device, 'writesLeft', random.between(0, 6), Infinity)
+  },
   restartClient: (_, device) => void device.close(),
   quitApp(_, device) {
     const end = set(device, 'running', false, true)

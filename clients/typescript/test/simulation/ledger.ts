@@ -62,6 +62,7 @@ export type Cause =
   | ({ kind: 'restore' } & Span) // from the start of the backup to the end of the restore
   | { kind: 'rollback'; device: string; at: number }
   | { kind: 'absence' | 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
+  | { kind: 'fullStore'; device: string }
   | { kind: 'outage'; account: string }
   | { kind: 'replace' | 'unfinishedDeletion' | 'erasedFounder'; convo: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
@@ -149,6 +150,7 @@ export class Ledger {
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
       NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
+      StoreFull: m.draft?.files !== undefined && this.#befell('fullStore', m.device),
       OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
