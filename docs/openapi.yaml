@@ -3042,6 +3042,23 @@ paths:
                     - contentEncoding: base64
                       description: Base64.
                       type: string
+                sender:
+                  description: 'With stamp: the DID for which you pass on a deletion that the server has lost.'
+                  type: string
+                stamp:
+                  description: The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none.
+                  oneOf:
+                    - properties:
+                        $bytes:
+                          contentEncoding: base64
+                          description: Base64.
+                          type: string
+                      required:
+                        - $bytes
+                      type: object
+                    - contentEncoding: base64
+                      description: Base64.
+                      type: string
               required:
                 - convoId
                 - kind
@@ -3053,7 +3070,13 @@ paths:
           content:
             application/json:
               schema:
-                properties: {}
+                properties:
+                  stamp:
+                    contentEncoding: base64
+                    description: The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. Base64.
+                    type: string
+                required:
+                  - stamp
                 type: object
           description: OK
         "400":
@@ -3080,6 +3103,7 @@ paths:
         - ConvoNotFound
         - NotMember
         - NotAccepted
+        - NotAuthorized
         - ConvoReplaced
         - QuotaExceeded
         - InvalidRequest
@@ -5097,6 +5121,10 @@ components:
           type: string
         sender:
           description: A DID. Empty if the sender is unknown.
+          type: string
+        stamp:
+          contentEncoding: base64
+          description: The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. Base64.
           type: string
       required:
         - sender

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,6 +20,8 @@ type Notices interface {
 	Notices(ctx context.Context, q NoticesQuery) ([]Notice, error)
 	// NoticeTimes returns the times of the conversations that have a timer or a late deletion.
 	NoticeTimes(ctx context.Context, convos []string) (map[string]NoticeTimes, error)
+	// StampKey returns the secret for the stamps of deletions. Every backup of the database has the same one.
+	StampKey(ctx context.Context) ([]byte, error)
 }
 
 // NoticeTimes says when the newest notices of a conversation were stored. A time is nil if there is none.
@@ -27,14 +30,16 @@ type NoticeTimes struct{ Timer, LateDeletion *time.Time }
 // NoticeSender is what decides whether a member or a former member can store a notice.
 type NoticeSender struct {
 	Active, Locked, Replaced bool
-	Late                     int // the number of its other late notices
+	Late                     int // the number of its other late notices, without those that were passed on
 }
 
 // Admit returns a refusal, or whether the notice is late: a deletion that no message can follow.
-func (s NoticeSender) Admit(kind conversation.NoticeKind) (late bool, err error) {
+func (s NoticeSender) Admit(kind conversation.NoticeKind, n Notice) (late bool, err error) {
 	switch {
 	case s.Locked && s.Active:
 		return false, conversation.ErrNotAccepted
+	case n.PassedOnBy != "":
+		return true, nil
 	case s.Active && !s.Replaced:
 		return false, nil
 	case kind == conversation.NoticeDeletion && s.Late < conversation.MaxLateNotices:
@@ -53,7 +58,12 @@ type Notice struct {
 	Admin     bool // the sender could delete the messages of others
 	Data      []byte
 	CreatedAt time.Time // set by the store
+	// PassedOnBy is the caller, if it stores a lost deletion again for Sender. Reads leave it empty.
+	PassedOnBy string
 }
+
+// Caller returns who must be a member or a former member to store the notice.
+func (n Notice) Caller() string { return cmp.Or(n.PassedOnBy, n.Sender) }
 
 // ID identifies a notice among those of its conversation and kind.
 func (n Notice) ID() string {

@@ -13,11 +13,15 @@ type putNoticeInput struct {
 	ConvoID string     `json:"convoId" xrpc:"required"`
 	Kind    string     `json:"kind" xrpc:"required"`
 	Notice  xrpc.Bytes `json:"notice" xrpc:"required"`
+	Sender  string     `json:"sender"`
+	Stamp   xrpc.Bytes `json:"stamp"`
 }
 
-type putNoticeOutput struct{}
+type putNoticeOutput struct {
+	Stamp []byte `json:"stamp"` // never nil
+}
 
-// putNotice stores a signed deletion or timer. Like a commit, it can use the reserve of the quota of bytes.
+// putNotice stores a signed deletion or timer.
 func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput, err error) {
 	convo, err := r.setConvo(in.ConvoID)
 	kind := conversation.NoticeKind(in.Kind)
@@ -30,7 +34,14 @@ func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput
 		return out, conversation.NewError(conversation.InvalidRequest, "notice: must not be empty")
 	case len(in.Notice) > conversation.MaxNotice:
 		return out, conversation.NewError(conversation.MessageTooLarge, "notice: more than %d bytes", conversation.MaxNotice)
+	case in.Sender != "" || len(in.Stamp) > 0:
+		return putNoticeOutput{Stamp: in.Stamp}, rt.passOnNotice(r, convo, in)
 	}
+	return rt.putOwnNotice(r, convo, kind, in.Notice)
+}
+
+// putOwnNotice stores a notice of the caller. Like a commit, it can use the reserve of the quota of bytes.
+func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.NoticeKind, data []byte) (out putNoticeOutput, err error) {
 	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
 		return out, err
 	}
@@ -39,9 +50,35 @@ func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput
 		return out, err
 	}
 	admin := err == nil && !roster.Direct && slices.Contains(adminsOf(roster), r.caller)
-	_, err = rt.config.Store.PutNotice(r.ctx, convo, kind, persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice})
-	rt.countWrite(r, len(in.Notice), err)
+	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: data, CreatedAt: rt.now()}
+	out.Stamp = []byte{}
+	if kind == conversation.NoticeDeletion {
+		stamper, err := rt.stamperOf(r, convo)
+		if err != nil {
+			return out, err
+		}
+		out.Stamp = stamper.stamp(n)
+	}
+	_, err = rt.config.Store.PutNotice(r.ctx, convo, kind, n)
+	rt.countWrite(r, len(data), err)
 	return out, err
+}
+
+// passOnNotice stores a deletion again that a restore has lost. It has passed the quota of its sender before.
+func (rt *Router) passOnNotice(r *request, convo string, in *putNoticeInput) error {
+	if conversation.NoticeKind(in.Kind) != conversation.NoticeDeletion {
+		return errBadStamp
+	}
+	stamper, err := rt.stamperOf(r, convo)
+	if err != nil {
+		return err
+	}
+	n := persistence.Notice{Sender: in.Sender, Data: in.Notice, PassedOnBy: r.caller}
+	if n.Admin, err = stamper.check(in.Stamp, n, rt.now()); err != nil {
+		return err
+	}
+	_, err = rt.config.Store.PutNotice(r.ctx, convo, conversation.NoticeDeletion, n)
+	return err
 }
 
 type getNoticesInput struct {
@@ -59,6 +96,7 @@ type noticeView struct {
 	Sender    string    `json:"sender"`
 	Admin     bool      `json:"admin,omitempty"`
 	Notice    []byte    `json:"notice"`
+	Stamp     []byte    `json:"stamp,omitempty"`
 	CreatedAt xrpc.Time `json:"createdAt"`
 }
 
@@ -82,6 +120,15 @@ func (rt *Router) getNotices(r *request, in *getNoticesInput) (out getNoticesOut
 	out.Notices = make([]noticeView, len(notices))
 	for i, n := range notices {
 		out.Notices[i] = noticeView{Sender: n.Sender, Admin: n.Admin, Notice: n.Data, CreatedAt: viewTime(n.CreatedAt)}
+	}
+	if kind == conversation.NoticeDeletion && len(notices) > 0 {
+		stamper, err := rt.stamperOf(r, convo)
+		if err != nil {
+			return out, err
+		}
+		for i, n := range notices {
+			out.Notices[i].Stamp = stamper.stamp(n)
+		}
 	}
 	if len(notices) == q.Limit {
 		out.Cursor = notices[q.Limit-1].ID()

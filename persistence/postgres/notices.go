@@ -13,15 +13,16 @@ const (
 	// noticeSenderSQL has one row if the conversation exists. Its columns are the fields of a noticeSender.
 	noticeSenderSQL = `
 SELECT m.member_did IS NOT NULL, m.left_at IS NULL, ` + memberLocked + `, coalesce(c.catbird_replaced_by, '') <> '',
-	(SELECT count(*) FROM catbird_notices WHERE convo_id = @convo AND late AND account = @account AND id <> @id)
-FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = @sender WHERE c.id = @convo`
+	(SELECT count(*) FROM catbird_notices WHERE convo_id = @convo AND late AND NOT passed_on AND account = @account AND id <> @id)
+FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo`
 
 	insertNoticeSQL = `
 WITH stored AS (
-	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late)
+	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
 	SELECT c.id, @kind::text, @id::text, @sender::text, @account::text, @admin::boolean,
-		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END, @data::bytea, clock_timestamp(), @late::boolean
-	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @sender WHERE c.id = @convo
+		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
+		@data::bytea, clock_timestamp(), @late::boolean, @passed_on::boolean
+	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo
 	ON CONFLICT DO NOTHING RETURNING late
 )
 UPDATE conversations SET catbird_rev = coalesce(catbird_rev, 0) + 1 WHERE id = @convo AND (SELECT late FROM stored) RETURNING catbird_rev`
@@ -45,6 +46,8 @@ CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE conv
 CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND late) l
 WHERE t.at IS NOT NULL OR l.at IS NOT NULL`
 
+	stampKeySQL = `SELECT key FROM catbird_stamp_key`
+
 	deleteNoticesSQL = `
 DELETE FROM catbird_notices WHERE ctid = ANY(ARRAY(SELECT ctid FROM catbird_notices
 	WHERE kind = 'deletion' AND created_at <= now() - make_interval(secs => @seconds) ORDER BY created_at LIMIT @limit))`
@@ -64,7 +67,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 	}
 	args := pgx.NamedArgs{
 		"convo": convo, "kind": string(kind), "id": n.ID(), "sender": n.Sender, "account": conversation.Account(n.Sender),
-		"admin": n.Admin, "data": n.Data, "kept": conversation.MaxTimerNotices,
+		"admin": n.Admin, "data": n.Data, "kept": conversation.MaxTimerNotices, "caller": n.Caller(), "passed_on": n.PassedOnBy != "",
 	}
 	err = s.transaction(ctx, "store a notice", func(ctx context.Context, conn *pgx.Conn) error {
 		var found []noticeSender
@@ -81,7 +84,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 		case !found[0].Known:
 			return notMember()
 		}
-		if args["late"], err = found[0].Admit(kind); err != nil {
+		if args["late"], err = found[0].Admit(kind, n); err != nil {
 			return err
 		}
 		return send(ctx, conn, func(b *pgx.Batch) {
@@ -117,6 +120,12 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) ([]pers
 		return nil, conversation.ErrNotAccepted
 	}
 	return notices, nil
+}
+
+// StampKey returns the secret for the stamps of deletions.
+func (s *Store) StampKey(ctx context.Context) (key []byte, err error) {
+	err = s.queryRow(ctx, s.main, "read the key for stamps", reads, stampKeySQL, nil, func(row pgx.Row) error { return row.Scan(&key) })
+	return key, err
 }
 
 // NoticeTimes returns when the newest timer and late deletion of each conversation were stored.

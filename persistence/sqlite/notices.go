@@ -11,11 +11,11 @@ import (
 
 const (
 	selectNoticeSender = `SELECT coalesce(catbird_replaced_by, '') <> '',
-		(SELECT count(*) FROM catbird_notices INDEXED BY catbird_notices_late WHERE convo_id = ?1 AND late AND account = ?2 AND id <> ?3)
+		(SELECT count(*) FROM catbird_notices INDEXED BY catbird_notices_late WHERE convo_id = ?1 AND late AND NOT passed_on AND account = ?2 AND id <> ?3)
 		FROM conversations WHERE id = ?1`
 
-	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late)
-		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late) ON CONFLICT DO NOTHING RETURNING late`
+	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
+		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late, @passed_on) ON CONFLICT DO NOTHING RETURNING late`
 
 	trimTimers = `DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
 		WHERE account = ?2 AND convo_id = ?1 AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET ?3)`
@@ -44,7 +44,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 			return err
 		}
 		isNew, err := c.row(insertNotice, sql.Named("convo", convo), sql.Named("kind", string(kind)), sql.Named("id", n.ID()),
-			sql.Named("sender", n.Sender), sql.Named("account", account), sql.Named("admin", n.Admin),
+			sql.Named("sender", n.Sender), sql.Named("account", account), sql.Named("admin", n.Admin), sql.Named("passed_on", n.PassedOnBy != ""),
 			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), namedNow()).found(&late)
 		switch {
 		case err != nil || !isNew:
@@ -58,9 +58,9 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 	return rev, err
 }
 
-// admitNotice returns the end of the log as the sender sees it, or why the sender cannot store a notice.
+// admitNotice returns the end of the log as the caller sees it, or why the caller cannot store a notice.
 func admitNotice(c *conn, convo string, kind conversation.NoticeKind, n persistence.Notice) (seq int64, late bool, err error) {
-	a, err := readAccess(c, convo, n.Sender)
+	a, err := readAccess(c, convo, n.Caller())
 	if err != nil {
 		return 0, false, err
 	}
@@ -68,7 +68,7 @@ func admitNotice(c *conn, convo string, kind conversation.NoticeKind, n persiste
 	if err := c.row(selectNoticeSender, convo, conversation.Account(n.Sender), n.ID()).scan(&sender.Replaced, &sender.Late); err != nil {
 		return 0, false, err
 	}
-	late, err = sender.Admit(kind)
+	late, err = sender.Admit(kind, n)
 	return a.last, late, err
 }
 
@@ -93,6 +93,12 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) (notice
 			sql.Named("active", a.active), sql.Named("last", a.last), sql.Named("limit", q.Limit))
 	})
 	return notices, err
+}
+
+// StampKey returns the secret for the stamps of deletions.
+func (s *Store) StampKey(ctx context.Context) (key []byte, err error) {
+	err = s.query(ctx, "read the key for stamps", func(c *conn) error { return c.row(`SELECT key FROM catbird_stamp_key`).scan(&key) })
+	return key, err
 }
 
 // NoticeTimes returns when the newest timer and late deletion of each conversation were stored.

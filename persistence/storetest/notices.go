@@ -14,6 +14,7 @@ import (
 var noticeTests = []test{
 	{name: "NoticesAreForMembers", run: noticesAreForMembers},
 	{name: "LateDeletionsAreAnnounced", run: lateDeletionsAreAnnounced},
+	{name: "LostDeletionsArePassedOn", run: lostDeletionsArePassedOn},
 	{name: "NoticesComeInPages", run: noticesComeInPages},
 	{name: "NoticesOutlastTheirSender", run: noticesOutlastTheirSender},
 	{name: "DeletionNoticesLastAYear", ownStore: true, run: deletionNoticesLastAYear},
@@ -97,6 +98,38 @@ func lateDeletionsAreAnnounced(_ *testing.T, f *fixture) {
 
 	f.executeDirect(convo, alice, conversation.Replace{NewConvo: f.convo(alice)})
 	equal(f, announces(alice, "replaced"), true, "announced after the replacement")
+}
+
+func lostDeletionsArePassedOn(_ *testing.T, f *fixture) {
+	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
+	convo := f.convo(alice, bob, carol)
+	passOn := func(by, sender, data string) (int64, error) {
+		return f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: sender, Data: []byte(data), PassedOnBy: by})
+	}
+	announces := func(by, sender, data string) bool {
+		rev, err := passOn(by, sender, data)
+		f.ok(err, "pass on a deletion")
+		return rev > 0
+	}
+	erased := f.did("erased")
+	equal(f, announces(alice, erased, "lost"), true, "announced")
+	equal(f, announces(bob, erased, "lost"), false, "announced for the second member")
+	equal(f, f.notices(convo, deletionNotice, carol), "lost", "notices")
+	records, err := f.Store.AccountRecords(f.ctx, erased, persistence.RecordNotice, "", 2)
+	f.ok(err, "read records")
+	equal(f, len(records), 1, "notices in the export of their sender")
+	_, err = passOn(f.did("dave"), alice, "outsider")
+	f.failsWith(err, conversation.NotMember, "passed on by an outsider")
+
+	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
+	for i := range conversation.MaxLateNotices + 1 {
+		announces(bob, bob, strconv.Itoa(i))
+	}
+	f.putNotice(convo, deletionNotice, bob, "still within the limit")
+
+	key, err := f.Store.StampKey(f.ctx)
+	f.ok(err, "read the key")
+	equal(f, len(key), 32, "size of the key")
 }
 
 func noticesComeInPages(_ *testing.T, f *fixture) {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// databaseControls lets tests back up and restore the embedded database, expire messages, and age devices.
+// databaseControls lets tests back up and restore the embedded database, expire messages, age devices, and ban accounts.
 type databaseControls struct {
 	*chatServer
 	dir     string // --data
@@ -23,7 +23,7 @@ type databaseControls struct {
 
 func (d *databaseControls) register(ctx context.Context, mux *http.ServeMux) {
 	for name, action := range map[string]func(context.Context, url.Values) (string, error){
-		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age,
+		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age, "ban": d.ban,
 	} {
 		mux.HandleFunc("POST /dev/"+name, func(w http.ResponseWriter, r *http.Request) {
 			d.control.Lock()
@@ -125,6 +125,12 @@ func (d *databaseControls) age(ctx context.Context, query url.Values) (string, e
 	}
 	return "", d.exec(ctx, `UPDATE catbird_devices SET last_seen_at = ? WHERE did = ? AND id = ?`,
 		time.Now().AddDate(0, 0, -days).UnixMicro(), query.Get("did"), query.Get("device"))
+}
+
+// ban bans an account, as an operator does.
+func (d *databaseControls) ban(ctx context.Context, query url.Values) (string, error) {
+	_, err := d.cluster.Admin(d.cluster.names[0]).Ban(ctx, query.Get("did"), "test")
+	return "", err
 }
 
 // exec runs a statement on a separate connection. The server's store has registered the driver.

@@ -89,6 +89,7 @@ test('a deletion counts if its admin has left since', async t => {
 const endings: Record<string, (t: TestContext, bob: Client, aliceChat: Conversation) => Promise<unknown>> = {
   'has signed out': (_, bob) => bob.signOut(),
   'was removed from the group': (_, bob, aliceChat) => aliceChat.remove(bob.did),
+  'was banned': (_, bob) => cluster.ban(bob.did),
   'was removed as stolen': async (t, bob) => (await open(t, { did: bob.did, deviceId: 'new' })).removeDevice('laptop'),
 }
 for (const [name, end] of Object.entries(endings)) {

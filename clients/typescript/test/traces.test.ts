@@ -133,6 +133,33 @@ test('a member whom the server calls the creator deletes nothing by a notice', a
   await showsMessages((await open(t, { ...bob.options, fetch: lying(lies) })).conversation(id), 'kept', '(deleted)')
 })
 
+test('a dismissed admin deletes no later message by a notice', async t => {
+  const signer = await engine.createSigner(newDid(), 'laptop')
+  const withSigner = { did: signer.did, engine: { ...engine, createSigner: () => Promise.resolve(signer) } }
+  const [alice, bob, mallory] = await Promise.all([open(t), open(t), open(t, withSigner)])
+  const aliceChat = await alice.create({ members: [bob.did, signer.did] })
+  const { id } = aliceChat
+  const [bobChat] = await Promise.all([joined(bob, id), joined(mallory, id)])
+  await aliceChat.appoint(signer.did)
+  await until(bob, 'change', () => bobChat.info.admins.includes(signer.did))
+  const earlier = await bobChat.post('earlier')
+  await aliceChat.dismiss(signer.did)
+  await until(bob, 'change', () => !bobChat.info.admins.includes(signer.did))
+  const later = await bobChat.post('later')
+  await bob.close()
+  // The second one shows that the device has decided about the first.
+  const notices = await Promise.all([later, earlier].map(target => noticeBy(signer, id, { kind: 'deletion', target })))
+  const lies: Lies = {
+    getConvos({ conversations }) {
+      for (const view of conversations) view.lateDeletionAt = new Date(0).toISOString()
+    },
+    getNotices(page, query) {
+      if (query.get('kind') === 'deletion') page.notices = notices
+    },
+  }
+  await showsMessages((await open(t, { ...bob.options, fetch: lying(lies) })).conversation(id), '(deleted)', 'later')
+})
+
 test('an archive with false seqs hides no later gap', async t => {
   const FAR = 1_000_000
   const { alice, bob, aliceChat, id } = await pair(t)

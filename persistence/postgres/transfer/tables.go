@@ -24,6 +24,9 @@ type table struct {
 // computedColumn is a column of PostgreSQL, and an SQLite expression over the row t.
 type computedColumn struct{ name, expression string }
 
+// stampKeyTable has a row as soon as the target is migrated. That of the source replaces it.
+const stampKeyTable = "catbird_stamp_key"
+
 // tables are in an order that satisfies the foreign keys.
 var tables = []table{
 	{
@@ -69,7 +72,8 @@ var tables = []table{
 	{name: "catbird_groups", order: "convo_id", same: "convo_id epoch seq admins budget proposals info tree"},
 	{name: "catbird_rosters", order: "convo_id, hash", same: "convo_id hash data"},
 	{name: "catbird_bookmarks", order: "convo_id, account", same: "convo_id account roster_hash data created_at"},
-	{name: "catbird_notices", order: "convo_id, kind, id", same: "convo_id kind id sender_did account by_admin seq data created_at late"},
+	{name: "catbird_notices", order: "convo_id, kind, id", same: "convo_id kind id sender_did account by_admin seq data created_at late passed_on"},
+	{name: stampKeyTable, order: "id", same: "id key"},
 	{name: "catbird_welcomes", order: "id", same: "id data"},
 	{
 		name: "welcome_messages", order: "id",

@@ -85,7 +85,7 @@ func requireEmpty(ctx context.Context, tx pgx.Tx, names []string) error {
 		if err := tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+name+")").Scan(&used); err != nil {
 			return err
 		}
-		if used {
+		if used && name != stampKeyTable {
 			return fmt.Errorf("%w: the table %s has rows: %s", ErrTargetNotEmpty, name, useNewDatabase)
 		}
 	}
@@ -108,6 +108,7 @@ CREATE TABLE catbird_transfer (
 	finished_at timestamptz
 );
 INSERT INTO catbird_transfer (source) VALUES ('');
+DELETE FROM ` + stampKeyTable + `;
 ALTER TABLE catbird_goose_version RENAME version_id TO hidden_by_catbird_transfer`
 
 // begin migrates the target and closes it to nodes.

@@ -20,9 +20,9 @@ import (
 )
 
 // seedSQL stores a conversation with 500 messages, the first of them empty, and the session of a
-// killed node.
+// killed node. The key for stamps is one more row.
 const (
-	seedRows = 502
+	seedRows = 503
 	seedSQL  = `
 INSERT INTO conversations (id, creator_did, created_at, updated_at, group_id, catbird_last_activity, catbird_seq, catbird_claim)
 VALUES ('aa', 'did:plc:alice', 1, 1, 'aa', 1, 500, 's');

@@ -92,6 +92,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   leaveConvo: 'newEpoch',
   listKeyPackages: 'keyPackages',
   publishKeyPackages: 'supply',
+  putNotice: 'stamp',
   reportMessage: 'reportId',
   sendMessage: 'seq',
 }

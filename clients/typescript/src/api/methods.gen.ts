@@ -216,6 +216,8 @@ export interface NoticeView {
   admin?: boolean
   /** Base64. */
   notice: string
+  /** The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. Base64. */
+  stamp?: string
   createdAt: string
 }
 
@@ -800,8 +802,15 @@ export interface Methods {
       kind: string
       /** A device's signature of the change. The server does not read it. At most 512 bytes before encoding. */
       notice: Bytes
+      /** With stamp: the DID for which you pass on a deletion that the server has lost. */
+      sender?: string
+      /** The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. */
+      stamp?: Bytes
     }
-    output: Record<string, never>
+    output: {
+      /** The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. Base64. */
+      stamp: string
+    }
   }
   /** Returns up to 1,000 of a conversation's signed deletions or timers, in no particular order. */
   getNotices: {

@@ -11,6 +11,7 @@ import { Joiner } from '../receive/joiner.js'
 import { Log } from '../receive/log.js'
 import { Notices } from '../receive/notices.js'
 import { Rejoins } from '../receive/rejoins.js'
+import { Stamps } from '../receive/stamps.js'
 import { Amendments } from '../send/amendments.js'
 import { Departure } from '../send/departure.js'
 import { evict } from '../send/evictions.js'
@@ -116,19 +117,27 @@ export class Worker {
     const erasures = (this.#erasures = new Erasures(context, state))
     // The deletion may have missed an edit or a repetition.
     state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
-    const notices = (this.#notices = new Notices(context, state, holds, task, id => host.snapshotOf(id)?.timers))
+    const stamps = new Stamps(context, state)
+    const notices = (this.#notices = new Notices(
+      context,
+      state,
+      holds,
+      stamps,
+      task,
+      id => host.snapshotOf(id)?.timers,
+    ))
     const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures, notices)
     const log = (this.log = new Log(context, state, entries, holds))
     const joiner = (this.#joiner = new Joiner(context, state, log, entries, guard))
     this.#latecomers = new Latecomers(context, roster, task)
     const parts = { roster, outbox, guard, amendments: new Amendments(context, state, roster, guard) }
-    this.#requests = new Requests(context, state, { ...parts, latecomers: this.#latecomers }, task)
+    this.#requests = new Requests(context, state, { ...parts, stamps, latecomers: this.#latecomers }, task)
     this.#handover = new Handover(device.signer.did, state, { ...parts, requests: this.#requests })
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
     this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
     this.#uploads = new Uploads(device, state.id, outbox, task)
-    this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures)
+    this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps)
   }
 
   /** Makes the next step fetch the members. */
@@ -271,8 +280,14 @@ export class Worker {
     const moved = change !== this.outbox.first
     if (moved) this.#delayed = 0
     if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
-    if (!waiting && (pending || change || moved || state.current.pending)) this.task.wake()
+    if (this.#isBehind || (!waiting && (pending || change || moved || state.current.pending))) this.task.wake()
     else await this.#notices.review()
+  }
+
+  /** Whether entries were announced during this step. A notice deletes only what the device has read. */
+  get #isBehind(): boolean {
+    const { group, info, seq } = this.state.current
+    return group !== undefined && info.status === 'active' && seq < this.log.lastSeq
   }
 
   /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */

@@ -16,6 +16,7 @@ const CONFIRMS = 7
 const REPORT_TAG = 8
 const SEALED_LINK = 9
 const SENT_AGAIN = 10
+const STAMPED = 11
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -49,6 +50,8 @@ export interface Header {
   senderIndex?: number
   sealedProfile?: Uint8Array
   sealedLink?: Uint8Array
+  /** The notice of a deletion, with its stamp. */
+  stamped?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
   /** The sender has proof for all members and roles. Only devices of release 0.3 rely on it. */
@@ -72,14 +75,24 @@ export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, ta
 
 export const encodeLink = (sealed: Uint8Array) => Uint8Array.of(SEALED_LINK, sealed.length, ...sealed)
 
+export const encodeNotice = (stamped: Uint8Array) => encodePieces(STAMPED, stamped)
+
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
 export function encodeProtection(fields: Pick<Header, 'sealedProfile' | 'asks' | 'confirms'>): Uint8Array {
   const { sealedProfile = new Uint8Array(), asks, confirms } = fields
-  const parts: ArrayLike<number>[] = [asks ? [ASKS, 1, asks] : [], confirms ? [CONFIRMS, 0] : []]
-  for (let at = 0; at < sealedProfile.length; at += MAX_FIELD_BYTES) {
-    const piece = sealedProfile.subarray(at, at + MAX_FIELD_BYTES)
-    parts.push([SEALED_PROFILE, piece.length], piece)
+  return concat([
+    asks ? [ASKS, 1, asks] : [],
+    confirms ? [CONFIRMS, 0] : [],
+    encodePieces(SEALED_PROFILE, sealedProfile),
+  ])
+}
+
+function encodePieces(type: number, value: Uint8Array): Uint8Array {
+  const parts: ArrayLike<number>[] = []
+  for (let at = 0; at < value.length; at += MAX_FIELD_BYTES) {
+    const piece = value.subarray(at, at + MAX_FIELD_BYTES)
+    parts.push([type, piece.length], piece)
   }
   return concat(parts)
 }
@@ -118,6 +131,7 @@ export function parseHeader(message: Uint8Array): Header | undefined {
 function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
   const pieces: Uint8Array[] = []
+  const stamped: Uint8Array[] = []
   for (let at = 0; at + 2 <= data.length;) {
     const [type, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
@@ -126,6 +140,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
     if (type === SEALED_LINK) fields.sealedLink ??= value
     if (type === SEALED_PROFILE) pieces.push(value)
+    if (type === STAMPED) stamped.push(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
     if (type === CONFIRMS) fields.confirms = true
@@ -135,5 +150,6 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }
     }
   }
+  if (stamped.length > 0) fields.stamped = concat(stamped)
   return pieces.length > 0 ? { ...fields, sealedProfile: concat(pieces) } : fields
 }

@@ -6,6 +6,7 @@ import type { Setting } from '../model/types.js'
 
 const VERSION = 1
 const ID_BYTES = 32
+const MAX_STAMPED_BYTES = 1024
 
 export type Notice = { kind: 'deletion'; target: string } | ({ kind: 'timer' } & Setting)
 
@@ -29,6 +30,22 @@ export async function signNotice(engine: Engine, signer: Signer, convoId: string
   return (
     signature && concat([[VERSION], ...[body, toUtf8(signer.deviceId), signer.signatureKey, signature].map(vector)])
   )
+}
+
+/** An encoded notice, and the server's proof that it has stored it. */
+export type Stamped = { notice: Uint8Array; stamp: Uint8Array }
+
+export const encodeStamped = ({ notice, stamp }: Stamped) => concat([notice, stamp].map(vector))
+
+/** Returns undefined if the bytes are malformed. Only the server can check the stamp. */
+export function decodeStamped(bytes?: Uint8Array): Stamped | undefined {
+  if (!bytes || bytes.length > MAX_STAMPED_BYTES) return undefined
+  try {
+    const reader = new Reader(bytes)
+    return { notice: reader.vector().slice(), stamp: reader.vector().slice() }
+  } catch {
+    return undefined
+  }
 }
 
 export interface Opened {

@@ -8,12 +8,14 @@ import { reportTag } from '../content/mimi.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
 import { charterOf } from '../protection/extension.js'
+import { decodeStamped } from '../protection/notice.js'
 import { matchProfile } from '../protection/profile.js'
 import { noteLeaves } from '../state/delivery.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
 import { missed, missedEarlier, missedEntry } from '../state/gaps.js'
 import { entered, forgetSenders } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
+import { mayHaveMissed } from '../state/missed.js'
 import type { Outbox } from '../state/outbox.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { afterRotation } from '../state/rotation.js'
@@ -141,11 +143,13 @@ export class Entries {
     const patches = [patch]
     switch (change.kind) {
       case 'send': {
-        const id = await messageIdOf(message)
+        const header = parseHeader(message)
+        const id = await messageIdOf(message, header)
         const item: Item = { ...mark, sender: did, deviceId, data: change.data, id, repeatable: id === change.key }
         const { missedBy, partlyMissedBy } = this.state.current.pending ?? this.#missedBy()
         Object.assign(item, missedBy && { missedBy }, partlyMissedBy && { partlyMissedBy })
-        if (change.typed) Object.assign(item, await this.#asTyped(did), { changeId: change.id, sending: change.typed })
+        if (change.typed)
+          Object.assign(item, await this.#asTyped(did, header), { changeId: change.id, sending: change.typed })
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
           item.late = true
@@ -231,11 +235,13 @@ export class Entries {
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return [keysUsed(result.group), missedEntry('undecryptable', entry)]
-      Object.assign(item, await this.#asTyped(did), header.firstSent && { firstSent: header.firstSent })
+      Object.assign(item, await this.#asTyped(did, header), header.firstSent && { firstSent: header.firstSent })
     }
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
-    return [keysUsed(result.group), linked, delivered]
+    // The notice of its deletion may have come first.
+    const mayBeDeleted = header?.firstSent !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
+    return [keysUsed(result.group), linked, delivered, mayBeDeleted]
   }
 
   /** Returns who cannot read a message that the account has sent in this epoch, according to the group alone. */
@@ -260,8 +266,9 @@ export class Entries {
   }
 
   /** Returns the fields of a typed message that `did` has sent in the current epoch. */
-  async #asTyped(did: string): Promise<Pick<Item, 'typed' | 'byAdmin'>> {
-    return (await this.#isAdmin(did)) ? { typed: true, byAdmin: true } : { typed: true }
+  async #asTyped(did: string, header?: Header): Promise<Pick<Item, 'typed' | 'byAdmin' | 'stamped'>> {
+    const stamped = decodeStamped(header?.stamped)
+    return { typed: true, ...((await this.#isAdmin(did)) && { byAdmin: true }), ...(stamped && { stamped }) }
   }
 
   /** Uses the roles of the epoch, so that devices agree however late they read the message. */

@@ -4,52 +4,28 @@ import type { ConvoView } from '../api/api.js'
 import type { NoticeView } from '../api/methods.gen.js'
 import { backoff, type Task } from '../base/async.js'
 import { fromBase64, sha256, toUtf8 } from '../base/bytes.js'
-import { CatbirdError, hasCode, ignore } from '../base/errors.js'
+import { ignore } from '../base/errors.js'
 import { composeDeletion } from '../content/compose.js'
 import { contentId, roomUri } from '../content/mimi.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { adminsIn } from '../protection/grants.js'
-import { openNotice, signNotice, type Notice, type Opened } from '../protection/notice.js'
+import { openNotice, type Notice, type Opened, type Stamped } from '../protection/notice.js'
 import { listedIn } from '../state/info.js'
-import { mayHaveHistory, noteLateDeletion, reviewed, timersRead, type Missed } from '../state/missed.js'
+import { mayHaveHistory, noteLateDeletion, reviewed, timersRead, wasAdminFor, type Missed } from '../state/missed.js'
 import type { Item, Queued } from '../state/snapshot.js'
 import { basisOf, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
 import type { Holds } from '../trust/holds.js'
+import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
+import { noticeKey, type Stamps } from './stamps.js'
 
 const MAX_PAGES = 1000
 const MAX_READ_TIMERS = 200
 const MAX_RETRY_MS = 3_600_000
-const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 
-type Listed = Opened & Pick<NoticeView, 'admin' | 'createdAt'>
-
-/** Stores a notice on the server, and reports whether that keeps any. */
-export async function putNotice(context: TaskContext, convoId: string, notice: Notice): Promise<boolean> {
-  const { api, engine, signer } = context
-  const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
-  if (!signed) return false
-  const input = { convoId, kind: notice.kind, notice: { $bytes: signed } }
-  await withNotices(context, () => api.call('putNotice', input, 1))
-  return true
-}
-
-/** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */
-async function withNotices<T>(context: TaskContext, call: () => Promise<T>): Promise<T> {
-  try {
-    return await call()
-  } catch (error) {
-    if (!hasCode(error, 'MethodNotFound')) throw error
-    await context.wait(async ({ api: { session } }) => {
-      const token = session.accessToken()
-      await token
-      session.discard(token)
-    })
-    throw new CatbirdError('Unavailable', 'a node of the server keeps no notices', { temporary: true })
-  }
-}
+type Listed = Opened & Pick<NoticeView, 'admin' | 'createdAt'> & { stamped: Stamped }
 
 export class Notices {
   /** The `timerAt` of the last entry of getConvos, until the timers are read. */
@@ -65,6 +41,7 @@ export class Notices {
     private readonly context: TaskContext,
     private readonly state: State,
     private readonly holds: Holds,
+    private readonly stamps: Stamps,
     private readonly task: Task,
     private readonly timersOf: (convoId: string) => readonly Timer[] | undefined,
   ) {}
@@ -72,7 +49,7 @@ export class Notices {
   async observe({ timerAt, lateDeletionAt }: ConvoView): Promise<void> {
     const { current } = this.state
     if (timerAt !== current.timersAt || (current.timers && !timerAt)) this.#listed = { timerAt }
-    if (lateDeletionAt !== undefined && lateDeletionAt !== current.lateDeletionAt)
+    if (lateDeletionAt !== current.lateDeletionAt)
       await this.state.update(noteLateDeletion(current, this.context.signer.did, lateDeletionAt))
   }
 
@@ -83,8 +60,10 @@ export class Notices {
     if (target === undefined) return false
     const found = await context.wait(async () => state.watcher?.findDeletable([target]))
     if (found?.[0]?.sender !== context.signer.did) return false
-    if (!(await putNotice(context, state.id, { kind: 'deletion', target }).catch(ignore(...NO_ACCESS)))) return false
-    await this.#storeDeletion({ by: context.signer, createdAt: new Date(state.now()).toISOString() }, target, false)
+    const stamped = await putNotice(context, state.id, { kind: 'deletion', target }).catch(ignore(...NO_ACCESS))
+    if (!stamped) return false
+    const createdAt = new Date(state.now()).toISOString()
+    await this.#storeDeletion({ by: context.signer, createdAt, stamped }, target, false)
     return true
   }
 
@@ -178,11 +157,14 @@ export class Notices {
     this.#mustPublish = false
   }
 
-  /** Returns false if a signer cannot be checked now. */
+  /** Also passes on those that the server has lost. Returns false if that or the check of a signer has to wait. */
   async #applyDeletions(missed: Missed): Promise<boolean> {
     const { context, state } = this
     let isDecided = true
+    const kept = await this.stamps.kept()
+    const lost = new Set(kept.map(({ key }) => key))
     for await (const page of this.#pages('deletion')) {
+      for (const { by, stamped } of page) lost.delete(noticeKey(by.did, stamped.notice))
       const targets = page.map(({ notice }) => (notice.kind === 'deletion' ? notice.target : ''))
       const found = await context.wait(async () => state.watcher?.findDeletable(targets))
       for (const [i, entry] of page.entries()) {
@@ -192,7 +174,7 @@ export class Notices {
         if (message && allowed) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
       }
     }
-    return isDecided
+    return (await this.stamps.passOn(kept.filter(({ key }) => lost.has(key)))) && isDecided
   }
 
   /**
@@ -205,7 +187,8 @@ export class Notices {
     const isAdmin = admin === true && current.info.directWith === undefined && !current.info.direct
     if ((!isAuthor && !isAdmin) || !(await isSigned())) return false
     const proven = [...missed.admins, ...adminsIn(basisOf(current, this.context.signer.did))]
-    const hasRole = isAuthor || !isNeverPlain(current) || proven.includes(by.did)
+    const hasRole =
+      isAuthor || !isNeverPlain(current) || proven.includes(by.did) || wasAdminFor(current, by.did, message.position)
     const isPast = (missed.imported === true && message.imported) || (hasRole && !listedIn(current).includes(by.did))
     if (message.typed && isPast) return true
     const isGenuine = hasRole && (await this.#isGenuine(by))
@@ -227,7 +210,7 @@ export class Notices {
   }
 
   async #storeDeletion(
-    { by, createdAt }: Pick<Listed, 'by' | 'createdAt'>,
+    { by, createdAt, stamped }: Pick<Listed, 'by' | 'createdAt' | 'stamped'>,
     target: string,
     byAdmin: boolean,
   ): Promise<void> {
@@ -236,10 +219,12 @@ export class Notices {
     const salt = toUtf8((await sha256(toUtf8(target))).slice(0, 16))
     const { data } = composeDeletion({ did: by.did, convoId: state.id }, { replaces: target, salt })
     if (await context.wait(async () => state.watcher?.has(contentId(data, by.did, roomUri(state.id))))) return
-    await this.#store({ sender: by.did, deviceId: by.deviceId, createdAt, data, ...(byAdmin && { byAdmin }) })
+    await this.#store({ sender: by.did, deviceId: by.deviceId, createdAt, data, stamped, ...(byAdmin && { byAdmin }) })
   }
 
-  async #store(fields: Pick<Item, 'sender' | 'deviceId' | 'createdAt' | 'data' | 'byAdmin'>): Promise<void> {
+  async #store(
+    fields: Pick<Item, 'sender' | 'deviceId' | 'createdAt' | 'data' | 'stamped' | 'byAdmin'>,
+  ): Promise<void> {
     const { state } = this
     const item: Item = { ...fields, seq: state.current.seq, typed: true, late: true, fromNotice: true }
     await this.holds.noteStored(item)
@@ -254,9 +239,10 @@ export class Notices {
     for (let pages = 0, cursor: string | undefined; pages < MAX_PAGES; pages++) {
       const input = { convoId, kind, cursor }
       const page = await withNotices(context, () => context.api.call('getNotices', input)).catch(ignore(...NO_ACCESS))
-      yield (page?.notices ?? []).flatMap(({ sender: did, notice, admin, createdAt }) => {
-        const opened = openNotice(context.engine, { convoId, did, kind }, fromBase64(notice))
-        return opened ? [{ ...opened, admin, createdAt }] : []
+      yield (page?.notices ?? []).flatMap(({ sender: did, notice, stamp = '', admin, createdAt }) => {
+        const stamped = { notice: fromBase64(notice), stamp: fromBase64(stamp) }
+        const opened = openNotice(context.engine, { convoId, did, kind }, stamped.notice)
+        return opened ? [{ ...opened, stamped, admin, createdAt }] : []
       })
       if (!(cursor = page?.cursor)) return
     }

@@ -8,6 +8,7 @@ import { membersIn } from '../protection/grants.js'
 import { forgetCoverage } from '../state/coverage.js'
 import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
 import { missed, whileMember } from '../state/gaps.js'
+import { mayHaveMissed } from '../state/missed.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { profileHashIn } from '../state/profiles.js'
 import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
@@ -279,6 +280,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
       erasing: [...new Set([...(state.current.erasing ?? []), ...undeleted])],
       duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
     }),
+    mayHaveMissed(state.current, did), // The review passes on the notices that were lost.
     queue.unstage(),
     queue.repeat(state.current, redo, 'first'),
     queue.noticeLoss(earlier ? combine(earlier, loss, now) : loss),

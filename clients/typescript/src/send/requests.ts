@@ -12,6 +12,7 @@ import {
   encodeLink,
   encodeLoss,
   encodeMessageId,
+  encodeNotice,
   encodeProtection,
   encodeReportTag,
   encodeSentAgain,
@@ -21,11 +22,13 @@ import type { Policy, ProfileChange, Sending } from '../model/types.js'
 import { accountsOf, both, minus } from '../protection/extension.js'
 import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
+import { encodeStamped } from '../protection/notice.js'
 import { checkPartner, DIRECT_POLICY } from '../protection/pair.js'
 import { encodeProfile, type EncodedProfile } from '../protection/profile.js'
 import { hasStarted } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
+import type { Stamps } from '../receive/stamps.js'
 import { settleLacked } from '../state/delivery.js'
 import { keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
@@ -72,6 +75,7 @@ export class Requests {
       latecomers: Latecomers
       guard: Guard
       amendments: Amendments
+      stamps: Stamps
     },
     task: Task,
   ) {
@@ -360,6 +364,9 @@ export class Requests {
     again?: { position: number; header: Uint8Array },
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
+    const stamped = sending?.deletes === undefined ? undefined : await this.parts.stamps.request(sending.deletes)
+    // The user may have removed somebody during that request.
+    if (sending?.deletes !== undefined && this.parts.guard.objection('message')) return
     if (!this.parts.outbox.find(key)) return // The user has deleted it in the meantime.
     const content = { sender: this.context.signer.did, data, typed: sending && (true as const), createdAt: '' }
     const [link, numbered] = linkFor(this.state.current, change, content, this.state.now())
@@ -370,6 +377,7 @@ export class Requests {
         encodeProtection({ confirms: this.parts.guard.confirms }),
         link ? encodeLink(await sealLink(group, link)) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
+        stamped ? encodeNotice(encodeStamped(stamped)) : [],
       ]),
     )
     const timed = expiresIn === undefined ? sending : { ...sending, expiresIn }

@@ -9,7 +9,8 @@ import type { Entries } from '../receive/entries.js'
 import { deleteIfAllowed, type Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
-import { putNotice } from '../receive/notices.js'
+import { putNotice } from '../receive/putnotice.js'
+import type { Stamps } from '../receive/stamps.js'
 import { keysMayBeUsed } from '../state/epochs.js'
 import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
@@ -35,6 +36,7 @@ export class Submitter {
     private readonly joiner: Joiner,
     private readonly outbox: Outbox,
     private readonly erasures: Erasures,
+    private readonly stamps: Stamps,
   ) {}
 
   /** Throws the server's refusal once the request is no longer pending, or a temporary error while it still is. */
@@ -121,7 +123,7 @@ export class Submitter {
       await this.erasures.erase(erases).catch(ignore(...(repeated === undefined ? [] : ['NotAuthorized'])))
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
     await this.context.wait(device => device.api.session.accessToken())
-    if (deletes !== undefined) await putNotice(this.context, this.state.id, { kind: 'deletion', target: deletes })
+    if (deletes !== undefined) await this.stamps.ensureStored(deletes)
     if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer })
     const has = (feature: string) => api.session.features.includes(feature)
     const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }

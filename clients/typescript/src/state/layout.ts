@@ -24,6 +24,8 @@ const LARGE = [
   'holes',
   'closedGaps',
   'timers',
+  'stamped',
+  'formerAdmins',
   'listed',
   'knownMembers',
   'rosterLog',

@@ -5,6 +5,7 @@ import type { DeviceKey, Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
 import type { Change, ConversationInfo, Covered, Sending, StoredMessage } from '../model/types.js'
 import type { Grant } from '../protection/grants.js'
+import type { Stamped } from '../protection/notice.js'
 import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
@@ -93,6 +94,8 @@ export interface Item extends StoredMessage {
   plain?: true
   /** Set if it was made from a notice, and so is no entry of the log. */
   fromNotice?: true
+  /** For a deletion, its notice. It stays when `data` is erased. */
+  stamped?: Stamped
   /** Why `data` is empty. */
   erased?: 'deleted' | 'expired' | 'cleared'
   /** The id by which other messages refer to this one. It is stored only where `data` may be gone. */
@@ -185,6 +188,10 @@ export interface Noted {
   /** Set while the device may lack a deletion or a timer. */
   missed?: Missed
   hasImports?: true
+  /** The positions of the latest messages that have `stamped`. */
+  stamped?: readonly number[]
+  /** The accounts that were admins, with proof, and the messageCount up to which they were. */
+  formerAdmins?: readonly [did: string, position: number][]
 }
 
 /** What the device has yet to send. `state/` owns it: see outbox and queue. */

@@ -14,7 +14,7 @@ import { affectsInfo, deriveInfo, listedIn } from './info.js'
 import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { Messages } from './messages.js'
-import { missedAfter } from './missed.js'
+import { formerAdminsAfter, missedAfter, noteStamped } from './missed.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { shownProfile } from './profiles.js'
 import { readRemnant, revive, type Remnant } from './remnant.js'
@@ -26,8 +26,8 @@ import { noteDeletion } from './trail.js'
 const HISTORY_PAGE = 100
 const HISTORY_PAGE_BYTES = 16 << 20
 
-/** A message or a reaction that still has its content. */
-export type Deletable = { sender: string; typed: boolean; imported: boolean }
+/** A message or a reaction that still has its content. It has no `position` if it is imported or in a predecessor. */
+export type Deletable = { sender: string; typed: boolean; imported: boolean; position?: number }
 
 /** Follows what a State writes. */
 export interface Watcher {
@@ -170,7 +170,8 @@ export class State {
       : undefined
     const info = { ...next.info, ...derived }
     const unlike = derived ? listed.join() !== info.members.join() : before.listed !== undefined
-    const snapshot = (this.#current = { ...next, info, listed: unlike ? listed : undefined })
+    const formerAdmins = formerAdminsAfter(before, next, this.context.signer.did)
+    const snapshot = (this.#current = { ...next, info, formerAdmins, listed: unlike ? listed : undefined })
     const wasDeferred = this.#deferred
     this.#deferred = false
     await this.#messages.flush(info.messageCount)
@@ -220,6 +221,7 @@ export class State {
       patchMessages({ info: { messageCount: messageCount + 1 } }),
       deletion,
       answer,
+      message.stamped && noteStamped(this.current, messageCount),
       noteTimer(this.current, message, this.context.signer.did),
     ]
   }

@@ -151,8 +151,13 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
     const item = isLive ? await owner?.contents.read(row.source) : undefined
     // The server can compute an alias.
     const typed = item?.typed === true && row?.id === id
-    if (isLive) all.push({ sender: row.sender, typed, imported: row.source.offset !== undefined })
-    else all.push(row ? undefined : await findEdited(history, id))
+    if (isLive) {
+      const imported = row.source.offset !== undefined
+      const position = owner === history && !imported ? row.source.position : undefined
+      all.push({ sender: row.sender, typed, imported, position })
+    } else {
+      all.push(row ? undefined : await findEdited(history, id))
+    }
   }
   return all
 }
@@ -161,7 +166,7 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
 async function findEdited({ rows }: History, id: string): Promise<Deletable | undefined> {
   const { row } = (await rows.find(id)) ?? {}
   const edit = row?.kind === 'awaited' ? row.references.find(({ kind }) => kind === 'edit') : undefined
-  return edit && { sender: edit.sender, typed: false, imported: false }
+  return edit && { sender: edit.sender, typed: false, imported: false, position: edit.source.position }
 }
 
 async function appendMessage(history: History, fact: Fact, row: MessageRow): Promise<void> {

@@ -58,6 +58,11 @@ export class Cluster extends DevServer {
     await this.request('POST', `age?${new URLSearchParams({ did, device, days: String(days) })}`)
   }
 
+  /** Bans an account for good. */
+  async ban(did: string): Promise<void> {
+    await this.request('POST', `ban?${new URLSearchParams({ did })}`)
+  }
+
   /** Restarts the nodes in turn, alternating kill and stop, until `work` is done. Returns the number of restarts. */
   async whileRestarting(work: () => Promise<unknown>): Promise<number> {
     let done = false
