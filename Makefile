@@ -177,7 +177,7 @@ test-unifiedpush: client-js demo-race ## Test Web Push with ntfy as a UnifiedPus
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush
 
 .PHONY: test-phones test-runtimes
-test-phones: client-js demo-race ## Test the TypeScript client in Hermes, bundled by Metro for React Native and Expo (installs them into .tools/phones)
+test-phones: client demo-race ## Test the TypeScript client in Hermes, bundled by Metro for React Native and Expo (installs them into .tools/phones)
 	@sh clients/typescript/test/phones/install.sh phones
 	@$(WITH_DEMO) $(NPM) run --silent test:phones
 
