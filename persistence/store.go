@@ -141,6 +141,8 @@ type Reads interface {
 	// Roster returns the members of a conversation with their roles. If since is the Cursor of an earlier
 	// Roster, the result may be partial. Any other value selects the whole list.
 	Roster(ctx context.Context, convo, caller, since string) (Roster, error)
+	// Roles is like Roster, but may return only the members that determine the admins.
+	Roles(ctx context.Context, convo, caller string) (Roster, error)
 	// Accepted reports whether a current or former member has accepted its latest membership.
 	Accepted(ctx context.Context, convo, caller string) (bool, error)
 	// GroupInfo returns the GroupInfo of the current epoch, or GroupInfoNotFound.

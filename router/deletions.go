@@ -33,11 +33,10 @@ func (rt *Router) deleteMessages(r *request, in *deleteMessagesInput) (deleteMes
 	if err = rt.config.Store.DeleteMessages(r.ctx, d); !errors.Is(err, conversation.ErrNotAuthor) {
 		return deleteMessagesOutput{}, err
 	}
-	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller, "")
-	if err != nil {
+	if d.Admin, err = rt.moderates(r, convo); err != nil {
 		return deleteMessagesOutput{}, err
 	}
-	if d.Admin = !roster.Direct && slices.Contains(adminsOf(roster), r.caller); !d.Admin {
+	if !d.Admin {
 		return deleteMessagesOutput{}, conversation.ErrNotAuthor
 	}
 	return deleteMessagesOutput{}, rt.config.Store.DeleteMessages(r.ctx, d)

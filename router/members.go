@@ -110,3 +110,9 @@ func adminsOf(r persistence.Roster) []string {
 	}
 	return conversation.State{Creator: r.Creator, Protected: r.Protected, Members: conversation.NewMembers(members...)}.Admins(r.Admins)
 }
+
+// moderates reports whether the caller may delete the messages of others.
+func (rt *Router) moderates(r *request, convo string) (bool, error) {
+	roster, err := rt.config.Store.Roles(r.ctx, convo, r.caller)
+	return err == nil && !roster.Direct && slices.Contains(adminsOf(roster), r.caller), err
+}

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"slices"
 	"strings"
 
 	"catbird/conversation"
@@ -45,11 +44,10 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
 		return out, err
 	}
-	roster, err := rt.config.Store.Roster(r.ctx, convo, r.caller, "")
+	admin, err := rt.moderates(r, convo)
 	if err != nil && conversation.CodeOf(err) != conversation.NotMember { // a former member may still delete
 		return out, err
 	}
-	admin := err == nil && !roster.Direct && slices.Contains(adminsOf(roster), r.caller)
 	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: data, CreatedAt: rt.now()}
 	out.Stamp = []byte{}
 	if kind == conversation.NoticeDeletion {

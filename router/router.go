@@ -61,6 +61,7 @@ type Store interface {
 	Accept(ctx context.Context, convo, caller string) error
 	Accepted(ctx context.Context, convo, caller string) (bool, error)
 	Roster(ctx context.Context, convo, caller, since string) (persistence.Roster, error)
+	Roles(ctx context.Context, convo, caller string) (persistence.Roster, error)
 	LoadGroup(ctx context.Context, convo string) (conversation.GroupSource, error)
 	GroupInfo(ctx context.Context, convo, caller string) (persistence.GroupInfo, error)
 	PendingWelcomes(ctx context.Context, caller, device, after string, limit int) ([]string, error)

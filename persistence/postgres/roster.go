@@ -56,6 +56,10 @@ var (
 			SELECT unnest(string_to_array({admins}, ' ') || ARRAY[c.creator_did, @caller]), false
 		) d GROUP BY did
 	) d LEFT JOIN LATERAL (SELECT * FROM members m WHERE m.convo_id = c.id AND m.member_did = d.did OFFSET 0) m ON true`)
+
+	rolesSQL = rosterSQL(`
+	SELECT m.*, false AS changed FROM (SELECT DISTINCT unnest(string_to_array({admins}, ' ') || ARRAY[c.creator_did, @caller]) AS did) d,
+	LATERAL (SELECT * FROM members m WHERE m.convo_id = c.id AND m.member_did = d.did OFFSET 0) m`)
 )
 
 // Roster returns the members of a conversation to an active member. The legacy server can change devices
@@ -73,6 +77,15 @@ func (s *Store) Roster(ctx context.Context, convo, caller, since string) (persis
 	r, rows, err := s.readRoster(ctx, wholeRosterSQL, pgx.NamedArgs{"convo": convo, "caller": caller})
 	r.SetMembers(rows)
 	return r, err
+}
+
+// Roles returns at least the members that determine the admins.
+func (s *Store) Roles(ctx context.Context, convo, caller string) (persistence.Roster, error) {
+	r, rows, err := s.readRoster(ctx, rolesSQL, pgx.NamedArgs{"convo": convo, "caller": caller})
+	if err != nil || r.SetChanges(caller, rows) {
+		return r, err
+	}
+	return s.Roster(ctx, convo, caller, "")
 }
 
 func (s *Store) readRoster(ctx context.Context, sql string, args pgx.NamedArgs) (r persistence.Roster, found []persistence.RosterRow, err error) {

@@ -35,7 +35,17 @@ func rosterFields(m *persistence.RosterRow) []any {
 
 // Roster returns the members of a conversation to an active member. A cursor is an origin and the number
 // of a change. The origin differs after a restart, which a restore needs, and for each membership of the caller.
-func (s *Store) Roster(ctx context.Context, convo, caller, since string) (r persistence.Roster, err error) {
+func (s *Store) Roster(ctx context.Context, convo, caller, since string) (persistence.Roster, error) {
+	return s.roster(ctx, convo, caller, func(string) string { return since })
+}
+
+// Roles returns at least the members that determine the admins.
+func (s *Store) Roles(ctx context.Context, convo, caller string) (persistence.Roster, error) {
+	return s.roster(ctx, convo, caller, func(current string) string { return current })
+}
+
+// roster reads the changes since the cursor that since returns for the current one.
+func (s *Store) roster(ctx context.Context, convo, caller string, since func(current string) string) (r persistence.Roster, err error) {
 	err = s.snapshot(ctx, "read members", func(c *conn) error {
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
@@ -55,7 +65,7 @@ func (s *Store) Roster(ctx context.Context, convo, caller, since string) (r pers
 		}
 		origin := fmt.Sprintf("%.8x.", sha256.Sum256(fmt.Appendln(nil, s.instance, convo, caller, joinedAt)))
 		r.Admins, r.Cursor = strings.Fields(admins), fmt.Sprint(origin, newest)
-		text, sameOrigin := strings.CutPrefix(since, origin)
+		text, sameOrigin := strings.CutPrefix(since(r.Cursor), origin)
 		if number, invalid := strconv.ParseInt(text, 10, 64); sameOrigin && invalid == nil {
 			rows, err := selectAll(c, rosterFields, partialRoster, convo, conversation.Account(caller), number, jsonList(append(strings.Fields(admins), r.Creator, caller)))
 			if err != nil || r.SetChanges(caller, rows) {

@@ -14,6 +14,7 @@ import (
 var rosterTests = []test{
 	{name: "RosterHasWhatChanged", run: rosterHasWhatChanged},
 	{name: "RosterIsWholeWithoutAValidCursor", run: rosterIsWholeWithoutAValidCursor},
+	{name: "RolesReadOnlyThePossibleAdmins", run: rolesReadOnlyThePossibleAdmins},
 	{name: "OneCallerHasEachTurn", run: oneCallerHasEachTurn},
 }
 
@@ -110,6 +111,28 @@ func rosterIsWholeWithoutAValidCursor(_ *testing.T, f *fixture) {
 	_, err := f.Store.Roster(f.ctx, convo, carol, r.cursor)
 	f.failsWith(err, conversation.NotMember, "as a former member")
 	_, err = f.Store.Roster(f.ctx, newConvoID(), carol, r.cursor)
+	f.failsWith(err, conversation.ConvoNotFound, "in an unknown conversation")
+}
+
+func rolesReadOnlyThePossibleAdmins(_ *testing.T, f *fixture) {
+	alice, bob, carol := f.did("alice"), f.did("bob"), f.did("carol")
+	convo := f.convo(alice, bob, carol)
+	listed := func() string {
+		roster, err := f.Store.Roles(f.ctx, convo, bob)
+		f.ok(err, "read the roles")
+		var names []string
+		for _, m := range roster.Members {
+			names = append(names, strings.TrimPrefix(m.DID, f.did("")))
+		}
+		slices.Sort(names)
+		return strings.Join(names, " ")
+	}
+	equal(f, listed(), "alice bob", "the creator and the caller")
+	f.executeDirect(convo, alice, conversation.Leave{})
+	equal(f, listed(), "bob carol", "when only invitees can succeed the creator")
+	_, err := f.Store.Roles(f.ctx, convo, alice)
+	f.failsWith(err, conversation.NotMember, "as a former member")
+	_, err = f.Store.Roles(f.ctx, newConvoID(), alice)
 	f.failsWith(err, conversation.ConvoNotFound, "in an unknown conversation")
 }
 
