@@ -8,6 +8,8 @@ export interface Config {
 }
 
 const TIMEOUT_MS = 30_000
+/** The hosts in the config.json that comes with the app. */
+const PLACEHOLDER = /\.example\.com(?![\w.-])/
 
 /** Returns a file of the app's folder. */
 export type Source = (name: string) => Promise<Response>
@@ -28,7 +30,7 @@ export async function loadConfig(source?: Source): Promise<Config> {
   const allowLocalhost = file.allowLocalhost === true
   const read = (name: string, pattern: RegExp, expected: string) => {
     const value = typeof file[name] === 'string' ? file[name].trim() : ''
-    if (!pattern.test(value) || value.includes('.example.com'))
+    if (!pattern.test(value) || PLACEHOLDER.test(value))
       throw new Error(`In config.json, set "${name}" to ${expected}.`)
     return value
   }
