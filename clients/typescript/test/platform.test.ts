@@ -130,6 +130,7 @@ test('a missing API gives an error that says what to install', async () => {
   const cases: [Record<string, unknown>, RegExp][] = [
     [{ crypto: undefined }, /Web Crypto.*install react-native-quick-crypto/],
     [{ crypto: { getRandomValues() {} } }, /Web Crypto.*install react-native-quick-crypto/],
+    [{ crypto: { subtle: {} } }, /getRandomValues.*install react-native-quick-crypto/],
     [{ URL: class {}, ReadableStream: undefined }, /URL.*install-expo-modules.*\n.*ReadableStream/],
     [{ atob: undefined, Blob: undefined }, /atob.*upgrade.*\n.*Blob/],
     [{ fetch: undefined }, /fetch.*install-expo-modules/],

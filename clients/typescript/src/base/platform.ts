@@ -35,6 +35,8 @@ export function checkPlatform(options?: { fetch?: unknown; store?: { sharedName?
     name,
     advice,
   }))
+  if (has('crypto.subtle') && !has('crypto.getRandomValues'))
+    missing.push({ name: 'crypto.getRandomValues', advice: QUICK_CRYPTO })
   const fetch: unknown = options?.fetch ?? globalThis.fetch
   // React Native's own fetch is the package whatwg-fetch, which follows every redirect, also to a private address.
   if (options && (!fetch || 'polyfill' in Object(fetch)))
