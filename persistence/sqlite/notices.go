@@ -11,7 +11,8 @@ import (
 
 const (
 	selectNoticeSender = `SELECT coalesce(catbird_replaced_by, '') <> '',
-		(SELECT count(*) FROM catbird_notices INDEXED BY catbird_notices_late WHERE convo_id = ?1 AND late AND NOT passed_on AND account = ?2 AND id <> ?3)
+		(SELECT count(*) FROM catbird_notices INDEXED BY catbird_notices_own_late
+			WHERE convo_id = ?1 AND late AND NOT passed_on AND account = ?2 AND id <> ?3)
 		FROM conversations WHERE id = ?1`
 
 	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
