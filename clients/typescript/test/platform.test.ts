@@ -133,6 +133,7 @@ test('a missing API gives an error that says what to install', async () => {
     [{ crypto: { subtle: {} } }, /getRandomValues.*install react-native-quick-crypto/],
     [{ URL: class {}, ReadableStream: undefined }, /URL.*install-expo-modules.*\n.*ReadableStream/],
     [{ atob: undefined, Blob: undefined }, /atob.*upgrade.*\n.*Blob/],
+    [{ performance: undefined, URLSearchParams: undefined }, /performance.*upgrade.*\n.*URLSearchParams/],
     [{ fetch: undefined }, /fetch.*install-expo-modules/],
     [{ fetch: Object.assign(() => assert.fail(), { polyfill: true }) }, /refuse redirects.*install-expo-modules/],
   ]

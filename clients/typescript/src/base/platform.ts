@@ -6,6 +6,20 @@ const EXPO = "install Expo's modules (npx install-expo-modules) and import 'expo
 const UPGRADE = 'upgrade to 0.89 or later'
 const QUICK_CRYPTO = 'install react-native-quick-crypto and call its install()'
 
+/** What React Native has without a further package. */
+const BUILT_IN = [
+  'structuredClone',
+  'AbortSignal.timeout',
+  'AbortSignal.prototype.throwIfAborted',
+  'atob',
+  'Blob',
+  'Array.prototype.findLast',
+  'Array.prototype.toReversed',
+  'performance.now',
+  'queueMicrotask',
+  'URLSearchParams',
+]
+
 type Missing = { name: string; advice: string }
 
 /** `path` leads from globalThis to the API. */
@@ -14,10 +28,7 @@ const REQUIREMENTS: { path: string; name?: string; advice: string }[] = [
   // React Native's own URL has no canParse. It also keeps each spelling of a private address, which would pass a check.
   { path: 'URL.canParse', name: 'a standard URL', advice: EXPO },
   { path: 'ReadableStream', advice: EXPO },
-  ...['structuredClone', 'AbortSignal.timeout', 'atob', 'Blob', 'Array.prototype.toReversed'].map(path => ({
-    path,
-    advice: UPGRADE,
-  })),
+  ...BUILT_IN.map(path => ({ path, advice: UPGRADE })),
 ]
 
 const has = (path: string) =>
