@@ -13,7 +13,8 @@ import type { World } from './world.js'
 
 /** No message of a run lives that long. */
 const TIMERS = [0, 3600, 7200, 86_400]
-const HOUR_MS = 3_600_000
+/** Longer than any timer. */
+const SLEEP_MS = 2 * 86_400_000
 
 interface Setting {
   convo: string
@@ -134,8 +135,7 @@ function* secondThoughts(world: World, random: Random): Steps {
   yield world.call(device, `takes back ${sent.text}`, mayFail, cancel).finally(() => (device.link.offline = false))
 }
 
-function* timer(world: World, random: Random): Steps {
-  const choice = pickChat(world, random)
+function* timer(world: World, random: Random, choice = pickChat(world, random)): Steps {
   if (!choice) return
   const { device, chat } = choice
   const { settings } = world.withdrawals
@@ -154,12 +154,14 @@ function* timer(world: World, random: Random): Steps {
   })
 }
 
-/** A device sleeps past the end of a disappearing message, and wakes without a connection. */
+/** A device sleeps past the end of a message, and wakes without a connection. It must hide it, but not erase it. */
 function* oversleeping(world: World, random: Random): Steps {
   const choice = pickChat(world, random)
   if (!choice) return
   const { device, chat } = choice
-  const sending = device.send(chat.id, false, { expiresIn: 20 })
+  if (!chat.info.timer) yield* timer(world, random, choice)
+  if (device.retired || device.chat(chat.id) !== chat || !chat.info.timer) return
+  const sending = device.send(chat.id, false, {})
   const sent = [...world.ledger.sent.values()].at(-1)
   yield sending
   const id = sent?.id
@@ -168,11 +170,12 @@ function* oversleeping(world: World, random: Random): Steps {
     device.link.offline = true
     await sleep(WAIT_MS) // The last response can still tell the time.
     if (!device.link.offline) return
-    device.clock.offsetMs += HOUR_MS // Timers and performance.now() stand still during sleep.
+    device.clock.offsetMs += SLEEP_MS // Timers and performance.now() stand still during sleep.
     const entry = await device.chat(chat.id)?.entry(id)
-    if (entry && !entry.deleted && device.link.offline) world.problems.push(`${device.name} wakes with ${sent.text}`)
+    if (entry?.expiresAt && !entry.deleted && device.link.offline)
+      world.problems.push(`${device.name} wakes with ${sent.text}`)
   }
-  yield world.call(device, 'sleeps for an hour', () => false, wake).finally(() => (device.link.offline = false))
+  yield world.call(device, 'sleeps for two days', () => false, wake).finally(() => (device.link.offline = false))
 }
 
 export const withdrawalStories = { lateDeletion, removedAuthor, erasedAuthor, secondThoughts, timer, oversleeping }
