@@ -38,7 +38,7 @@ async function entriesOf(world: World, { id, convo }: Sent): Promise<Shown[]> {
   return shown
 }
 
-function isMemberSince(world: World, { account }: Device, { convo, from }: Sent): boolean {
+export function isMemberSince(world: World, { account }: Device, { convo, from }: Sent): boolean {
   const period = world.groups.get(convo)?.memberships.get(account)?.period
   return period?.member === true && period.from < from
 }

@@ -5,10 +5,10 @@ import { pickChat, refusals, setMember } from './actions.js'
 import type { Device } from './device.js'
 import { Guest } from './guest.js'
 import type { Sent } from './ledger.js'
-import { amend } from './posts.js'
+import { amend, type Amendment } from './posts.js'
 import type { Random } from './random.js'
 import { waitFor, WAIT_MS, type Steps } from './steps.js'
-import { isLasting } from './timelines.js'
+import { isLasting, isMemberSince } from './timelines.js'
 import type { World } from './world.js'
 
 /** No message of a run lives that long. */
@@ -213,20 +213,32 @@ export async function withdrawalProblems(world: World): Promise<string[]> {
 const wasRolledBack = ({ ledger }: World, device?: string) =>
   ledger.causes.some(cause => cause.kind === 'rollback' && (device ?? cause.device) === cause.device)
 
+/** After a restore, any device that has applied a deletion passes it on, unless the restore has lost its basis. */
+async function hasWitness(world: World, { by, target }: Amendment): Promise<boolean> {
+  const { convo, id = '' } = target
+  const hasLostRole = by.account.name !== target.account && world.admins.get(`${convo} ${by.account.did}`) === 'undone'
+  if (hasLostRole || world.groups.get(convo)?.replaced) return false
+  const devices = world.remaining.filter(d => !wasRolledBack(world, d.name) && isMemberSince(world, d, target))
+  return (await Promise.all(devices.map(d => d.chat(convo)?.entry(id)))).some(entry => entry?.deleted)
+}
+
 /** No device of a member has a deleted text, whatever it has missed or imported. */
 async function undeleted(world: World): Promise<string[]> {
-  const deleted = world.amendments.flatMap(amendment => {
-    const { kind, resolved, by, target } = amendment
-    // A device that has never verified the key cannot tell its signature from a thief's.
-    const counts = kind === 'delete' && resolved && isLasting(world, amendment) && !world.ledger.hasLostKey(by.name)
-    return counts ? [target] : []
-  })
-  const { regret } = world.withdrawals
   const problems: string[] = []
-  for (const { convo, text } of [...deleted, ...(regret && !world.wasRestored ? [regret] : [])]) {
-    for (const device of world.remaining.filter(other => other.hasText(text)))
+  const check = async ({ convo, text }: { convo: string; text: string }, devices = world.remaining) => {
+    for (const device of devices.filter(other => other.hasText(text)))
       if (await world.isMember(device.account, convo)) problems.push(`${device.name} has the deleted ${text}`)
   }
+  for (const amendment of world.amendments) {
+    const { kind, resolved, by, target } = amendment
+    // A device that has never verified the key cannot tell its signature from a thief's.
+    if (kind !== 'delete' || !resolved || world.ledger.hasLostKey(by.name)) continue
+    const stayed = world.remaining.filter(device => isMemberSince(world, device, target))
+    if (isLasting(world, amendment)) await check(target)
+    else if (await hasWitness(world, amendment)) await check(target, stayed)
+  }
+  const { regret } = world.withdrawals
+  if (regret && !world.wasRestored) await check(regret)
   return problems
 }
 
