@@ -28,6 +28,10 @@ export class Link {
     return `http://127.0.0.1:${(this.#relay.address() as AddressInfo).port}`
   }
 
+  get offline(): boolean {
+    return this.#offline
+  }
+
   set offline(offline: boolean) {
     this.#offline = offline
     if (offline) for (const socket of this.#sockets) socket.destroy()
