@@ -262,7 +262,7 @@ export class Device {
     if (shown.length < chat.info.messageCount) {
       for await (const message of chat.messages({ from: shown.length })) {
         // With a clock that is ahead, a message looks expired until the server has answered.
-        if (message.erased === 'expired' && this.clock.offsetMs > 0 && this.world.step < Infinity) break
+        if (message.erased === 'expired' && this.clock.offsetMs > 0 && this.#mayReturn(message)) break
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
@@ -273,6 +273,11 @@ export class Device {
       }
     }
     if (!this.#ended) await this.user.answer(chat)
+  }
+
+  #mayReturn({ id }: Message): boolean {
+    const { step, ledger } = this.world
+    return step < Infinity || [...ledger.sent.values()].some(sent => sent.id === id && !sent.withdrawn)
   }
 
   #namesOf(dids: string[]): string[] {

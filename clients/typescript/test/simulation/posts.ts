@@ -48,9 +48,11 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
   world.amendments.push(amendment)
   const usual = refusals(world, device, chat)
   const asMessage = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
+  // A clock that is ahead hides the messages under a timer until the server has answered.
+  const mayBeHidden = () => device.clock.offsetMs > 0 && world.withdrawals.settings.length > 0
   const isRefusal = (outcome: string) =>
     usual(outcome) ||
-    (outcome === 'MessageNotFound' && sent.withdrawn === true) ||
+    (outcome === 'MessageNotFound' && (sent.withdrawn === true || mayBeHidden())) ||
     (outcome === 'NotAuthorized' && kind === 'delete' && !isAuthor(target)) || // The role may be gone.
     world.ledger.allows({ ...asMessage, to: world.ledger.now(), text: kind, outcome, seqs: new Set() })
   return world.call(device, `calls ${kind} for ${sent.text} in ${chat.id}`, isRefusal, async () => {
