@@ -246,7 +246,8 @@ export class Timelines {
   /** It runs while the index is locked, so that the next action sees this one in the outbox. */
   async #queue(history: History, changeId: string, action: Action) {
     const view = new View(history)
-    const message = await view.find(action.target)
+    // If the clock is wrong, a hidden message comes back, and the others still have it.
+    const message = await view.find(action.target, action.kind !== 'delete')
     if (!message || (message.row.erased === 'expired' && action.kind !== 'delete')) throw notFound(action.target)
     const { change, owner } = message
     const outbox = this.outboxOf(owner.id)

@@ -97,13 +97,13 @@ export class View {
       if (row.kind === 'message') yield { place, message: this.#withUnsent({ owner, row }) }
   }
 
-  /** Returns a message that is stored, pending or failed. It may have expired. */
-  async find(known: string): Promise<Message | undefined> {
+  /** Returns a message that is stored, pending or failed. It may have expired, or with `byEstimate`, probably. */
+  async find(known: string, byEstimate = true): Promise<Message | undefined> {
     const id = this.#chain.reduce((name, owner) => currentName(owner.snapshot, name), known)
     const found = await locate(this.history, id)
     if (found?.row.kind !== 'message') return (await this.#unsentMessages()).find(message => message.row.id === id)
     const { owner, row } = found
-    return this.#withUnsent({ owner, row: owner.isOverdue(row) ? { ...row, erased: 'expired' } : row })
+    return this.#withUnsent({ owner, row: byEstimate && owner.isOverdue(row) ? { ...row, erased: 'expired' } : row })
   }
 
   async entryOf(message: Message): Promise<MessageEntry> {

@@ -22,6 +22,7 @@ import {
 import { LONG } from '../support/cluster.js'
 import { forgeJoin } from '../support/mls.js'
 import { Network } from '../support/network.js'
+import { showsMessages } from '../support/timeline.js'
 import { Clock } from './clock.js'
 import { Browser } from './tabs.js'
 
@@ -449,4 +450,20 @@ test('a successor has the members of an invitation whose signer was still being 
   unreachable.delete(alice.did)
   await bob.conversation(id).send('hello')
   assert.equal(bob.conversation(id).info.unconfirmed, undefined)
+})
+
+test('a message that only a clock ahead has hidden can be deleted, also offline', async t => {
+  const network = new Network()
+  const { aliceChat, bobChat } = await pair(t, { fetch: network.fetch })
+  const id = await aliceChat.post({ text: 'regret', expiresIn: 3600 })
+  await showsMessages(bobChat, 'regret')
+  network.cut()
+  const now = Date.now
+  const ahead = t.mock.method(Date, 'now', () => now() + 7_200_000)
+  const deleted = aliceChat.delete(id)
+  await aliceChat.entry(id) // It waits for the server's time as long as the deletion does.
+  ahead.mock.restore()
+  network.mend()
+  await deleted
+  await showsMessages(bobChat, '(deleted)')
 })
