@@ -60,6 +60,8 @@ type Notice struct {
 	CreatedAt time.Time // set by the store
 	// PassedOnBy is the caller, if it stores a lost deletion again for Sender. Reads leave it empty.
 	PassedOnBy string
+	// StampedAt is when such a deletion was first stored. Those who have left since then get it too.
+	StampedAt time.Time
 }
 
 // Caller returns who must be a member or a former member to store the notice.

@@ -72,7 +72,7 @@ func (rt *Router) passOnNotice(r *request, convo string, in *putNoticeInput) err
 		return err
 	}
 	n := persistence.Notice{Sender: in.Sender, Data: in.Notice, PassedOnBy: r.caller}
-	if n.Admin, err = stamper.check(in.Stamp, n, rt.now()); err != nil {
+	if n, err = stamper.check(in.Stamp, n, rt.now()); err != nil {
 		return err
 	}
 	_, err = rt.config.Store.PutNotice(r.ctx, convo, conversation.NoticeDeletion, n)

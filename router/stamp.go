@@ -39,15 +39,16 @@ func (s stamper) stamp(n persistence.Notice) []byte {
 	return append(head, s.mac(head, n)...)
 }
 
-// check verifies the stamp for the sender and data of n, and returns whether that sender was an admin.
-func (s stamper) check(stamp []byte, n persistence.Notice, now time.Time) (admin bool, err error) {
+// check verifies the stamp for the sender and data of n, and returns n with the stamp's role and time.
+func (s stamper) check(stamp []byte, n persistence.Notice, now time.Time) (persistence.Notice, error) {
 	if len(stamp) < stampMACAt || !hmac.Equal(stamp[stampMACAt:], s.mac(stamp[:stampMACAt], n)) {
-		return false, errBadStamp
+		return n, errBadStamp
 	}
-	if now.Sub(time.Unix(int64(binary.BigEndian.Uint64(stamp)), 0)) > conversation.DeletionNoticeLife {
-		return false, errBadStamp
+	n.Admin, n.StampedAt = stamp[stampAdminAt] == 1, time.Unix(int64(binary.BigEndian.Uint64(stamp)), 0)
+	if now.Sub(n.StampedAt) > conversation.DeletionNoticeLife {
+		return n, errBadStamp
 	}
-	return stamp[stampAdminAt] == 1, nil
+	return n, nil
 }
 
 func (s stamper) mac(head []byte, n persistence.Notice) []byte {

@@ -20,7 +20,8 @@ FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did =
 WITH stored AS (
 	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
 	SELECT c.id, @kind::text, @id::text, @sender::text, @account::text, @admin::boolean,
-		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
+		least(CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
+			(SELECT min(catbird_left_seq) FROM members WHERE @passed_on::boolean AND convo_id = c.id AND left_at >= @stamped_at::timestamptz)),
 		@data::bytea, clock_timestamp(), @late::boolean, @passed_on::boolean
 	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo
 	ON CONFLICT DO NOTHING RETURNING late
@@ -68,6 +69,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 	args := pgx.NamedArgs{
 		"convo": convo, "kind": string(kind), "id": n.ID(), "sender": n.Sender, "account": conversation.Account(n.Sender),
 		"admin": n.Admin, "data": n.Data, "kept": conversation.MaxTimerNotices, "caller": n.Caller(), "passed_on": n.PassedOnBy != "",
+		"stamped_at": n.StampedAt,
 	}
 	err = s.transaction(ctx, "store a notice", func(ctx context.Context, conn *pgx.Conn) error {
 		var found []noticeSender

@@ -16,7 +16,10 @@ const (
 		FROM conversations WHERE id = ?1`
 
 	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
-		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late, @passed_on) ON CONFLICT DO NOTHING RETURNING late`
+		VALUES (@convo, @kind, @id, @sender, @account, @admin,
+			coalesce((SELECT min(catbird_left_seq) FROM members
+				WHERE @passed_on AND convo_id = @convo AND left_at >= @stamped_at AND catbird_left_seq < @seq), @seq),
+			@data, @now, @late, @passed_on) ON CONFLICT DO NOTHING RETURNING late`
 
 	trimTimers = `DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
 		WHERE account = ?2 AND convo_id = ?1 AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET ?3)`
@@ -46,7 +49,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 		}
 		isNew, err := c.row(insertNotice, sql.Named("convo", convo), sql.Named("kind", string(kind)), sql.Named("id", n.ID()),
 			sql.Named("sender", n.Sender), sql.Named("account", account), sql.Named("admin", n.Admin), sql.Named("passed_on", n.PassedOnBy != ""),
-			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), namedNow()).found(&late)
+			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), sql.Named("stamped_at", micros(n.StampedAt)), namedNow()).found(&late)
 		switch {
 		case err != nil || !isNew:
 			return err

@@ -15,6 +15,7 @@ var noticeTests = []test{
 	{name: "NoticesAreForMembers", run: noticesAreForMembers},
 	{name: "LateDeletionsAreAnnounced", run: lateDeletionsAreAnnounced},
 	{name: "LostDeletionsArePassedOn", run: lostDeletionsArePassedOn},
+	{name: "LostDeletionsReachWhoHasLeftSince", run: lostDeletionsReachWhoHasLeftSince},
 	{name: "NoticesComeInPages", run: noticesComeInPages},
 	{name: "NoticesOutlastTheirSender", run: noticesOutlastTheirSender},
 	{name: "DeletionNoticesLastAYear", ownStore: true, run: deletionNoticesLastAYear},
@@ -130,6 +131,20 @@ func lostDeletionsArePassedOn(_ *testing.T, f *fixture) {
 	key, err := f.Store.StampKey(f.ctx)
 	f.ok(err, "read the key")
 	equal(f, len(key), 32, "size of the key")
+}
+
+func lostDeletionsReachWhoHasLeftSince(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
+	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
+	for data, offset := range map[string]time.Duration{"before": -time.Hour, "after": time.Hour} {
+		n := persistence.Notice{Sender: alice, Data: []byte(data), PassedOnBy: alice, StampedAt: time.Now().Add(offset)}
+		_, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, n)
+		f.ok(err, "pass on a deletion")
+	}
+	equal(f, f.notices(convo, deletionNotice, alice), "after before", "notices for a member")
+	equal(f, f.notices(convo, deletionNotice, bob), "before", "notices for a former member")
 }
 
 func noticesComeInPages(_ *testing.T, f *fixture) {

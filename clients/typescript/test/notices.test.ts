@@ -79,6 +79,24 @@ for (const protection of ['preferred', 'off'] as const) {
   })
 }
 
+for (const protection of ['preferred', 'off'] as const) {
+  test(`a deletion in a successor outlasts the erasure of its admin, with protection ${protection}`, async t => {
+    const { alice, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t, 'bob', protection)
+    await (await aliceChat.replace()).delete(target)
+    await erase(alice)
+    await expectDeleted((await returns()).conversation(id))
+  })
+}
+
+test('the deletion of a former member reaches a device whose account was removed afterwards', async t => {
+  const { bob, carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  await aliceChat.remove(bob.did)
+  await reaches(bob, id, 'removed')
+  await bobChat.delete(target)
+  await aliceChat.remove(carol.did)
+  await expectDeleted((await returns()).conversation(id))
+})
+
 test('a deletion counts if its admin has left since', async t => {
   const { aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t)
   await aliceChat.delete(target)

@@ -129,6 +129,64 @@ const scenarios: Record<string, Scenario> = {
     await expectDeleted(undefined, '(deleted)')
   },
 
+  async *'only the author has seen it, who was removed before'(t) {
+    const { alice, bob, dave, aliceChat, daveChat, id, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    await daveChat.remove(alice.did)
+    await Promise.all([reaches(alice, id, 'removed'), bob.close(), dave.close()])
+    yield
+    await aliceChat.delete(target)
+    await seenBy(aliceChat)
+    yield
+    await open(t, alice.options)
+    await expectDeleted(undefined, '(deleted)')
+  },
+
+  async *'it was made in a successor that is lost'(t) {
+    const { alice, daveChat, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    yield
+    const successor = await daveChat.replace()
+    await (await joined(alice, successor.id)).delete(target)
+    await seenBy(successor)
+    yield
+    await open(t, alice.options)
+    await expectDeleted(undefined, '(deleted)')
+  },
+
+  async *'only a backup of the witness is left'(t) {
+    const { bob, aliceChat, bobChat, id, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    yield
+    await aliceChat.delete(target)
+    await showsMessages(bobChat, 'kept', '(deleted)')
+    const restore = await backUp(bob)
+    await seenBy(bobChat)
+    yield
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+    await joined(phone, id)
+    await restore(phone)
+    await expectDeleted(undefined, '(deleted)')
+  },
+
+  async *'the reader is removed before the witness returns'(t) {
+    const { bob, carol, dave, aliceChat, bobChat, id, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    yield
+    await dave.close()
+    await aliceChat.delete(target)
+    await seenBy(bobChat)
+    yield
+    const chat = (await open(t, dave.options)).conversation(id)
+    await chat.remove(carol.did)
+    await chat.post('later')
+    const removed = await reopenUntil(t, carol, 'getNotices')
+    await reaches(removed, id, 'removed')
+    await removed.close()
+    await reopenUntil(t, bob, 'putNotice')
+    await expectDeleted(undefined, '(deleted)')
+  },
+
   async *'the message is repeated after the notice'(t) {
     const { alice, bob, carol, bobChat, daveChat, id, write, seenBy, expectDeleted } = await group(t, { unread: true })
     yield
@@ -230,6 +288,24 @@ for (const protection of ['preferred', 'off'] as const) {
     await eraseAgain(dave, back, id)
     await back.conversation(id).post('reviewed')
     await open(t, bob.options)
+    await expectDeleted(back, '(deleted)', 'reviewed')
+  }
+}
+
+for (const first of ['admin', 'witness']) {
+  scenarios[`the appointment of its admin is lost too, and the ${first} returns first`] = async function* (t) {
+    const { alice, bob, carol, dave, aliceChat, bobChat, daveChat, id, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    yield
+    await daveChat.appoint(bob.did)
+    await until(bob, 'change', () => bobChat.info.admins.includes(bob.did))
+    await bobChat.delete(target)
+    await seenBy(aliceChat)
+    yield
+    await reopenUntil(t, first === 'admin' ? bob : alice, 'putNotice')
+    const back = await reopenUntil(t, carol, 'getNotices')
+    await back.conversation(id).post('reviewed')
+    await open(t, dave.options)
     await expectDeleted(back, '(deleted)', 'reviewed')
   }
 }

@@ -1,6 +1,7 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
 import type { FileRef } from '../files/ref.js'
 import type { ArchivedConversation, Covered, Gap } from '../model/types.js'
+import { MAX_STAMPED_BYTES, type Stamped } from '../protection/notice.js'
 import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'
 import { damaged } from './format.js'
@@ -81,7 +82,14 @@ function toMessage(value: unknown): Archived {
     typed: flag(fields.typed),
     byAdmin: flag(fields.byAdmin),
     missedBy: optional(fields.missedBy, dids => list(dids, short)),
+    stamped: optional(fields.stamped, toStamped),
   }
+}
+
+function toStamped(value: unknown): Stamped {
+  const fields = fieldsOf(value)
+  const [notice, stamp] = [bytes(fields.notice), bytes(fields.stamp)]
+  return notice.length + stamp.length <= MAX_STAMPED_BYTES ? { notice, stamp } : refuse('a notice')
 }
 
 /** Checks a decoded frame. It returns undefined for a kind that a later version has added. */

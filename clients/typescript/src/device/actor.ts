@@ -8,13 +8,14 @@ import { encodeProfile, withHash } from '../protection/profile.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import { noteImported } from '../state/coverage.js'
 import { forgetLacked } from '../state/delivery.js'
-import { noteImport } from '../state/missed.js'
+import { importStamps, noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
 import { shownProfile } from '../state/profiles.js'
 import type { Remnant } from '../state/remnant.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { State, type StateView } from '../state/state.js'
+import type { Archived } from '../timeline/types.js'
 import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
 import { heldKeysOf } from '../trust/holds.js'
 import { Worker, type Host } from './worker.js'
@@ -216,6 +217,11 @@ export class Actor {
   /** Closes the gaps that an archive has filled, and takes over its own. */
   async noteImported(covers: Covered[], gaps: ArchivedConversation['gaps'] = []): Promise<void> {
     if (covers.length + gaps.length > 0) await this.#ensure(current => noteImported(current, covers, gaps))
+  }
+
+  /** Keeps the stamps of an archive's deletions, to pass them on after a restore. */
+  keepStamps(messages: Archived[]): Promise<void> {
+    return this.#ensure(current => importStamps(current, messages))
   }
 
   skipSendAgain(): Promise<void> {

@@ -96,8 +96,8 @@ export class Actors implements Host {
     await this.get(convoId).reportLoss(loss)
   }
 
-  snapshotOf(convoId: string) {
-    return this.find(convoId)?.state.current
+  stateOf(convoId: string) {
+    return this.find(convoId)?.state
   }
 
   /** Adds a conversation from an archive, or completes a removed one. */

@@ -111,6 +111,7 @@ export class Listing {
       cursor = page.cursor
     } while (cursor)
     for (const id of unlisted) this.actors.find(id)?.checkMembers()
+    for (const actor of this.actors.all()) if (actor.state.current.info.status === 'removed') actor.wake()
     this.#hasListed = true
     this.#listed.resolve()
   }

@@ -18,7 +18,7 @@ import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
-import { moveOn, movesOn, replace } from '../send/replacement.js'
+import { moveBack, moveOn, movesOn, replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -27,9 +27,9 @@ import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
-import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
+import type { Outgoing, Queued } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
-import type { State } from '../state/state.js'
+import type { State, StateView } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
@@ -56,7 +56,7 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
-  snapshotOf(convoId: string): Snapshot | undefined
+  stateOf(convoId: string): StateView | undefined
 }
 
 /**
@@ -106,7 +106,7 @@ export class Worker {
   ) {
     const context = (this.context = taskContext(device, state))
     const trust = (this.#trust = new Trust(device, state, task))
-    const predecessor = new Predecessor(context, id => host.snapshotOf(id))
+    const predecessor = new Predecessor(context, id => host.stateOf(id)?.current)
     const starts = (this.starts = new Starts(context, state, trust, task, predecessor))
     const guard = (this.guard = new Guard(context, state, trust, starts, task))
     const noteChange = (change: Change) => guard.noteChange(change)
@@ -124,7 +124,7 @@ export class Worker {
       holds,
       stamps,
       task,
-      id => host.snapshotOf(id)?.timers,
+      id => host.stateOf(id)?.current.timers,
     ))
     const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures, notices)
     const log = (this.log = new Log(context, state, entries, holds))
@@ -404,7 +404,12 @@ export class Worker {
     this.#checkReplacement = false
     const view = conversations.find(({ id }) => id === this.state.id)
     if (!view || view.replacedBy) return
-    await this.state.ensure(membership.notReplaced(this.state.current))
+    const { context, state } = this
+    const deletions = await moveBack(context, state, id => this.host.stateOf(id))
+    await state.ensure(
+      membership.notReplaced(state.current),
+      deletions.length > 0 && queue.repeat(state.current, deletions, 'last'),
+    )
   }
 
   /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */

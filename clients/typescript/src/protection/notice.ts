@@ -6,7 +6,7 @@ import type { Setting } from '../model/types.js'
 
 const VERSION = 1
 const ID_BYTES = 32
-const MAX_STAMPED_BYTES = 1024
+export const MAX_STAMPED_BYTES = 1024
 
 export type Notice = { kind: 'deletion'; target: string } | ({ kind: 'timer' } & Setting)
 

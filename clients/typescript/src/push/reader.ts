@@ -35,7 +35,7 @@ const RETRY = Symbol()
 const MAX_PREDECESSORS = 8
 
 const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notification must not change a conversation'))
-const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined, snapshotOf: () => undefined }
+const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined, stateOf: () => undefined }
 
 /**
  * Finds one message with the same code that the app uses to read the log, but on a view of the store.

@@ -8,18 +8,29 @@ import { ignore } from '../base/errors.js'
 import { composeDeletion } from '../content/compose.js'
 import { contentId, roomUri } from '../content/mimi.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { adminsIn } from '../protection/grants.js'
 import { openNotice, type Notice, type Opened, type Stamped } from '../protection/notice.js'
 import { listedIn } from '../state/info.js'
-import { mayHaveHistory, noteLateDeletion, reviewed, timersRead, wasAdminFor, type Missed } from '../state/missed.js'
+import {
+  adminsFor,
+  mayHaveHistory,
+  mayHaveMissed,
+  noteLateDeletion,
+  NOTICE_LIFE_MS,
+  noticeKey,
+  reviewed,
+  timersRead,
+  unwatch,
+  watch,
+  type Missed,
+} from '../state/missed.js'
 import type { Item, Queued } from '../state/snapshot.js'
-import { basisOf, isNeverPlain, isUndecided } from '../state/standing.js'
+import { isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
 import type { Holds } from '../trust/holds.js'
 import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
-import { noticeKey, type Stamps } from './stamps.js'
+import type { Stamps } from './stamps.js'
 
 const MAX_PAGES = 1000
 const MAX_READ_TIMERS = 200
@@ -32,6 +43,8 @@ export class Notices {
   #listed?: { timerAt?: string }
   /** The value of api.interruptions at which the timers were last read. */
   #timersReadAt = -1
+  /** The value of api.interruptions at which a conversation that has ended was last reviewed. */
+  #watchedAt = -1
   /** Whether the server lacks the current timer, as in a successor or after a restore. */
   #mustPublish = false
   /** A review that could not finish, and until when it rests. */
@@ -64,6 +77,7 @@ export class Notices {
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()
     await this.#storeDeletion({ by: context.signer, createdAt, stamped }, target, false)
+    await state.update(unwatch()) // A restore may lose it.
     return true
   }
 
@@ -82,6 +96,7 @@ export class Notices {
   /** Applies what the device has missed. Call it after reading the log, which usually has it. */
   async review(): Promise<void> {
     const { state } = this
+    await this.#watchEnded()
     const { missed, info } = state.current
     if (info.status === 'joining' || state.current.locked) return
     await this.readTimers()
@@ -98,6 +113,22 @@ export class Notices {
     const wait = isDecided ? MAX_RETRY_MS : backoff(failures + 3, MAX_RETRY_MS)
     this.#postponed = { missed, held, failures, until: performance.now() + wait }
     this.task.wakeWithin(wait + 1)
+  }
+
+  /** Makes a former member read the notices after it has connected, because the server announces nothing to it. */
+  async #watchEnded(): Promise<void> {
+    const { context, state } = this
+    const [{ info, watched }, now] = [state.current, state.now()]
+    if (info.status !== 'removed') return state.ensure(watched && unwatch())
+    if (!mayHaveHistory(state.current) || !context.online || this.#watchedAt === context.api.interruptions) return
+    const { since, next } = watched ?? { since: now, next: now }
+    if (next - since > NOTICE_LIFE_MS) return
+    if (now < next) {
+      this.task.wakeWithin(Math.min(next - now, MAX_RETRY_MS))
+      return
+    }
+    this.#watchedAt = context.api.interruptions
+    await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
   }
 
   /** The signers of an invitation must not be looked up. */
@@ -161,10 +192,9 @@ export class Notices {
   async #applyDeletions(missed: Missed): Promise<boolean> {
     const { context, state } = this
     let isDecided = true
-    const kept = await this.stamps.kept()
-    const lost = new Set(kept.map(({ key }) => key))
+    const lost = new Map((await this.stamps.kept()).map(stamp => [noticeKey(stamp), stamp]))
     for await (const page of this.#pages('deletion')) {
-      for (const { by, stamped } of page) lost.delete(noticeKey(by.did, stamped.notice))
+      for (const { by, stamped } of page) lost.delete(noticeKey({ sender: by.did, ...stamped }))
       const targets = page.map(({ notice }) => (notice.kind === 'deletion' ? notice.target : ''))
       const found = await context.wait(async () => state.watcher?.findDeletable(targets))
       for (const [i, entry] of page.entries()) {
@@ -174,7 +204,7 @@ export class Notices {
         if (message && allowed) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
       }
     }
-    return (await this.stamps.passOn(kept.filter(({ key }) => lost.has(key)))) && isDecided
+    return (await this.stamps.passOn([...lost.values()])) && isDecided
   }
 
   /**
@@ -186,9 +216,9 @@ export class Notices {
     const isAuthor = by.did === message.sender
     const isAdmin = admin === true && current.info.directWith === undefined && !current.info.direct
     if ((!isAuthor && !isAdmin) || !(await isSigned())) return false
-    const proven = [...missed.admins, ...adminsIn(basisOf(current, this.context.signer.did))]
-    const hasRole =
-      isAuthor || !isNeverPlain(current) || proven.includes(by.did) || wasAdminFor(current, by.did, message.position)
+    const admins = adminsFor(current, this.context.signer.did, message.position)
+    const proven = [...missed.admins, ...admins, ...(message.earlierAdmins ?? [])]
+    const hasRole = isAuthor || !isNeverPlain(current) || proven.includes(by.did)
     const isPast = (missed.imported === true && message.imported) || (hasRole && !listedIn(current).includes(by.did))
     if (message.typed && isPast) return true
     const isGenuine = hasRole && (await this.#isGenuine(by))

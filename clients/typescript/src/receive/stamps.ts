@@ -1,20 +1,12 @@
 // Each deletion carries its notice and the server's stamp, so that any reader can store the notice again after a
 // restore. See docs/protocol.md.
 import { MAX_ATTEMPTS } from '../api/api.js'
-import { toBase64 } from '../base/bytes.js'
 import { hasCode, ignore } from '../base/errors.js'
 import type { Stamped } from '../protection/notice.js'
-import { forgetStamped } from '../state/missed.js'
+import { forgetStamps, NOTICE_LIFE_MS, type Stamp } from '../state/missed.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
-
-const NOTICE_LIFE_MS = 366 * 86_400_000
-
-/** A notice that the device keeps with the message at `position`. */
-export type Kept = Stamped & { sender: string; position: number; key: string }
-
-export const noticeKey = (sender: string, notice: Uint8Array) => `${sender} ${toBase64(notice)}`
 
 export class Stamps {
   /** The notice that request() has stored, and the value of api.interruptions before that. */
@@ -37,6 +29,13 @@ export class Stamps {
     return stamped
   }
 
+  /** Stores the notice of a deletion that is repeated. A new stamp would have today's role and members. */
+  async repeat(position: number): Promise<Stamped | undefined> {
+    const first = await this.#at(position)
+    await this.passOn(first)
+    return this.state.current.stamped?.includes(position) ? first[0] : undefined
+  }
+
   /** Stores the notice of a deletion that is about to be sent, unless the server still has it. */
   async ensureStored(target: string): Promise<void> {
     const { context, state } = this
@@ -45,23 +44,21 @@ export class Stamps {
   }
 
   /** Returns the notices that the server should have, and forgets those that have expired. */
-  async kept(): Promise<Kept[]> {
+  async kept(): Promise<Stamp[]> {
     const { state } = this
-    const [kept, expired]: [Kept[], number[]] = [[], []]
-    for (const position of state.current.stamped ?? []) {
-      const { sender, stamped, createdAt } = await state.readMessage(position)
-      if (!stamped || state.now() - Date.parse(createdAt) > NOTICE_LIFE_MS) expired.push(position)
-      else kept.push({ ...stamped, sender, position, key: noticeKey(sender, stamped.notice) })
-    }
-    await state.ensure(forgetStamped(state.current, expired))
-    return kept
+    const all = [...(state.current.importedStamps ?? [])]
+    for (const position of state.current.stamped ?? []) all.push(...(await this.#at(position)))
+    const hasExpired = ({ createdAt }: Stamp) => state.now() - Date.parse(createdAt) > NOTICE_LIFE_MS
+    await state.ensure(forgetStamps(state.current, all.filter(hasExpired)))
+    return all.filter(stamp => !hasExpired(stamp))
   }
 
   /** Stores notices again that the server has lost. Returns false if it has no room for them. */
-  async passOn(lost: Kept[]): Promise<boolean> {
+  async passOn(lost: Stamp[]): Promise<boolean> {
     const { context, state } = this
     if (!context.api.session.features.includes('notices')) return true
-    for (const { sender, notice, stamp, position } of lost) {
+    for (const kept of lost) {
+      const { sender, notice, stamp } = kept
       const input = {
         convoId: state.id,
         kind: 'deletion',
@@ -75,9 +72,14 @@ export class Stamps {
         if (hasCode(error, ...NO_ACCESS)) return true // Joining again causes the next review.
         if (hasCode(error, 'QuotaExceeded')) return false
         if (!hasCode(error, 'NotAuthorized', 'InvalidRequest', 'MessageTooLarge')) throw error
-        await state.ensure(forgetStamped(state.current, [position]))
+        await state.ensure(forgetStamps(state.current, [kept]))
       }
     }
     return true
+  }
+
+  async #at(position: number): Promise<Stamp[]> {
+    const { sender, stamped, createdAt } = await this.state.readMessage(position)
+    return stamped ? [{ ...stamped, sender, createdAt, position }] : []
   }
 }

@@ -1,6 +1,6 @@
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
-import { compose } from '../content/compose.js'
+import { compose, composeDeletion } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
@@ -10,7 +10,7 @@ import { marksOf } from '../receive/erasures.js'
 import { lacksProfile, profileHashIn } from '../state/profiles.js'
 import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
-import type { State } from '../state/state.js'
+import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import * as membership from '../state/membership.js'
 
@@ -81,6 +81,31 @@ export async function movesOn(context: TaskContext, { watcher }: State, change: 
   const { kind, target = '' } = meaningOf({ data: change.data, typed: true, createdAt: '' }, 0)
   if (kind === 'edit') return (await context.wait(async () => watcher?.has(target))) === true
   return kind === 'deletion' || kind === 'timer'
+}
+
+/** Returns this device's deletions in the successors that concern this conversation, which a restore has unlinked. */
+export async function moveBack(
+  { signer }: TaskContext,
+  state: State,
+  stateOf: (convoId: string) => StateView | undefined,
+): Promise<Queued[]> {
+  const changes: Queued[] = []
+  const seen = new Set<StateView>([state])
+  let next = stateOf(state.current.info.replacedBy ?? '')
+  for (; next && !seen.has(next); next = stateOf(next.current.info.replacedBy ?? next.current.successor ?? '')) {
+    seen.add(next)
+    for (const position of next.current.stamped ?? []) {
+      const { sending: { deletes, erasesElsewhere = [] } = {}, createdAt } = await next.readMessage(position)
+      if (deletes === undefined || erasesElsewhere.every(({ convoId }) => convoId !== state.id)) continue
+      const deletion = composeDeletion(
+        { did: signer.did, convoId: state.id },
+        { replaces: deletes },
+        { erasesElsewhere },
+      )
+      changes.push({ kind: 'send', id: randomId(), key: randomId(), lostAt: createdAt, ...deletion })
+    }
+  }
+  return changes
 }
 
 /** Sends such a change in the successor. Sending it twice does no harm. */

@@ -364,7 +364,9 @@ export class Requests {
     again?: { position: number; header: Uint8Array },
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
-    const stamped = sending?.deletes === undefined ? undefined : await this.parts.stamps.request(sending.deletes)
+    const { stamps } = this.parts
+    const first = change.kind === 'resend' && sending?.deletes ? await stamps.repeat(change.position) : undefined
+    const stamped = first ?? (sending?.deletes === undefined ? undefined : await stamps.request(sending.deletes))
     // The user may have removed somebody during that request.
     if (sending?.deletes !== undefined && this.parts.guard.objection('message')) return
     if (!this.parts.outbox.find(key)) return // The user has deleted it in the meantime.

@@ -25,6 +25,7 @@ const LARGE = [
   'closedGaps',
   'timers',
   'stamped',
+  'importedStamps',
   'formerAdmins',
   'listed',
   'knownMembers',

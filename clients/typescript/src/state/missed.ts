@@ -1,13 +1,23 @@
 // Records that the device may have missed a deletion or a timer, so that it reads the notices.
+import { toBase64 } from '../base/bytes.js'
 import { minus, union } from '../protection/extension.js'
 import { adminsIn, standingOf } from '../protection/grants.js'
+import type { Stamped } from '../protection/notice.js'
 import { listedIn } from './info.js'
 import { patchNoted, type Fields, type Patch } from './patch.js'
-import type { Snapshot } from './snapshot.js'
-import { basisOf } from './standing.js'
+import type { Item, Snapshot } from './snapshot.js'
+import { basisOf, isNeverPlain } from './standing.js'
 
+const DAY_MS = 86_400_000
+export const NOTICE_LIFE_MS = 366 * DAY_MS
 const MAX_STAMPED = 10_000
+const MAX_IMPORTED_STAMPS = 1000
 const MAX_FORMER_ADMINS = 100
+
+/** A notice that the device can pass on. With `position`, a stored message has it. */
+export type Stamp = Stamped & { sender: string; createdAt: string; position?: number }
+
+export const noticeKey = ({ sender, notice }: Pick<Stamp, 'sender' | 'notice'>) => `${sender} ${toBase64(notice)}`
 
 export interface Missed {
   /** The accounts that were admins at some time since then, with proof. */
@@ -34,10 +44,33 @@ export const noteLateDeletion = (before: Snapshot, self: string, lateDeletionAt?
 export const noteStamped = ({ stamped = [] }: Snapshot, position: number): Patch =>
   patchNoted({ stamped: [...stamped, position].slice(-MAX_STAMPED) })
 
-export function forgetStamped({ stamped = [] }: Snapshot, positions: number[]): Patch {
-  const gone = new Set(positions)
-  return gone.size > 0 ? patchNoted({ stamped: stamped.filter(position => !gone.has(position)) }) : []
+export function importStamps(
+  { importedStamps = [] }: Snapshot,
+  messages: Pick<Item, 'sender' | 'createdAt' | 'stamped'>[],
+): Patch {
+  const added = messages.flatMap(({ sender, createdAt, stamped }) =>
+    stamped ? [{ ...stamped, sender, createdAt }] : [],
+  )
+  if (added.length === 0) return []
+  const all = [...new Map([...importedStamps, ...added].map(stamp => [noticeKey(stamp), stamp])).values()]
+  all.sort((a, b) => Date.parse(a.createdAt) - Date.parse(b.createdAt))
+  return patchNoted({ importedStamps: all.slice(-MAX_IMPORTED_STAMPS) })
 }
+
+export function forgetStamps({ stamped, importedStamps }: Snapshot, stamps: Stamp[]): Patch {
+  if (stamps.length === 0) return []
+  const gone = new Set(stamps.map(stamp => stamp.position ?? stamp))
+  return patchNoted({
+    stamped: stamped?.filter(position => !gone.has(position)),
+    importedStamps: importedStamps?.filter(stamp => !gone.has(stamp)),
+  })
+}
+
+/** A former member reads the notices ever more rarely, but at least daily. */
+export const watch = (since: number, now: number): Patch =>
+  patchNoted({ watched: { since, next: now + Math.min(now - since, DAY_MS) } })
+
+export const unwatch = (): Patch => patchNoted({ watched: undefined })
 
 export const reviewed = (): Patch => patchNoted({ missed: undefined })
 
@@ -55,7 +88,14 @@ export function missedAfter(before: Snapshot, patch: Fields, self: string): Miss
   const { members, replaces } = patch.info ?? {}
   const adminHasLeft = members !== listedIn(before) && before.info.admins.some(did => members?.includes(did) === false)
   const hasJoined = !before.group && patch.group !== undefined
+  // A deletion can be passed on before the appointment of its admin is repeated.
+  const adminHasCome =
+    before.lateDeletionAt !== undefined &&
+    patch.rosterLog !== undefined &&
+    minus(adminsIn(basisOf({ ...before, rosterLog: patch.rosterLog }, self)), adminsIn(basisOf(before, self))).length >
+      0
   const isDoubtful =
+    adminHasCome ||
     (patch.missing ?? []).some(({ reason }) => reason !== 'newDevice') ||
     (replaces !== undefined && replaces !== before.info.replaces) ||
     ((adminHasLeft || hasJoined) && mayHaveHistory(before))
@@ -69,12 +109,17 @@ export function missedAfter(before: Snapshot, patch: Fields, self: string): Miss
 export function formerAdminsAfter(before: Snapshot, next: Snapshot, self: string): Snapshot['formerAdmins'] {
   const { formerAdmins, missed } = before
   const [was, is] = [basisOf(before, self), basisOf(next, self)]
-  const ended = was === is && !missed ? [] : minus(union(adminsIn(was), missed?.admins ?? []), adminsIn(is))
+  // A plain conversation has only the server's word, which must not outlast an upgrade.
+  if (isNeverPlain(next) && !isNeverPlain(before)) return undefined
+  const proven = was === is && !missed ? [] : minus(union(adminsIn(was), missed?.admins ?? []), adminsIn(is))
+  const ended = isNeverPlain(next) ? proven : minus(before.info.admins, next.info.admins)
   if (ended.length === 0) return formerAdmins
   const others = formerAdmins?.filter(([did]) => !ended.includes(did)) ?? []
   return [...others, ...ended.map((did): [string, number] => [did, next.info.messageCount])].slice(-MAX_FORMER_ADMINS)
 }
 
-/** Reports whether the account was still an admin when the device had the message at this position. */
-export const wasAdminFor = ({ formerAdmins = [] }: Snapshot, did: string, position = -1) =>
-  formerAdmins.some(([admin, end]) => admin === did && position < end)
+/** Returns the accounts that are admins, or still were when the device had the message at this position. */
+export const adminsFor = (snapshot: Snapshot, self: string, position = -1): string[] => [
+  ...adminsIn(basisOf(snapshot, self)),
+  ...(snapshot.formerAdmins ?? []).flatMap(([did, end]) => (position < end ? [did] : [])),
+]

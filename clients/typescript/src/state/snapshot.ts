@@ -11,7 +11,7 @@ import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
 import type { Heard, Hole } from './heard.js'
 import type { Rename } from './renames.js'
-import type { Missed } from './missed.js'
+import type { Missed, Stamp } from './missed.js'
 import type { Timer } from './timers.js'
 import type { Deletion, Trail } from './trail.js'
 
@@ -187,10 +187,14 @@ export interface Noted {
   lateDeletionAt?: string
   /** Set while the device may lack a deletion or a timer. */
   missed?: Missed
+  /** Since when the device has read the notices as a former member, and when it does that next. */
+  watched?: { since: number; next: number }
   hasImports?: true
   /** The positions of the latest messages that have `stamped`. */
   stamped?: readonly number[]
-  /** The accounts that were admins, with proof, and the messageCount up to which they were. */
+  /** The latest ones that archives have brought. */
+  importedStamps?: readonly Stamp[]
+  /** The accounts that were admins, with proof if the conversation has any, and the messageCount up to which they were. */
   formerAdmins?: readonly [did: string, position: number][]
 }
 

@@ -27,7 +27,14 @@ const HISTORY_PAGE = 100
 const HISTORY_PAGE_BYTES = 16 << 20
 
 /** A message or a reaction that still has its content. It has no `position` if it is imported or in a predecessor. */
-export type Deletable = { sender: string; typed: boolean; imported: boolean; position?: number }
+export type Deletable = {
+  sender: string
+  typed: boolean
+  imported: boolean
+  position?: number
+  /** For a message of a predecessor, the admins there. The device may never have seen them in the successor. */
+  earlierAdmins?: string[]
+}
 
 /** Follows what a State writes. */
 export interface Watcher {
@@ -170,7 +177,7 @@ export class State {
       : undefined
     const info = { ...next.info, ...derived }
     const unlike = derived ? listed.join() !== info.members.join() : before.listed !== undefined
-    const formerAdmins = formerAdminsAfter(before, next, this.context.signer.did)
+    const formerAdmins = formerAdminsAfter(before, { ...next, info }, this.context.signer.did)
     const snapshot = (this.#current = { ...next, info, formerAdmins, listed: unlike ? listed : undefined })
     const wasDeferred = this.#deferred
     this.#deferred = false

@@ -14,6 +14,7 @@ import {
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
+import { adminsFor } from '../state/missed.js'
 import type { Item } from '../state/snapshot.js'
 import { holdFiles } from './files.js'
 import type { Deletable } from '../state/state.js'
@@ -154,7 +155,8 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
     if (isLive) {
       const imported = row.source.offset !== undefined
       const position = owner === history && !imported ? row.source.position : undefined
-      all.push({ sender: row.sender, typed, imported, position })
+      const earlierAdmins = owner && owner !== history ? adminsOf(owner, row) : []
+      all.push({ sender: row.sender, typed, imported, position, earlierAdmins })
     } else {
       all.push(row ? undefined : await findEdited(history, id))
     }
@@ -189,10 +191,14 @@ function addCopy(history: History, found: Found, source: Source): void {
   else history.rows.put({ ...found, row: { ...row, copies: [...copies, source] } })
 }
 
+const adminsOf = ({ state, did }: History, row: Row) =>
+  adminsFor(state.current, did, 'source' in row && row.source.offset === undefined ? row.source.position : undefined)
+
 /** Whoever is an admin only in a successor has no say over the messages of a predecessor. */
-function carry(reference: Reference, from: History, to: History): Reference {
+function carry(reference: Reference, from: History, to: History, { row }: Found): Reference {
   if (from === to) return reference
-  const byAdmin = reference.byAdmin && to.state.current.info.admins.includes(reference.sender)
+  const admins = [...to.state.current.info.admins, ...adminsOf(to, row)]
+  const byAdmin = reference.byAdmin && admins.includes(reference.sender)
   return { ...reference, byAdmin, source: { convoId: from.id, ...reference.source } }
 }
 
@@ -207,7 +213,7 @@ export async function locate(history: History, id: string): Promise<(Found & { o
 
 async function refer(history: History, target: string, reference: Reference, fact: Fact): Promise<void> {
   const found = await locate(history, target)
-  if (found) return apply(found.owner, found, carry(reference, history, found.owner))
+  if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))
   const isReceivedEdit = reference.kind === 'edit' && reference.source.offset === undefined
   if (isReceivedEdit && isForEarlierMembers(history, fact.targetSent)) {
     history.erase([reference.source], 'cleared')
@@ -225,7 +231,7 @@ export async function applyAwaited(history: History, id: string, own?: Found): P
     if (awaited?.row.kind !== 'awaited') continue
     for (const reference of awaited.row.references) {
       const found = await history.rows.find(id)
-      if (found) await apply(history, found, carry(reference, from, history))
+      if (found) await apply(history, found, carry(reference, from, history, found))
     }
     if (from === history) history.rows.put({ ...awaited, row: { ...awaited.row, references: [] } })
   }

@@ -14,12 +14,24 @@ const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
 /** Showing or erasing one imported message reads its whole page. */
 const IMPORT_PAGE = { messages: 128, bytes: 128 << 10 }
 
-const archived = ({ seq, createdAt, sender, deviceId, data, id, typed, byAdmin, missedBy }: Archived): Archived => ({
+const archived = ({
+  seq,
+  createdAt,
+  sender,
+  deviceId,
+  data,
+  id,
+  typed,
+  byAdmin,
+  missedBy,
+  stamped,
+}: Archived): Archived => ({
   ...{ seq, createdAt, sender, deviceId, data },
   ...(id !== undefined && { id }),
   ...(typed && { typed }),
   ...(byAdmin && { byAdmin }),
   ...(missedBy && { missedBy }),
+  ...(stamped && { stamped }),
 })
 
 async function isLasting(history: History, item: Item): Promise<boolean> {

@@ -1,6 +1,7 @@
 import type { Composed } from '../content/compose.js'
 import type { ArchivedConversation, Attachment, Custom, Gap } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
+import type { Stamped } from '../protection/notice.js'
 
 /** A message with its edits, reactions and receipts applied. */
 export interface MessageEntry {
@@ -86,6 +87,7 @@ export interface Archived {
   typed?: true
   byAdmin?: true
   missedBy?: string[]
+  stamped?: Stamped
 }
 
 export interface ArchivedPage {
