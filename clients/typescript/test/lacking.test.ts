@@ -147,6 +147,19 @@ test('the gap of a new device closes only as far as an archive fills it', async 
   assert.deepEqual(gapsOf(chat), [])
 })
 
+test('a message that an archive leaves out because it will disappear stays a gap', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.post('one')
+  await aliceChat.post({ text: 'two', expiresIn: 3600 })
+  await aliceChat.post('three')
+  await showsMessages(bobChat, 'one', 'two', 'three')
+  const restore = await backUp(bob)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await restore(phone)
+  await shows(await chat.timeline(), 'one', '[missing]', 'three')
+})
+
 test('a backup that is restored before the device has joined leaves no gap', async t => {
   const { bob, aliceChat, bobChat, id } = await pair(t)
   await aliceChat.post('one')

@@ -16,10 +16,13 @@ function merged(ranges: readonly Covered[]): Covered[] {
   return all.slice(-MAX_RANGES)
 }
 
-/** Returns the parts of the log that the device has read without a gap, or imported. `clearedTo` ends what it has erased. */
-export function coverageOf(snapshot: Snapshot, clearedTo?: number): Covered[] {
+/**
+ * Returns the parts of the log that the device has read without a gap, other than `leftOut`, or imported.
+ * `clearedTo` ends what it has erased.
+ */
+export function coverageOf(snapshot: Snapshot, clearedTo?: number, leftOut: Covered[] = []): Covered[] {
   const { info, seq, anchor, holds, heard, imported = [] } = snapshot
-  const holes = [...info.gaps, ...(heard?.waiting ?? [])].sort((a, b) => a.fromSeq - b.fromSeq)
+  const holes = [...info.gaps, ...(heard?.waiting ?? []), ...leftOut].sort((a, b) => a.fromSeq - b.fromSeq)
   const ranges = clearedTo === undefined ? [...imported] : []
   // Held messages can be anywhere, and so can the gaps that the list has dropped.
   if (holds.length > 0 || seq === 0) return ranges

@@ -42,12 +42,16 @@ async function isLasting(history: History, item: Item): Promise<boolean> {
   return row?.kind !== 'message' || row.expiresAt === undefined
 }
 
-/** The cursor holds the next page of imported messages and the next position. */
-export async function exportPage(history: History, cursor = '0.0'): Promise<ArchivedPage> {
-  if (!/^\d{1,15}\.\d{1,15}$/.test(cursor)) throw new CatbirdError('InvalidRequest', 'the cursor is not from an export')
+/**
+ * The cursor holds the next page of imported messages, the next position, and the first and last seq of the messages
+ * that were left out and have yet to disappear.
+ */
+export async function exportPage(history: History, cursor = '0.0.0.0'): Promise<ArchivedPage> {
+  if (!/^\d{1,15}(\.\d{1,15}){3}$/.test(cursor))
+    throw new CatbirdError('InvalidRequest', 'the cursor is not from an export')
   const { imports, cleared, position: end } = history.rows.progress
   const start = cleared?.position ?? 0
-  let [page = 0, position = 0] = cursor.split('.').map(Number)
+  let [page = 0, position = 0, fromSeq = 0, toSeq = 0] = cursor.split('.').map(Number)
   page = Math.max(page, imports.first)
   position = Math.max(position, start)
   const messages: Archived[] = []
@@ -59,15 +63,17 @@ export async function exportPage(history: History, cursor = '0.0'): Promise<Arch
       seen++
       bytes += item.data.length
       if (await isLasting(history, item)) messages.push(archived(item))
+      else if (!item.erased) [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]
     }
   }
   const total = imports.messages + end - start
-  if (hasMore()) return { messages, total, cursor: `${String(page)}.${String(position)}` }
+  if (hasMore()) return { messages, total, cursor: [page, position, fromSeq, toSeq].join('.') }
   const { snapshot, state, did } = history
   const clearedTo = cleared && (start < end ? (await state.readMessage(start)).seq - 1 : snapshot.seq)
   const profile = shownProfile(state.current, did)
   const gaps = cleared ? snapshot.info.gaps.filter(gap => gap.position > start) : snapshot.info.gaps
-  const closing = { covers: coverageOf(snapshot, clearedTo), gaps, ...(profile?.hash && { profile: profile.bytes }) }
+  const covers = coverageOf(snapshot, clearedTo, toSeq > 0 ? [{ fromSeq, toSeq }] : [])
+  const closing = { covers, gaps, ...(profile?.hash && { profile: profile.bytes }) }
   return { messages, total, closing }
 }
 
