@@ -97,7 +97,7 @@ export class Entries {
     if (patch && (header?.isProposal || (isCommit && !group)))
       patch = [patch, await this.guard.notePublic(message, header)]
     if (!patch) {
-      await this.guard.startInTime()
+      await this.guard.startInTime(message)
       return state.update(dropGroup(state.current), membership.joining())
     }
     await (isCommit ? state.update(read, patch) : state.updateSoon(read, patch))

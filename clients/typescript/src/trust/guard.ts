@@ -222,9 +222,13 @@ export class Guard {
     await this.starts.run(isCaughtUp)
   }
 
-  /** Starts the roster if that is due. Call it before the keys are dropped: after a rejoin, no earlier commit counts. */
-  async startInTime(): Promise<void> {
+  /**
+   * Starts the roster if that is due. Call it before the keys are dropped: after a rejoin, no earlier commit counts.
+   * If `cause` removes the account, the roster would end at once, and the user's acceptance with it.
+   */
+  async startInTime(cause?: Uint8Array): Promise<void> {
     if (!this.trust.mayLookUp || !hasBasis(this.state.current, this.#self) || hasStarted(this.roster)) return
+    if (cause && (await this.#removesAccount(cause))) return
     await this.settle(false)
     for (let waited = 0; this.starts.awaitsLookup && waited <= INVITER_PATIENCE_MS; waited += 250) {
       await this.context.wait(({ lifetime }) => lifetime.sleep(250))
@@ -276,6 +280,12 @@ export class Guard {
       this.#checked = { roster, peers, strangers, isComplete }
     }
     return this.#checked
+  }
+
+  async #removesAccount(commit: Uint8Array): Promise<boolean> {
+    const from = this.state.current.group?.observe?.()
+    const followed = from && (await this.context.engine.follow?.(from, commit).catch(() => undefined))
+    return followed !== undefined && readCharter(followed.after)?.members.includes(this.#self) === false
   }
 
   async #noteStep({ from, to, by, header, profile: bytes }: Step): Promise<Patch> {
