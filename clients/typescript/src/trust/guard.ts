@@ -224,11 +224,12 @@ export class Guard {
 
   /**
    * Starts the roster if that is due. Call it before the keys are dropped: after a rejoin, no earlier commit counts.
-   * If `cause` removes the account, the roster would end at once, and the user's acceptance with it.
+   * If the account has been out of the group since, the user's acceptance is for the next welcome. So a `cause` must be
+   * the next commit, and keep the account.
    */
   async startInTime(cause?: Uint8Array): Promise<void> {
     if (!this.trust.mayLookUp || !hasBasis(this.state.current, this.#self) || hasStarted(this.roster)) return
-    if (cause && (await this.#removesAccount(cause))) return
+    if (cause && !(await this.#keepsAccount(cause))) return
     await this.settle(false)
     for (let waited = 0; this.starts.awaitsLookup && waited <= INVITER_PATIENCE_MS; waited += 250) {
       await this.context.wait(({ lifetime }) => lifetime.sleep(250))
@@ -282,10 +283,10 @@ export class Guard {
     return this.#checked
   }
 
-  async #removesAccount(commit: Uint8Array): Promise<boolean> {
+  async #keepsAccount(commit: Uint8Array): Promise<boolean> {
     const from = this.state.current.group?.observe?.()
     const followed = from && (await this.context.engine.follow?.(from, commit).catch(() => undefined))
-    return followed !== undefined && readCharter(followed.after)?.members.includes(this.#self) === false
+    return followed !== undefined && readCharter(followed.after)?.members.includes(this.#self) === true
   }
 
   async #noteStep({ from, to, by, header, profile: bytes }: Step): Promise<Patch> {
