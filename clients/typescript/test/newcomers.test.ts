@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { Catbird, type Conversation } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
   deactivated,
@@ -131,26 +132,36 @@ test('a sign-out in the middle of a replacement leaves nobody out', async t => {
   await joined(bob, id)
 })
 
-test('a leave that is repeated after a restart does not end a later membership', async t => {
-  const { alice, bob, aliceChat, id } = await pair(t)
-  await bob.close()
-  const unanswered = await open(t, {
-    ...bob.options,
-    async fetch(url, init) {
-      const response = await fetch(url, init)
-      if (methodOf(url) === 'leaveConvo') await unanswered.close()
-      return response
-    },
+for (const order of ['during', 'after'])
+  test(`a leave that is repeated ${order} the next acceptance does not end a later membership`, async t => {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const unanswered = await open(t, {
+      ...bob.options,
+      async fetch(url, init) {
+        const response = await fetch(url, init)
+        if (methodOf(url) === 'leaveConvo') await unanswered.close()
+        return response
+      },
+    })
+    await assert.rejects(unanswered.conversation(id).leave(), { code: 'Closed' })
+    await until(alice, 'change', () => aliceChat.info.members.length === 1)
+    await aliceChat.add(bob.did)
+    const accepted = new Deferred()
+    const again = await open(t, {
+      ...bob.options,
+      async fetch(url, init) {
+        if (methodOf(url) === 'leaveConvo' && order === 'after') await accepted.promise
+        const response = await fetch(url, init)
+        if (methodOf(url) === 'acceptConvo') accepted.resolve()
+        return response
+      },
+    })
+    await until(again, 'change', () => !again.conversation(id).info.accepted)
+    await (await joined(again, id)).send('back')
+    await again.conversation(id).send('and staying')
+    await assertTexts(aliceChat, 'back', 'and staying')
   })
-  await assert.rejects(unanswered.conversation(id).leave(), { code: 'Closed' })
-  await until(alice, 'change', () => aliceChat.info.members.length === 1)
-  await aliceChat.add(bob.did)
-  const again = await open(t, bob.options)
-  await until(again, 'change', () => !again.conversation(id).info.accepted)
-  await (await joined(again, id)).send('back')
-  await again.conversation(id).send('and staying')
-  await assertTexts(aliceChat, 'back', 'and staying')
-})
 
 for (const [what, deviceId, signsOut] of [
   ['signs out', 'other', true],

@@ -197,10 +197,13 @@ export class Guard {
     return this.roster.provisional ? this.#record({ kind: 'encrypt' }) : []
   }
 
-  /** Notes that the user has left on this device. */
+  /** Notes that the user has left on this device. If a later membership goes on, the next roster starts in its state. */
   noteLeave(): Patch {
     const forgotten = patchEvidence({ offer: undefined, vouched: undefined, bookmarked: undefined })
-    return [this.state.current.rosterLog && this.#record({ kind: 'leave' }), forgotten]
+    const charter = this.charter()
+    const events: Happening[] = [{ kind: 'leave' }]
+    if (charter) events.push({ kind: 'rejoin', state: grantsOf(charter) })
+    return [this.state.current.rosterLog && recorded(this.state.current, this.#self, events), forgotten]
   }
 
   async approve(shown: Unconfirmed): Promise<void> {
