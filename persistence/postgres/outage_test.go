@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"catbird/conversation"
 	"catbird/internal/ctxwait"
@@ -124,6 +125,42 @@ func TestCallsFailFastDuringOutage(t *testing.T) {
 			}
 			execute(t, s, "aa", "did:plc:alice", message("back"))
 		})
+	}
+}
+
+// Calls that time out open the breaker. Calls whose connections break do not, because the database
+// may accept new connections at once, for example after a pooler has restarted.
+func TestOnlyTimeoutsOfCallsOpenTheBreaker(t *testing.T) {
+	s, proxy, _ := newProxiedStore(t)
+	failCalls := func(fault func(), patience time.Duration) {
+		t.Helper()
+		var conns [breakerFailures]*pgxpool.Conn
+		for i := range conns {
+			var err error
+			if conns[i], err = s.main.acquire(timeout(t)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		fault()
+		for _, conn := range conns {
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			err := sendWithRetry(ctx, conn.Conn(), "ping", reads, func(b *pgx.Batch) { b.Queue("SELECT 1") })
+			cancel()
+			s.main.release(conn, err)
+			if !errors.Is(err, persistence.ErrUnavailable) {
+				t.Errorf("a call during the fault: %v, want unavailable", err)
+			}
+		}
+	}
+
+	failCalls(proxy.Break, time.Minute)
+	if err := s.Ping(timeout(t)); err != nil {
+		t.Fatalf("ping after broken connections: %v", err)
+	}
+	failCalls(proxy.Stall, breakerPause)
+	proxy.Restore()
+	if got := s.main.breaker.failures.Load(); got != breakerFailures {
+		t.Errorf("the breaker counted %d timeouts, want %d", got, breakerFailures)
 	}
 }
 

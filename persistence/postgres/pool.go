@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -84,12 +85,14 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return nil, fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, err)
 }
 
-// release returns conn to the pool and records whether the database responded.
+// release returns conn to the pool and records whether the database responded. A broken connection
+// counts as neither success nor failure: if the database is down, the next attempt to connect fails.
 func (p *pool) release(conn *pgxpool.Conn, err error) {
-	if conn.Conn().IsClosed() && !errors.Is(err, context.Canceled) {
-		p.breaker.failed()
-	} else if !conn.Conn().IsClosed() {
+	var cause net.Error // context.DeadlineExceeded is one
+	if !conn.Conn().IsClosed() {
 		p.breaker.succeeded()
+	} else if errors.As(err, &cause) && cause.Timeout() {
+		p.breaker.failed()
 	}
 	conn.Release()
 	p.freeSlot()
