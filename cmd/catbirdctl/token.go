@@ -10,9 +10,9 @@ import (
 )
 
 type tokenCmd struct {
+	audienceFlags
 	URL       string        `name:"url" default:"http://127.0.0.1:8080" placeholder:"URL" help:"URL of the client port of a node or a load balancer."`
 	JWTSecret config.Secret `name:"jwt-secret" env:"JWT_SECRET" help:"The JWT_SECRET of the servers."`
-	Audience  string        `name:"audience" env:"SERVICE_DID" help:"The servers' SERVICE_DID, if they have one."`
 	DID       string        `arg:"" name:"did" help:"The account, such as did:plc:alice. It does not have to exist."`
 }
 

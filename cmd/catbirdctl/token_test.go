@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"catbird/server/config"
 	"catbird/test/harness"
 )
 
@@ -37,5 +38,17 @@ func TestToken(t *testing.T) {
 	t.Setenv("JWT_SECRET", "")
 	if code, _, stderr := runTool(t, "token", "did:plc:alice"); code != exitFailure || !strings.Contains(stderr, "JWT_SECRET") {
 		t.Errorf("without a secret: exit code %d, %s", code, stderr)
+	}
+}
+
+func TestAudienceOfDomain(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Auth.ServiceDID = "did:web:chat.test" })
+	t.Setenv("JWT_SECRET", harness.Secret)
+	t.Setenv("SERVICE_DID", "")
+	t.Setenv("SERVICE_DOMAIN", "chat.test")
+	for _, args := range [][]string{{"token", "did:plc:alice"}, {"load", "--duration=100ms", "--conversations=1"}} {
+		if code, _, stderr := runTool(t, append(args, "--url="+n.URL)...); code != exitOK {
+			t.Errorf("%s: exit code %d: %s", args[0], code, stderr)
+		}
 	}
 }
