@@ -5,21 +5,27 @@ set -eu
 lexicons=$PWD/lexicons/blue/catbird/mls
 indigo=github.com/bluesky-social/indigo
 version=$(go list -m -f '{{.Version}}' $indigo)
+# The versions of lex-cli that know permission sets need Node 22.
+if ! node -e 'process.exit(+(parseInt(process.versions.node) < 22))'; then
+	node=$(sh tools/conda.sh nodejs=22)
+	PATH=$node/bin:$PATH
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-# Later versions of lex-cli need Node 22.
-npx --yes @atproto/lex-cli@0.9.9 gen-api --yes typescript "$lexicons"/*.json > /dev/null
+npx --yes @atproto/lex-cli@0.10.18 gen-api --yes typescript "$lexicons"/*.json > /dev/null
 
+# A permission set has no code, and lexgen refuses one.
+cp -R "$lexicons" methods
+rm methods/authChat.json
 go mod init generated
 go get "$indigo/cmd/lexgen@$version" "$indigo/lex/util@$version"
-go run $indigo/cmd/lexgen --build '[{"package": "mls", "prefix": "blue.catbird", "outdir": "mls", "import": "generated/mls"}]' "$lexicons" > /dev/null
+go run $indigo/cmd/lexgen --build '[{"package": "mls", "prefix": "blue.catbird", "outdir": "mls", "import": "generated/mls"}]' methods > /dev/null
 
 # Neither generator may skip a lexicon.
-for file in "$lexicons"/*.json; do
+for file in methods/*.json; do
 	name=$(basename "$file" .json)
-	[ "$name" != authChat ] || continue # a permission set has no code
 	ls "typescript/types/blue/catbird/mls/$name.ts" "mls/mls$name.go" > /dev/null
 done
 
