@@ -31,7 +31,7 @@ SLOW_SERVER_TESTS := TestTwoServersOnOneDatabase TestEventsAcrossNodes TestConcu
 	TestDatabaseOutage TestStalledDatabaseAndLostResponses TestOwnerHintAvoidsForwarding TestTraceAcrossNodes \
 	TestPushSurvivesTheKillOfASingleNode TestClusterInAdminAPI TestRedisOutageInAdminAPI TestHangingCollector \
 	TestShutdownResetsAlmostNoConnection TestClientResubscribes TestPoolExhausted TestWebPushAndWebhookOnASingleNode \
-	TestDisallowedAccountIsNotNotified TestDomainBehindAProxy TestUntrustedCertificateAuthorityInHealth
+	TestDisallowedAccountIsNotNotified TestDomainBehindAProxy TestUntrustedCertificateAuthorityInHealthAndMetrics
 pattern = '^($(subst $() ,|,$(strip $(1))))$$'
 # This is the slowest of the other packages, so it starts next.
 FIRST := catbird/persistence/postgres
@@ -166,7 +166,7 @@ test-client-core: client-js demo-race
 	@$(WITH_DEMO) $(NPM) run --silent test:core
 
 test-client-more: client-js demo-race
-	@$(WITH_DEMO) $(NPM) run --silent test:more
+	@NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:more
 	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
 	@$(WITH_DEMO) $(NPM) run --silent test:mls
 
@@ -276,7 +276,7 @@ cover: ## Measure the test coverage of all packages
 api: ## Generate the lexicons, docs/openapi.yaml, the tables in docs/api.md and the TypeScript types from the router's endpoints
 	go run ./tools/apigen
 
-test-lexicons: ## Check that the AT Protocol's generators for TypeScript and Go accept the lexicons (needs npm)
+test-lexicons: ## Check that the AT Protocol's generators for TypeScript and Go accept the lexicons (needs Node 22 or micromamba)
 	sh tools/apigen/test-lexicons.sh
 
 chart: ## Generate the plain manifests and the chart's table of values from charts/catbird

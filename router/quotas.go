@@ -78,14 +78,14 @@ func (rt *Router) checkCreation(r *request) error {
 }
 
 // checkAcceptance returns QuotaExceeded unless the caller has room for the request's conversation. A
-// repetition needs none, and neither does a successor.
+// repetition needs none, and neither does a successor or a replaced conversation.
 func (rt *Router) checkAcceptance(r *request) error {
 	refusal := rt.config.Quotas.CheckConvos(r.ctx, r.caller)
 	if conversation.CodeOf(refusal) != conversation.QuotaExceeded {
 		return refusal
 	}
 	v, err := rt.config.Store.Convo(r.ctx, r.convo, r.caller)
-	if err != nil || !v.Invited || v.Replaces != "" {
+	if err != nil || !v.Invited || v.Replaces != "" || v.ReplacedBy != "" {
 		return err
 	}
 	return refusal

@@ -168,6 +168,9 @@ func TestRedisOutageInAdminAPI(t *testing.T) {
 	if status, _, members := getHealthChecks(t, n); status != http.StatusOK || members != "2 members" {
 		t.Errorf("/health returned %d with %q during the Redis outage", status, members)
 	}
+	if _, _, body := harness.Get(t, n.URL+"/health"); !strings.Contains(body, `"status":"degraded"`) {
+		t.Errorf("/health during the Redis outage: %s", body)
+	}
 	if status, _, body := harness.Get(t, n.URL+"/health/ready"); status != http.StatusOK {
 		t.Errorf("/health/ready returned %d during the Redis outage: %s", status, body)
 	}

@@ -145,6 +145,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 		c.Redis = c.addProblems(s.redis.Problems())
 		if !s.redis.Up() { // the node stays ready, because requests work without Redis
 			c.Redis = unreachable
+			c.problems = append(c.problems, "Redis does not respond: check that it is running, and that REDIS_URL is correct")
 		}
 	}
 	s.checkFiles(&c)

@@ -90,6 +90,18 @@ func TestKilledNodeKeepsItsSession(t *testing.T) {
 	})
 }
 
+// Kill abandons a component that is slow to stop, such as a database on a busy disk.
+func TestStopAfterKillReportsNothing(t *testing.T) {
+	t.Parallel()
+	n := harness.Start(t, harness.SQLite(t))
+	n.Server.OnStop(func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	n.Server.Kill()
+	succeeds(t, n.Server.Stop(t.Context()))
+}
+
 func ownerOf(t *testing.T, store persistence.Store, convo string) persistence.Owner {
 	t.Helper()
 	owner, owned, err := store.Owner(t.Context(), convo)

@@ -123,24 +123,29 @@ func TestStalledDatabaseAndLostResponses(t *testing.T) {
 			c := harness.Client(t, nil, n.URL)
 			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 4, Members: 3, Clients: 8})
 			other := harness.NewGroup(t, c, 2)
-			for range 5 {
-				load.AwaitMore(t, 20)
+			const lostResponses = 5
+			load.AwaitMore(t, 20)
+			for range lostResponses {
 				proxy.Break()
-				text := rand.Text()
-				proxy.DropResponse(text)
-				_, _ = load.SendPayload(t.Context(), c, other, other.Members[0], 0, []byte(text))
+				load.AwaitMore(t, 20)
+				harness.Await(t, "a message to reach the database", func() bool {
+					text := rand.Text()
+					proxy.DropResponse(text)
+					_, err := load.SendPayload(t.Context(), c, other, other.Members[0], 0, []byte(text))
+					return catbird.NameOf(err) != conversation.Unavailable
+				})
 			}
+			failures := func() int64 { return load.Count(conversation.Unavailable) + load.Count(conversation.OutcomeUnknown) }
+			before := failures()
 			proxy.Stall()
-			harness.Await(t, "errors from the stalled database", func() bool {
-				return load.Count(conversation.Unavailable)+load.Count(conversation.OutcomeUnknown) > 8
-			})
+			harness.Await(t, "errors from the stalled database", func() bool { return failures() >= before+8 })
 			proxy.Restore()
 			load.AwaitMore(t, 50)
 			load.Stop()
 			load.CheckErrors(t, conversation.Unavailable, conversation.OutcomeUnknown, conversation.Overloaded)
 			load.Verify(t, c)
-			if log := harness.ReadLog(t, c, other.ID, other.Members[0]); len(log) == 0 {
-				t.Error("none of the messages with a lost response was stored")
+			if log := harness.ReadLog(t, c, other.ID, other.Members[0]); len(log) != lostResponses {
+				t.Errorf("%d messages with a lost response are stored, want %d", len(log), lostResponses)
 			}
 			checkIntegrity(t, n)
 		})

@@ -46,7 +46,9 @@ func checkConvoQuota(t *testing.T, api *catbird.Client) {
 	wantCode(t, bob.AcceptConvo(ctx, "a2"), conversation.QuotaExceeded, "accept beyond the limit")
 	_, err := alice.LeaveConvo(ctx, catbird.LeaveConvo{ConvoID: "a2"})
 	wantCode(t, err, "", "leave")
-	wantCode(t, create(alice, "a3"), "", "a conversation after leaving one")
+	wantCode(t, create(alice, "a3", "did:plc:bob"), "", "a conversation after leaving one")
+	wantCode(t, alice.ReplaceConvo(ctx, "a3", "a1"), "", "replace")
+	wantCode(t, bob.AcceptConvo(ctx, "a3"), "", "accept a replaced conversation at the limit")
 }
 
 func checkByteQuota(t *testing.T, alice, bob *catbird.Caller) {

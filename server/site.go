@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"catbird/persistence/sqlite"
 	"catbird/server/certificate"
 	"catbird/server/site"
@@ -51,6 +53,21 @@ func (s *Server) buildSite(app fs.FS) (err error) {
 	})
 	if err != nil {
 		return fmt.Errorf("DATA_DIR: storing the keys for HTTPS: %w", err)
+	}
+	return s.registerCertificateMetric()
+}
+
+func (s *Server) registerCertificateMetric() error {
+	err := s.registry.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "certificate_expiry_timestamp_seconds", Help: "When the certificate of SERVICE_DOMAIN expires; 0: there is none yet.",
+	}, func() float64 {
+		if expiry, ok := s.site.certificates.Expiry(); ok {
+			return float64(expiry.Unix())
+		}
+		return 0
+	}))
+	if err != nil {
+		return fmt.Errorf("registering the metric of the certificate: %w", err)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func TestDomainBehindAProxy(t *testing.T) {
 	}
 }
 
-func TestUntrustedCertificateAuthorityInHealth(t *testing.T) {
+func TestUntrustedCertificateAuthorityInHealthAndMetrics(t *testing.T) {
 	authority := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(authority.Close)
 	n := startSite(t, func(c *config.Config) { c.Site.CA = authority.URL })
@@ -67,4 +67,9 @@ func TestUntrustedCertificateAuthorityInHealth(t *testing.T) {
 		_, _, body := harness.Get(t, n.URL+"/health")
 		return strings.Contains(body, `"degraded"`) && strings.Contains(body, "the certificate of chat.test: contacting the certificate authority")
 	})
+	const metric = "certificate_expiry_timestamp_seconds"
+	if _, _, body := harness.Get(t, n.URL+"/metrics"); !strings.Contains(body, "\n"+metric+" 0\n") {
+		t.Errorf("%s is not 0 without a certificate", metric)
+	}
+	checkDocumented(t, map[string]string{metric: exposedMetrics(t, n)[metric]}, documentedMetrics(t)["Only with an automatic certificate"])
 }

@@ -14,6 +14,9 @@ import (
 // Stop takes at most DRAIN_DELAY plus DRAIN_TIMEOUT, or less if ctx is done. A second call waits
 // for the first.
 func (s *Server) Stop(ctx context.Context) error {
+	if s.killed.Load() {
+		return nil // the hooks would return the failures that Kill expects
+	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Drain.Delay+s.cfg.Drain.Timeout)
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 	"catbird/test/faults"
+	"catbird/test/harness"
 )
 
 const (
@@ -156,8 +157,8 @@ func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *probeLoad, 
 		if gap > f.maxGap+tolerance {
 			t.Errorf("%s: no response for %v, want at most %v + %v", name, gap, f.maxGap, tolerance)
 		}
-		if !c.Ready(t.Context(), name) {
-			t.Errorf("%s is not ready", name)
+		if err := c.CheckReady(t.Context(), name); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
@@ -166,8 +167,8 @@ func (f faultTest) checkServed(t *testing.T, c *faults.Cluster, all *probeLoad, 
 // and with Retry-After.
 func checkOfflineNode(t *testing.T, c *faults.Cluster, name string, probes []*probe, from time.Time) {
 	t.Helper()
-	if c.Ready(t.Context(), name) {
-		t.Errorf("%s is ready without PostgreSQL", name)
+	if err := c.CheckReady(t.Context(), name); !errors.Is(err, harness.ErrNotReady) {
+		t.Errorf("readiness of %s without PostgreSQL: got %v, want %v", name, err, harness.ErrNotReady)
 	}
 	var took []time.Duration
 	for _, p := range probes {

@@ -101,6 +101,15 @@ func (m *Manager) Problem() string {
 	return ""
 }
 
+// Expiry returns when the certificate expires. It reports false until there is one.
+func (m *Manager) Expiry() (time.Time, bool) {
+	cert := m.current.Load()
+	if cert == nil {
+		return time.Time{}, false
+	}
+	return cert.Leaf.NotAfter, true
+}
+
 // Run gets and renews the certificate until ctx is done. Both ports must already be served.
 func (m *Manager) Run(ctx context.Context) {
 	unsaved := false
@@ -143,8 +152,8 @@ func (m *Manager) report(err error, previous time.Duration) (retry time.Duration
 	problem := fmt.Sprintf("the certificate of %s: %v", m.cfg.Domain, err)
 	m.problem.Store(&problem)
 	log := m.cfg.Logger
-	if cert := m.current.Load(); cert != nil {
-		log = log.With("expires", cert.Leaf.NotAfter)
+	if expiry, ok := m.Expiry(); ok {
+		log = log.With("expires", expiry)
 	}
 	log.Error("cannot update the certificate: trying again", "domain", m.cfg.Domain, "authority", m.cfg.Directory, "wait", retry, "error", err)
 	return retry

@@ -105,6 +105,10 @@ func TestStoredFiles(t *testing.T) {
 			t.Errorf("%+v uses the certificate of other settings", other)
 		}
 	}
+	m, _ := newManager(t, cfg)
+	if expiry, ok := m.Expiry(); !ok || time.Until(expiry).Round(time.Hour) != 20*time.Hour {
+		t.Errorf("got the expiry %v, %v", expiry, ok)
+	}
 	files, err := filepath.Glob(cfg.Dir + "/*")
 	if len(files) != 2 {
 		t.Fatalf("got %v, %v", files, err)

@@ -31,7 +31,7 @@ type Config struct {
 type Server struct {
 	Host         string `name:"server-host" env:"SERVER_HOST" help:"Address of the client API, /health and /metrics. If empty, 0.0.0.0, or 127.0.0.1 with SERVICE_DOMAIN."`
 	Port         int    `name:"server-port" env:"SERVER_PORT" default:"8080" help:"Port of the client API, /health and /metrics."`
-	InternalHost string `name:"internal-host" env:"INTERNAL_HOST" help:"Address of the internal port. If empty, SERVER_HOST, or 127.0.0.1 without CLUSTER_SECRET."`
+	InternalHost string `name:"internal-host" env:"INTERNAL_HOST" help:"Address of the internal port. If empty, SERVER_HOST, or 127.0.0.1 without CLUSTER_SECRET. In a cluster without SERVER_HOST, all addresses."`
 	InternalPort int    `name:"internal-port" env:"INTERNAL_PORT" default:"8081" help:"Port for other nodes and the admin API, with mutual TLS."`
 
 	PublicURL   string   `name:"public-url" env:"PUBLIC_URL" help:"URL of this service in /.well-known/did.json, such as https://chat.example.org. If empty, the host of SERVICE_DID with https."`

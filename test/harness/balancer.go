@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,12 @@ import (
 	"catbird/internal/ctxwait"
 )
 
-// readinessTimeout bounds one readiness probe.
-const readinessTimeout = time.Second
+// readinessTimeout bounds one probe of a [Balancer], as in the Helm chart. A ready node takes more
+// than one second to respond while all its connections to the database are in use.
+const readinessTimeout = 2 * time.Second
+
+// ErrNotReady means that a node has responded that it is not ready.
+var ErrNotReady = errors.New("not ready")
 
 // errNoNode is returned for requests while no node is ready.
 var errNoNode = errors.New("no node is ready")
@@ -112,7 +117,7 @@ func (b *Balancer) probeLoop(ctx context.Context, interval time.Duration) {
 		var wg sync.WaitGroup
 		for _, t := range all {
 			wg.Go(func() {
-				ready := isReady(ctx, b.base, t.host)
+				ready := checkReady(ctx, b.base, t.host, readinessTimeout) == nil
 				b.mu.Lock()
 				t.ready = ready
 				b.mu.Unlock()
@@ -122,21 +127,24 @@ func (b *Balancer) probeLoop(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// isReady sends a readiness probe to host through rt and reports whether it succeeded.
-func isReady(ctx context.Context, rt http.RoundTripper, host string) bool {
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+// checkReady sends a readiness probe to host through rt, and returns nil if it succeeded.
+func checkReady(ctx context.Context, rt http.RoundTripper, host string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+host+"/health/ready", nil)
 	if err != nil {
-		return false
+		return err
 	}
 	res, err := rt.RoundTrip(req)
 	if err != nil {
-		return false
+		return fmt.Errorf("readiness probe: %w", err)
 	}
-	_, _ = io.Copy(io.Discard, res.Body) // so that the next probe reuses the connection
-	res.Body.Close()
-	return res.StatusCode == http.StatusOK
+	defer res.Body.Close()
+	checks, _ := io.ReadAll(res.Body) // the status decides
+	if res.StatusCode != http.StatusOK {
+		return fmt.Errorf("%w: %d %s", ErrNotReady, res.StatusCode, bytes.TrimSpace(checks))
+	}
+	return nil
 }
 
 // Next returns the address of the next ready node, or "" if there is none.

@@ -86,6 +86,17 @@ func TestBalancerUsesReadyNodes(t *testing.T) {
 	}
 }
 
+// A node whose connections to the database are all in use waits one second for a ping, and then
+// responds that it is ready.
+func TestBalancerUsesABusyNode(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-time.After(1100 * time.Millisecond) }))
+	t.Cleanup(s.Close)
+	b := NewBalancer(time.Millisecond)
+	t.Cleanup(b.Close)
+	b.Set("a", strings.TrimPrefix(s.URL, "http://"))
+	awaitReadyNodes(t, b, 1)
+}
+
 func TestNextIsRoundRobin(t *testing.T) {
 	b := NewBalancer(time.Millisecond)
 	t.Cleanup(b.Close)

@@ -336,8 +336,11 @@ func (c *Cluster) Admin(name string) *admin.Client {
 
 const adminTimeout = 20 * time.Second
 
-// Ready reports whether a node is ready.
-func (c *Cluster) Ready(ctx context.Context, name string) bool { return isReady(ctx, c.http, name) }
+// CheckReady returns nil if a node is ready, and [ErrNotReady] with the node's checks if it is not.
+// Any other error means that the node did not respond.
+func (c *Cluster) CheckReady(ctx context.Context, name string) error {
+	return checkReady(ctx, c.http, name, adminTimeout)
+}
 
 // AwaitAgreement waits until all running nodes are ready, see each other and no other node,
 // and use the same ring. If ctx is done first, the error describes the remaining disagreement.
@@ -359,8 +362,8 @@ func (c *Cluster) checkAgreement(ctx context.Context) error {
 	// Check each node's own status first, because the cluster view makes it connect to all others.
 	var ring uint64
 	for name := range gossip {
-		if !c.Ready(ctx, name) {
-			return fmt.Errorf("node %s is not ready", name)
+		if err := c.CheckReady(ctx, name); err != nil {
+			return fmt.Errorf("node %s: %w", name, err)
 		}
 		s, err := c.Admin(name).Node(ctx)
 		if err != nil {
