@@ -21,7 +21,7 @@ type Consent struct {
 	// Idle are the members without a device that was seen within [IdleAfter], the most recently seen first.
 	// One who has no device counts as seen [AbsentAfter] ago.
 	Idle []string
-	// Absent are the members who have devices, none of which was seen within [AbsentAfter].
+	// Absent are the members who have had a device, but none that was seen or removed within [AbsentAfter].
 	Absent []string
 }
 

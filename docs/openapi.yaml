@@ -1562,6 +1562,10 @@ paths:
                     items:
                       $ref: '#/components/schemas/ownDeviceView'
                     type: array
+                  removalsSince:
+                    description: 'With the status unknown: the second since which the service records removals. An older device may have been removed before.'
+                    format: date-time
+                    type: string
                   removedAt:
                     description: 'With the status removed: the time of the device''s last removal.'
                     format: date-time
@@ -4112,10 +4116,10 @@ components:
       description: |
         - ExpirationTooFar: More than 90 days from now.
         - InvalidCipherSuite: Unknown cipher suite.
-        - InvalidCommit: Not an MLS commit of this group.
+        - InvalidCommit: Not an MLS commit of this group, or it breaks the rule in `reason`.
         - InvalidCursor: Unknown `cursor` or `sinceMessage`.
         - InvalidEpochRange: `fromEpoch` exceeds `toEpoch`.
-        - InvalidKeyPackage: Empty or oversized key package.
+        - InvalidKeyPackage: The key package is empty or oversized, or breaks the rule in `reason`.
         - InvalidReport: You cannot read this message, or it does not prove this content.
         - InvalidRequest: The message names a missing or invalid field.
         - PushUnavailable: Web Push is turned off.

@@ -201,6 +201,9 @@ type Devices interface {
 	// DeviceRemovedAt returns when a device was last removed, or nil if it is not among the account's
 	// newest [conversation.MaxRemovedDevices] removals. It may have registered again since.
 	DeviceRemovedAt(ctx context.Context, did, device string) (*time.Time, error)
+	// RemovalsSince returns the second in which the database began to record removals. A device that
+	// was removed earlier has left no trace.
+	RemovalsSince(ctx context.Context) (time.Time, error)
 	// RemovedDevices returns the ids of did's devices that were removed and have not registered again.
 	RemovedDevices(ctx context.Context, did string) ([]string, error)
 	// RemoveDevice deletes a device with its key packages, pending welcomes and access tokens. It

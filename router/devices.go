@@ -52,9 +52,10 @@ type ownDeviceView struct {
 }
 
 type getDevicesOutput struct {
-	Devices   []ownDeviceView `json:"devices"`
-	Status    string          `json:"status,omitempty"`
-	RemovedAt *xrpc.Time      `json:"removedAt,omitempty"`
+	Devices       []ownDeviceView `json:"devices"`
+	Status        string          `json:"status,omitempty"`
+	RemovedAt     *xrpc.Time      `json:"removedAt,omitempty"`
+	RemovalsSince *xrpc.Time      `json:"removalsSince,omitempty"`
 }
 
 // getDevices returns the caller's devices, and the status of the device that the input names.
@@ -70,6 +71,11 @@ func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput,
 	if in.DeviceID != "" {
 		out.Status, out.RemovedAt, err = rt.deviceStatus(r, in.DeviceID, devices)
 	}
+	if err != nil || out.Status != "unknown" {
+		return out, err
+	}
+	since, err := rt.config.Store.RemovalsSince(r.ctx)
+	out.RemovalsSince = viewKnownTime(since)
 	return out, err
 }
 

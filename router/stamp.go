@@ -26,6 +26,7 @@ type stamper struct {
 	convo string
 }
 
+// stamperOf reads the key each time, because an operator or a restore can replace it under running nodes.
 func (rt *Router) stamperOf(r *request, convo string) (stamper, error) {
 	key, err := rt.config.Store.StampKey(r.ctx)
 	return stamper{key, convo}, err

@@ -153,7 +153,9 @@ func (s subject) expect(t *testing.T, method string, r blob.Request, data []byte
 
 func (s subject) store(t *testing.T, key string, data []byte) {
 	t.Helper()
-	s.expect(t, http.MethodPut, s.signPut(t, key, data, time.Minute), data, http.StatusOK)
+	if got := s.expect(t, http.MethodPut, s.signPut(t, key, data, time.Minute), data, http.StatusOK); len(got.body) > 0 {
+		t.Fatalf("the response to a PUT is %.200q; clients take any body for the page of a proxy", got.body)
+	}
 }
 
 func (s subject) expectContent(t *testing.T, key string, want []byte) {
@@ -171,7 +173,14 @@ func (s subject) expectMissing(t *testing.T, key string) {
 	if _, err := s.Stat(t.Context(), key); !errors.Is(err, blob.ErrNotFound) {
 		t.Fatalf("Stat(%s): %v, want ErrNotFound", key, err)
 	}
-	s.expect(t, http.MethodGet, s.signGet(t, key, time.Minute), nil, http.StatusNotFound)
+	// Clients rely on these texts to distinguish a missing file from the 404 of a proxy.
+	want := "the file does not exist"
+	if _, isS3 := s.Store.(*blob.S3); isS3 {
+		want = "NoSuchKey"
+	}
+	if got := s.expect(t, http.MethodGet, s.signGet(t, key, time.Minute), nil, http.StatusNotFound); !bytes.Contains(got.body, []byte(want)) {
+		t.Fatalf("the response for the missing file %s is %q, want it to contain %q", key, got.body, want)
+	}
 }
 
 func testRoundTrip(t *testing.T, s subject) {

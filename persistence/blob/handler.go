@@ -128,7 +128,7 @@ func (d *Dir) servePut(w http.ResponseWriter, r *http.Request, o Object) {
 func (d *Dir) serveGet(w http.ResponseWriter, r *http.Request, key string) {
 	f, err := os.Open(d.file(key))
 	if errors.Is(err, fs.ErrNotExist) {
-		Refuse(w, http.StatusNotFound, "the file does not exist")
+		Refuse(w, http.StatusNotFound, "the file does not exist") // Clients tell this from a proxy's 404 by its text.
 		return
 	}
 	var info fs.FileInfo

@@ -94,3 +94,7 @@ func (r rawWriter) ForgetReadPosition(ctx context.Context, convo, did string) er
 func (r rawWriter) SetLastSeen(ctx context.Context, did, device string, at time.Time) error {
 	return r.exec(ctx, `UPDATE catbird_devices SET last_seen_at = $3 WHERE did = $1 AND id = $2`, did, device, at)
 }
+
+func (r rawWriter) SetRemovedAt(ctx context.Context, did, device string, at time.Time) error {
+	return r.exec(ctx, `UPDATE catbird_removed_devices SET removed_at = $3 WHERE did = $1 AND id = $2`, did, device, at)
+}

@@ -76,12 +76,18 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 	return *memberErr
 }
 
+// lastRemoval is when m last removed a device. Removals that were transferred from an embedded database of
+// release 0.3 are dated 1970, so the time of the upgrade to migration 79 or later is used instead.
+const lastRemoval = `(SELECT max(CASE WHEN r.removed_at < '1971-01-01'
+		THEN (SELECT min(tstamp)::timestamptz FROM ` + versionTable + ` WHERE version_id >= 79) ELSE r.removed_at END)
+	FROM catbird_removed_devices r WHERE r.account = split_part(m.member_did, '#', 1) AND r.did = m.member_did)`
+
 const consentSQL = `
 SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `),
 	coalesce(i.idle, '{}'), coalesce(i.absent, '{}')
 FROM conversations c CROSS JOIN LATERAL (
 	SELECT array_agg(m.member_did ORDER BY coalesce(seen.at, now() - make_interval(secs => @absent)) DESC, m.joined_at NULLS FIRST, m.member_did COLLATE "C") AS idle,
-		array_agg(m.member_did) FILTER (WHERE seen.at <= now() - make_interval(secs => @absent)) AS absent
+		array_agg(m.member_did) FILTER (WHERE greatest(seen.at, ` + lastRemoval + `) <= now() - make_interval(secs => @absent)) AS absent
 	FROM members m CROSS JOIN LATERAL (SELECT max(d.last_seen_at) AS at FROM catbird_devices d WHERE d.did = m.member_did AND NOT d.removed) seen
 	WHERE m.convo_id = c.id AND m.left_at IS NULL AND (seen.at > now() - make_interval(secs => @idle)) IS NOT TRUE
 ) i WHERE c.id = @convo`

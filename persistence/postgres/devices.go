@@ -28,6 +28,9 @@ SET removed = excluded.removed, last_seen_at = now(), name = CASE WHEN NOT exclu
 	deviceRemovedAtSQL = `
 SELECT coalesce((SELECT removed_at FROM catbird_removed_devices WHERE account = @account AND did = @did AND id = @device),
 	(SELECT now() FROM catbird_devices WHERE did = @did AND id = @device AND removed))`
+
+	// removalsSinceSQL returns the time of the migration that has created catbird_removed_devices.
+	removalsSinceSQL = `SELECT date_trunc('second', max(tstamp))::timestamptz FROM ` + versionTable + ` WHERE version_id = 14`
 )
 
 // touchConvosSQL increases the revisions of a member's conversations. Like an append, a
@@ -86,6 +89,12 @@ func (s *Store) DeviceRemovedAt(ctx context.Context, did, device string) (at *ti
 	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device}
 	err = s.queryRow(ctx, s.main, "find a removed device", reads, deviceRemovedAtSQL, []any{args}, func(r pgx.Row) error { return r.Scan(&at) })
 	return at, err
+}
+
+// RemovalsSince returns when the database began to record removals.
+func (s *Store) RemovalsSince(ctx context.Context) (since time.Time, err error) {
+	err = s.queryRow(ctx, s.main, "find the start of removals", reads, removalsSinceSQL, nil, func(r pgx.Row) error { return r.Scan((*utcTime)(&since)) })
+	return since, err
 }
 
 // RemoveDevice deletes a device and everything that belongs to it.

@@ -106,10 +106,11 @@ func updateConvoRow(c *conn, wb *conversation.WriteBatch, no int64) error {
 // rejoins keeps their count of sent messages.
 var insertMember = `
 	INSERT INTO members (convo_id, member_did, user_did, joined_at, catbird_joined_seq, catbird_added_by, catbird_invited,
-		catbird_read, catbird_read_count, catbird_read_seq)
-	WITH earlier AS MATERIALIZED (SELECT ` + othersUpTo("?5", "?2", "coalesce(m.catbird_own, 0)") + ` AS n
+		catbird_read, catbird_read_count, catbird_read_seq, catbird_archived_at)
+	WITH earlier AS MATERIALIZED (SELECT ` + othersUpTo("?5", "?2", "coalesce(m.catbird_own, 0)") + ` AS n,
+		(SELECT p.catbird_archived_at FROM members p WHERE p.convo_id = c.catbird_replaces AND p.member_did = ?2) AS archived_at
 		FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = ?2 WHERE c.id = ?1)
-	SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, n, n, ?5 FROM earlier WHERE true
+	SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, n, n, ?5, archived_at FROM earlier WHERE true
 	ON CONFLICT (convo_id, member_did) DO UPDATE SET joined_at = excluded.joined_at, left_at = NULL,
 		catbird_added_by = excluded.catbird_added_by, catbird_invited = excluded.catbird_invited,
 		catbird_joined_seq = excluded.catbird_joined_seq, catbird_read = excluded.catbird_read, catbird_left_seq = NULL,

@@ -101,3 +101,8 @@ func (r *rawWriter) SetLastSeen(ctx context.Context, did, device string, at time
 	_, err := r.db.ExecContext(ctx, `UPDATE catbird_devices SET last_seen_at = ?3 WHERE did = ?1 AND id = ?2`, did, device, at.UnixMicro())
 	return err
 }
+
+func (r *rawWriter) SetRemovedAt(ctx context.Context, did, device string, at time.Time) error {
+	_, err := r.db.ExecContext(ctx, `UPDATE catbird_removed_devices SET number = ?3 WHERE did = ?1 AND id = ?2`, did, device, at.UnixMicro())
+	return err
+}

@@ -34,6 +34,17 @@ func (s *Store) DeviceRemovedAt(ctx context.Context, did, device string) (at *ti
 	return at, err
 }
 
+// removalsSinceSQL returns the time of the migration that has created catbird_removed_devices.
+const removalsSinceSQL = `SELECT unixepoch(max(tstamp)) * 1000000 FROM ` + versionTable + ` WHERE version_id = 14`
+
+// RemovalsSince returns when the database began to record removals.
+func (s *Store) RemovalsSince(ctx context.Context) (since time.Time, err error) {
+	err = s.query(ctx, "find the start of removals", func(c *conn) error {
+		return c.row(removalsSinceSQL).scan((*storedTime)(&since))
+	})
+	return since, err
+}
+
 // markDeviceSeen updates last_seen_at, and reports whether the device is registered.
 func markDeviceSeen(c *conn, did, device string) (bool, error) {
 	n, err := c.exec(`UPDATE catbird_devices SET last_seen_at = ?3 WHERE did = ?1 AND id = ?2`, did, device, micros(time.Now()))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 )
 
 // exportDir is the directory, in the data directory, for the migrated copy of an older database.
@@ -81,6 +82,12 @@ func (e *Export) switchToMigratedCopy(ctx context.Context) error {
 // Query runs a statement that reads. The caller closes the rows.
 func (e *Export) Query(ctx context.Context, text string) (*sql.Rows, error) {
 	return e.db.QueryContext(ctx, text)
+}
+
+// RemovalsSince returns when the database began to record removals.
+func (e *Export) RemovalsSince(ctx context.Context) (since time.Time, err error) {
+	err = e.db.QueryRowContext(ctx, removalsSinceSQL).Scan((*storedTime)(&since))
+	return since, err
 }
 
 // Close deletes the temporary copy, if there is one, and unlocks the directory.

@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ var absenceTests = []test{
 	{name: "ReinstallIsAChangeOfMembers", run: reinstallIsAChangeOfMembers},
 	{name: "ActiveMembersSucceedTheCreator", run: activeMembersSucceedTheCreator},
 	{name: "MembersRemoveAnAbsentCreator", run: membersRemoveAnAbsentCreator},
+	{name: "ASignOutCountsAsBeingSeen", run: aSignOutCountsAsBeingSeen},
 }
 
 func (f *fixture) lastSeen(did, device string, days int) {
@@ -126,7 +128,7 @@ func membersRemoveAnAbsentCreator(_ *testing.T, f *fixture) {
 		f.t.Helper()
 		f.failsWith(f.tryExecuteDirect(convo, caller, conversation.Leave{Target: target}), conversation.NotAuthorized, when)
 	}
-	refuses(carol, alice, "remove a creator who may have just signed out")
+	refuses(carol, alice, "remove a creator whose client registers no device")
 	f.publishFor(alice, "phone", "1")
 	f.lastSeen(alice, "phone", 364)
 	refuses(carol, alice, "remove the creator within a year")
@@ -137,4 +139,34 @@ func membersRemoveAnAbsentCreator(_ *testing.T, f *fixture) {
 	consent, err := f.Store.LoadConsent(f.ctx, convo)
 	f.ok(err, "read consent")
 	equal(f, consent.Creator, carol, "the creator")
+}
+
+func aSignOutCountsAsBeingSeen(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	convo := f.convo(alice, bob)
+	f.publishFor(bob, "phone", "1")
+	expect := func(absent bool, when string) {
+		f.t.Helper()
+		consent, err := f.Store.LoadConsent(f.ctx, convo)
+		f.ok(err, "read consent")
+		equal(f, slices.Contains(consent.Absent, alice), absent, "absent "+when)
+	}
+	signOut := func(device string, at time.Time) {
+		f.t.Helper()
+		f.removeDevice(alice, device)
+		f.ok(f.Raw.SetRemovedAt(f.ctx, alice, device, at), "set the time")
+	}
+	f.publishFor(alice, "laptop", "1")
+	f.publishFor(alice, "phone", "2")
+	f.lastSeen(alice, "laptop", 400)
+	signOut("phone", time.Now().AddDate(0, 0, -364))
+	expect(false, "with a forgotten device, within a year of a sign-out")
+	signOut("laptop", time.Now().AddDate(0, 0, -366))
+	expect(false, "within a year of the last sign-out")
+	f.ok(f.Raw.SetRemovedAt(f.ctx, alice, "phone", time.UnixMicro(1)), "set the time")
+	expect(false, "after a sign-out for which release 0.3 has stored no time")
+	f.ok(f.Raw.SetRemovedAt(f.ctx, alice, "phone", time.Now().AddDate(0, 0, -366)), "set the time")
+	expect(true, "a year after the last sign-out")
+	f.ok(f.Store.Accept(f.ctx, convo, bob), "accept")
+	f.executeDirect(convo, bob, conversation.Leave{Target: alice})
 }

@@ -90,6 +90,9 @@ func removalsAreRecorded(_ *testing.T, f *fixture) {
 	}
 	first := *f.removedAt(bob, "phone")
 	equal(f, time.Since(first).Abs() < time.Hour, true, "the removal has its time")
+	since, err := f.Store.RemovalsSince(f.ctx)
+	f.ok(err, "find the start of removals")
+	equal(f, since.Unix() > 0 && !since.After(first), true, "removals are recorded since an earlier time")
 	f.publishFor(bob, "phone", "2")
 	f.removeDevice(bob, "phone")
 	equal(f, f.removedAt(bob, "phone").After(first), true, "the second removal is later")

@@ -36,6 +36,8 @@ type Raw interface {
 	ForgetReadPosition(ctx context.Context, convo, did string) error
 	// SetLastSeen overwrites the time at which a device was last seen.
 	SetLastSeen(ctx context.Context, did, device string, at time.Time) error
+	// SetRemovedAt overwrites the time at which a device was removed.
+	SetRemovedAt(ctx context.Context, did, device string, at time.Time) error
 	// AgeNotices moves the notices of a conversation into the past.
 	AgeNotices(ctx context.Context, convo string, by time.Duration) error
 	// SetVersion overwrites the epoch and the seq of a conversation.

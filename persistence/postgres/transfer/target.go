@@ -144,9 +144,16 @@ const finishSQL = `
 UPDATE catbird_transfer SET finished_at = now();
 ALTER TABLE catbird_goose_version RENAME hidden_by_catbird_transfer TO version_id`
 
+// removalsSinceSQL gives the copied removals the start of their record, which is the time of a migration.
+const removalsSinceSQL = `UPDATE catbird_goose_version SET tstamp = @since::timestamptz WHERE version_id = 14`
+
 // finish moves the sequences past the copied ids, collects the statistics for the query planner,
 // and opens the target to nodes.
 func (r *run) finish(ctx context.Context) error {
+	since, err := r.source.RemovalsSince(ctx)
+	if err != nil {
+		return err
+	}
 	var script strings.Builder
 	for _, t := range tables {
 		if t.serial {
@@ -155,7 +162,10 @@ func (r *run) finish(ctx context.Context) error {
 		fmt.Fprintf(&script, "ANALYZE %s;\n", t.name)
 	}
 	return r.transaction(ctx, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, script.String()+finishSQL)
+		if _, err := tx.Exec(ctx, script.String()+finishSQL); err != nil {
+			return err
+		}
+		_, err := tx.Exec(ctx, removalsSinceSQL, pgx.NamedArgs{"since": since})
 		return err
 	})
 }

@@ -660,6 +660,8 @@ export interface Methods {
       status?: 'registered' | 'removed' | 'unknown'
       /** With the status removed: the time of the device's last removal. */
       removedAt?: string
+      /** With the status unknown: the second since which the service records removals. An older device may have been removed before. */
+      removalsSince?: string
     }
   }
   /** Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens. */
