@@ -152,7 +152,7 @@ function checkFields(fields: unknown): { convoId: string; seq: number } {
   const given = Object(fields) as Record<string, unknown>
   const convoId = typeof given.convoId === 'string' ? trim(given.convoId) : ''
   const seq = typeof given.seq === 'string' && /^\d+$/.test(trim(given.seq)) ? Number(trim(given.seq)) : given.seq
-  if (convoId === '' || typeof seq !== 'number' || !Number.isSafeInteger(seq) || seq < 1)
+  if (convoId === '' || typeof seq !== 'number' || !Number.isSafeInteger(seq) || seq < 0)
     throw new CatbirdError('InvalidRequest', 'a notification needs the convoId and the seq from the webhook')
   return { convoId, seq }
 }

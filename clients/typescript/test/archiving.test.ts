@@ -41,3 +41,16 @@ test('a conversation is archived on all devices, until a message arrives that is
   await there.unarchive()
   assert.deepEqual([there.info.archived, there.info.archivedAt], [undefined, undefined])
 })
+
+test('a successor stays in the archive if the conversation is muted', async t => {
+  const { alice, bob, aliceChat, bobChat } = await pair(t)
+  await aliceChat.post('one')
+  for (const chat of [aliceChat, bobChat]) await chat.mute().then(() => chat.archive())
+  const { id } = await aliceChat.replace()
+  for (const device of [alice, bob]) {
+    const chat = await reaches(device, id, 'active')
+    await until(device, 'change', () => chat.info.archived)
+    await chat.unarchive()
+    assert.deepEqual([chat.info.archived, chat.info.muted], [undefined, true])
+  }
+})

@@ -10,6 +10,7 @@ import {
   cluster,
   copyableStore,
   joined,
+  methodOf,
   newDid,
   newDirectory,
   open,
@@ -232,6 +233,34 @@ test('a reply is sent once, also if its conversation is replaced before or after
   for (const chat of [successor, last.conversation(successor.id)])
     assert.deepEqual(await writtenBy(bot.did, chat), ['pong', 'pong again', 'late'])
   assert.equal((await successor.entry(late))?.replyTo?.text, 'two')
+})
+
+test('a bot that stops waiting for a reply serves other conversations, and sends it once after a restart', async t => {
+  let stuck = ''
+  const failing: typeof fetch = async (url, init) =>
+    methodOf(url) === 'sendMessage' && stuck && (await new Response(init?.body).text()).includes(stuck)
+      ? Response.json({ error: 'Unavailable' }, { status: 503 })
+      : fetch(url, init)
+  const [bot, alice] = await Promise.all([open(t, { fetch: failing }), open(t)])
+  const { next } = read(t, bot, { accept: () => true })
+  const [slow, fast] = [await alice.create({ members: [bot.did] }), await alice.create({ members: [bot.did] })]
+  stuck = slow.id
+  const unsent: Promise<void>[] = []
+  for (const text of ['one', 'two']) {
+    await slow.post(text)
+    unsent.push(assert.rejects((await next()).reply(`pong ${text}`), { code: 'Closed' }))
+  }
+  await fast.post('other')
+  await (await next()).reply('pong other')
+  await texts(fast, 'pong other')
+  assert.deepEqual(await writtenBy(bot.did, slow), [])
+  await Promise.all([bot.close(), ...unsent])
+
+  stuck = ''
+  const again = await open(t, bot.options)
+  assert.equal((await read(t, again).next()).text, 'other')
+  await texts(slow, 'pong two')
+  assert.deepEqual(await writtenBy(bot.did, slow), ['pong one', 'pong two'])
 })
 
 test('an invitation is offered again after accept has thrown, and a wrong signal does not block the stream', async t => {

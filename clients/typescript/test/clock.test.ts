@@ -77,6 +77,18 @@ test('a message that has run out during sleep is hidden at once, and erased when
   assert(!isStored())
 })
 
+test('a message that has run out during sleep is also hidden if the clock was set back before', async t => {
+  const { chat, message, network } = await withUnread(t)
+  let offsetMs = -24 * HOUR_MS
+  const now = Date.now
+  t.mock.method(Date, 'now', () => now() + offsetMs)
+  await chat.post('good night')
+  await showsMessages(chat, 'door code', 'good night')
+  network.cut()
+  offsetMs += 2 * HOUR_MS
+  assert.equal(await chat.entry(message), undefined)
+})
+
 test('a clock that is behind keeps no message', async t => {
   const { alice, id, server, isStored } = await withUnread(t)
   await alice.close()

@@ -109,7 +109,7 @@ test('canMessage() and NoKeyPackages name the accounts without a device', async 
   await assert.rejects(alice.canMessage(Array.from({ length: 1001 }, newDid)), { code: 'TooManyDids' })
   await assert.rejects(alice.canMessage(['bob.example.com']), { code: 'InvalidRequest' })
 
-  const missing = { code: 'NoKeyPackages', dids, message: new RegExp(dids.join(', ')) }
+  const missing = { code: 'NoKeyPackages', dids, message: new RegExp(`${dids.join(', ')}.*a private service`) }
   await assert.rejects(alice.create({ members: [bob.did, ...dids] }), missing)
   await assert.rejects(alice.direct(dids[0] ?? ''), { code: 'NoKeyPackages', dids: dids.slice(0, 1) })
   await assert.rejects(alice.direct(alice.did), { code: 'InvalidRequest' })

@@ -20,11 +20,14 @@ import {
 } from './support/clients.js'
 import { Deferred } from '../src/base/async.js'
 import { LONG } from './support/cluster.js'
+import { engine } from './support/mls.js'
 import { Network } from './support/network.js'
 import { showsMessages } from './support/timeline.js'
 
 const long = { skip: !LONG && 'runs with LONG=1' }
 const ids = (chats: Conversation[]) => chats.map(chat => chat.id)
+const keysOf = ({ values }: ReturnType<typeof copyableStore>, id: string) =>
+  [...values.keys()].filter(key => key.includes(id))
 
 /** Lets all of the account's conversations be listed, and returns a new one that comes after them. */
 async function afterListing(client: Catbird, by: Catbird): Promise<string> {
@@ -308,6 +311,150 @@ test('forget() leaves nothing of a conversation, until the account is added agai
   await revived.send('back')
   await assertTexts(onPhone, ...kept, 'new', 'back')
   assert.deepEqual([gapsOf(revived), revived.info.unconfirmed, again.errors, phone.errors], [[], undefined, [], []])
+})
+
+test('a predecessor that the device lists later does not bring a forgotten conversation back', async t => {
+  const store = copyableStore()
+  const [alice, before] = await Promise.all([open(t), open(t, { store })])
+  await before.close()
+  const first = await alice.create({ members: [before.did] })
+  const { id } = await first.replace()
+  const withoutFirst: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'getConvos') return response
+    const page = (await response.json()) as { conversations: { id: string }[] }
+    return Response.json({ ...page, conversations: page.conversations.filter(view => view.id !== first.id) })
+  }
+  const bob = await open(t, { ...before.options, fetch: withoutFirst })
+  const chat = await joined(bob, id)
+  await chat.leave()
+  await chat.forget()
+  await bob.close()
+
+  const again = await open(t, before.options)
+  await reaches(again, first.id, 'replaced')
+  await afterListing(again, alice)
+  assert.deepEqual([keysOf(store, id), again.errors], [[], []])
+})
+
+for (const protection of ['preferred', 'off'] as const) {
+  test(`accepting a successor shows the messages of its invitation, with protection ${protection}`, async t => {
+    const store = copyableStore()
+    const [alice, bob] = await Promise.all([open(t, { protection }), open(t, { protection, store })])
+    const phone = await open(t, { protection, did: bob.did, deviceId: 'phone' })
+    const tablet = await open(t, { protection, did: bob.did, deviceId: 'tablet' })
+    await tablet.close()
+    const first = await alice.create({ members: [bob.did] })
+    await first.post('one')
+    await reaches(bob, first.id, 'active')
+    const second = await first.replace()
+    await second.post('two')
+    const third = await second.replace()
+    await third.post('three')
+    await reaches(bob, second.id, 'replaced')
+    await reaches(bob, third.id, 'active')
+    assert.deepEqual([ids(bob.inbox()), bob.conversations().filter(({ info }) => info.accepted)], [[third.id], []])
+
+    const chat = await joined(bob, third.id)
+    for (const device of [bob, phone, await open(t, tablet.options)]) {
+      const shown = await reaches(device, third.id, 'active')
+      await showsMessages(shown, 'one', 'two', 'three')
+      await reaches(device, first.id, 'replaced')
+      assert.deepEqual([ids(device.inbox()), shown.info.unconfirmed, device.errors], [[third.id], undefined, []])
+    }
+
+    await chat.leave()
+    await chat.forget()
+    await bob.close()
+    await afterListing(await open(t, bob.options), alice)
+    assert.deepEqual(
+      [first, second, third].flatMap(({ id }) => keysOf(store, id)),
+      [],
+    )
+  })
+}
+
+test('a device that gets a welcome before the list does not take a replaced invitation for plain', async t => {
+  const [alice, tablet] = await Promise.all([open(t), open(t, { deviceId: 'tablet' })])
+  await tablet.close()
+  const [listing, joining, linked] = [new Deferred(), new Deferred(), new Deferred()]
+  const bob = await open(t, {
+    did: tablet.did,
+    async fetch(url, init) {
+      if (methodOf(url) === 'acceptConvo' && (await new Response(init?.body).text()).includes(first.id))
+        await listing.promise
+      return fetch(url, init)
+    },
+  })
+  const first = await alice.create({ members: [bob.did] })
+  await first.post('one')
+  const second = await first.replace()
+  await second.post('two')
+  const third = await second.replace()
+  await third.post('three')
+  await joined(bob, third.id)
+
+  // Bob's acceptance wakes the tablet's first conversation. The list arrives while that opens its welcome.
+  const back = await open(t, {
+    ...tablet.options,
+    engine: {
+      ...engine,
+      async join(...args) {
+        joining.resolve()
+        await linked.promise
+        return engine.join(...args)
+      },
+    },
+    async fetch(url, init) {
+      if (methodOf(url) === 'getConvos' && String(url).includes(first.id)) {
+        listing.resolve()
+        await joining.promise
+      }
+      if (methodOf(url) === 'getBookmark' && String(url).includes(second.id)) linked.resolve()
+      return fetch(url, init)
+    },
+  })
+  await showsMessages(await reaches(back, third.id, 'active'), 'one', 'two', 'three')
+})
+
+test('a successor shows an invitation that has become protected, with its later edits', async t => {
+  const [alice, bob] = await Promise.all([open(t, { protection: 'off' }), open(t)])
+  await bob.close()
+  const first = await alice.create({ members: [bob.did] })
+  const [edited, deleted] = [await first.post('one'), await first.post('regretted')]
+  await alice.close()
+  const upgraded = await open(t, { ...alice.options, protection: 'preferred' })
+  await until(upgraded, 'change', () => upgraded.conversation(first.id).info.protected)
+  const second = await upgraded.conversation(first.id).replace()
+  await second.edit(edited, 'one more')
+  await second.delete(deleted)
+  await second.post('two')
+  const back = await open(t, bob.options)
+  const chat = await joined(back, second.id)
+  await showsMessages(chat, 'one more (edited)', 'two')
+  assert.deepEqual([ids(back.inbox()), chat.info.unconfirmed, back.errors], [[second.id], undefined, []])
+})
+
+test('replace() starts over if the group has become protected in the meantime', async t => {
+  const [started, released] = [new Deferred(), new Deferred()]
+  const slow: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'replaceConvo') {
+      started.resolve()
+      await released.promise
+    }
+    return fetch(url, init)
+  }
+  const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off', fetch: slow })
+  await bob.close()
+  const replacing = aliceChat.replace()
+  await started.promise
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  await until(phone, 'change', () => phone.conversations().find(chat => chat.id === id)?.info.protected)
+  released.resolve()
+  const successor = await replacing
+  assert.deepEqual([successor.info.protected, ids(alice.inbox()), alice.errors], [true, [successor.id], []])
+  await successor.post('moved')
+  await showsMessages(await reaches(await open(t, bob.options), successor.id, 'active'), 'moved')
 })
 
 test('a forgotten conversation stays away after a declined invitation and after a restore', long, async t => {

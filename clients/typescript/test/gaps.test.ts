@@ -95,11 +95,12 @@ test('a device reads every period of a membership that began and ended while it 
   assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])
 })
 
+const noJoin: typeof fetch = (url, init) =>
+  methodOf(url) === 'commit' ? Promise.reject(new Error('offline')) : fetch(url, init)
+
 test('a new device reports what was sent between its registration and its joining apart from what is older', async t => {
   const { alice, bobChat, id } = await pair(t)
   await bobChat.send('older')
-  const noJoin: typeof fetch = (url, init) =>
-    methodOf(url) === 'commit' ? Promise.reject(new Error('offline')) : fetch(url, init)
   const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: noJoin })
   await phone.close()
   await bobChat.send('missed')
@@ -111,6 +112,34 @@ test('a new device reports what was sent between its registration and its joinin
       ['keysLost', 3, 3, 0],
     ],
   )
+})
+
+for (const lost of [['older', 'missed'], ['missed']]) {
+  test(`a new device shows a gap if ${lost.join(' and ')} messages expire before it joins`, async t => {
+    const { alice, bobChat, id } = await pair(t)
+    if (lost.includes('older')) await bobChat.send('older')
+    const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: noJoin })
+    await reaches(phone, id, 'joining')
+    await phone.close()
+    await bobChat.send('missed')
+    await cluster.expire(id, 100)
+    await bobChat.updateKeys()
+    assert.deepEqual(gapsOf(await joined(await open(t, { ...phone.options, fetch }), id)), ['expired'])
+  })
+}
+
+test('a new device shows a gap for a message behind many commits, also if it joins before it gets the list', async t => {
+  const { alice, bobChat, id } = await pair(t)
+  await bobChat.send('older')
+  for (let i = 0; i < 10; i++) await bobChat.updateKeys()
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: noJoin })
+  await until(phone, 'change', () => phone.conversations()[0]?.info.accepted)
+  await phone.close()
+  const noList: typeof fetch = (url, init) =>
+    methodOf(url) === 'getConvos' ? Promise.reject(new Error('offline')) : fetch(url, init)
+  const chat = (await open(t, { ...phone.options, fetch: noList })).conversation(id)
+  await chat.send('joined')
+  assert.deepEqual(gapsOf(chat), ['newDevice'])
 })
 
 test('a message whose response was lost is not sent again after it has expired', async t => {

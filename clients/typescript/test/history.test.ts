@@ -374,7 +374,7 @@ describe('an honest server causes no gap', () => {
     await assertComplete(t, back, back.conversation(adminChat.id), 'end')
   })
 
-  test('once a deletion arrives that is long after its tombstone', async t => {
+  test('once a deletion arrives that is long after its tombstone, and has no notice', async t => {
     let isSlow = false
     const [reached, delay] = [new Deferred(), new Deferred()]
     const slow: typeof fetch = async (url, init) => {
@@ -391,7 +391,9 @@ describe('an honest server causes no gap', () => {
     isSlow = true
     const deleting = aliceChat.delete(message)
     await reached.promise
-    const back = await open(t, bob.options)
+    const withoutNotices: typeof fetch = async (url, init) =>
+      methodOf(url) === 'getNotices' ? Response.json({ notices: [] }) : fetch(url, init)
+    const back = await open(t, { ...bob.options, fetch: withoutNotices })
     const chat = back.conversation(id)
     const timeline = await showsMessages(chat, 'later')
     await assertWithheld(back, chat, alice.did)

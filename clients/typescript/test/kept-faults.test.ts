@@ -163,6 +163,47 @@ test('a file whose message is deleted during the download is not kept', async t 
   assert.deepEqual(store.fileKeys(), [])
 })
 
+test('no response of a proxy counts as a file, as its absence or as its arrival', async t => {
+  const page = (status: number, type: string, text: string) =>
+    new Response(text, { status, headers: { 'content-type': type } })
+  const login = (times = 1) => page(200, 'text/html', '<html>Sign in to the hotel</html>'.repeat(times))
+  const pages = () => [
+    login(),
+    login(100),
+    page(200, 'application/json', '{"status":"maintenance"}'),
+    page(404, 'text/html', '<html>Not Found</html>'),
+    page(404, 'text/plain', '404 page not found'),
+  ]
+  let answers: Response[] = []
+  const viaProxy: typeof fetch = async (url, init) =>
+    (String(url).includes('/blobs/') ? answers.shift() : undefined) ?? fetch(url, init)
+  const { alice, chat, bobChat, store } = await setUp(t, { fetch: viaProxy })
+  const file = photo()
+  hurry(t)
+
+  await t.test('in the background', async () => {
+    answers = pages()
+    await bobChat.post({ files: [file] })
+    await keeps(store, chat, 1)
+  })
+  await t.test('in download()', async () => {
+    const { files } = await entryWhere(chat, entry => entry.files.length > 0)
+    for (const answer of pages()) {
+      await alice.freeFiles()
+      answers = [answer]
+      await assertContent(chat, files[0], file)
+    }
+    await alice.freeFiles()
+    answers = [page(404, 'application/xml', '<Error><Code>NoSuchKey</Code></Error>')]
+    await assert.rejects(assertContent(chat, files[0], file), { code: 'UploadNotFound' })
+  })
+  await t.test('in an upload', async () => {
+    answers = Array.from({ length: 5 }, () => login())
+    await chat.post({ text: 'Photo', files: [file] })
+    await assertContent(bobChat, (await entryWhere(bobChat, entry => entry.text === 'Photo')).files[0], file)
+  })
+})
+
 test('nothing is fetched for an invitation until it is accepted', async t => {
   const { alice, bob, chat, bobChat, network, store } = await setUp(t)
   await bobChat.post('Alice knows this device, so she can read it in an invitation')

@@ -5,6 +5,7 @@ import { Catbird, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
+  cluster,
   deactivated,
   joined,
   methodOf,
@@ -234,6 +235,27 @@ test('the second device follows when the first one accepts, with the messages si
   await until(phone, 'change', () => chat.info.accepted)
   await chat.send('from the phone')
   await assertTexts(chat, 'early', 'from the phone')
+})
+
+test('a device without keys follows an upgrade, and the additions after it', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off' })
+  const [carol, dave] = await Promise.all([open(t), open(t)])
+  await aliceChat.add(carol.did)
+  await bob.close()
+  await cluster.age(bob.did, bob.deviceId, 366) // The next sender removes its leaf.
+  await alice.close()
+  const again = await open(t, { ...alice.options, protection: undefined })
+  const upgraded = again.conversation(id)
+  await until(again, 'change', () => upgraded.info.protected)
+  await upgraded.add(dave.did)
+  await upgraded.send('without Bob')
+
+  const back = await open(t, bob.options)
+  const chat = back.conversation(id)
+  await until(back, 'change', () => chat.info.gaps.length > 0 && chat.info.status === 'active')
+  await chat.send('back')
+  assert.equal(chat.info.unconfirmed, undefined)
+  await assertTexts(upgraded, 'without Bob', 'back')
 })
 
 test('an addition counts once its signer can be looked up, and so do the additions of the new member', async t => {

@@ -12,12 +12,15 @@ import {
   cluster,
   copyableStore,
   deactivated,
+  gapsOf,
   joined,
   methodOf,
   newDid,
+  next,
   open,
   pair,
   reaches,
+  shiftClock,
   texts,
   until,
   type Client,
@@ -87,6 +90,46 @@ for (const protection of ['preferred', 'off'] as const) {
     await expectDeleted((await returns()).conversation(id))
   })
 }
+
+test('the deletion of a creator who has left counts after the group has become protected', async t => {
+  const { bob, carol, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t, 'bob', 'off')
+  await aliceChat.delete(target)
+  await cluster.expire(id, ALL)
+  await cluster.age(carol.did, carol.deviceId, 31) // Bob succeeds Alice, and only he can upgrade the group.
+  await aliceChat.leave()
+  await bob.close()
+  const again = await open(t, { ...bob.options, protection: 'preferred' })
+  await until(again, 'change', () => again.conversation(id).info.protected)
+  await expectDeleted((await returns({ protection: 'preferred' })).conversation(id))
+})
+
+test('a deletion from between two memberships counts once the user has approved its admin', async t => {
+  const { bob, carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t, 'alice')
+  await aliceChat.setPolicy({ add: 'admins' })
+  await until(bob, 'change', () => bobChat.info.policy?.add === 'admins')
+  await bobChat.remove(carol.did) // He cannot add, so her roster stays.
+  await aliceChat.appoint(bob.did)
+  await until(bob, 'change', () => bobChat.info.admins.includes(bob.did))
+  await bobChat.delete(target)
+  await bobChat.add(carol.did)
+
+  const reviewed = new Deferred<void>()
+  const back = await returns({
+    fetch: async (input, init) => {
+      const response = await fetch(input, init)
+      if (methodOf(input) === 'getNotices' && String(input).includes('deletion')) reviewed.resolve()
+      return response
+    },
+  })
+  await until(back, 'change', () => !back.conversation(id).info.accepted)
+  const chat = await joined(back, id)
+  await until(back, 'change', () => chat.info.status === 'active' && chat.info.unconfirmed?.admins.includes(bob.did))
+  await reviewed.promise
+  await chat.updateKeys()
+  await showsMessages(chat, 'regretted', 'kept')
+  await chat.approve()
+  await expectDeleted(chat)
+})
 
 test('the deletion of a former member reaches a device whose account was removed afterwards', async t => {
   const { bob, carol, aliceChat, bobChat, id, target, returns, expectDeleted } = await withCarolAway(t)
@@ -200,6 +243,70 @@ test('a notice deletes nothing without the right, or with a key that the author 
   await chat.post('last') // It follows the review.
   await showsMessages(chat, '(deleted)', 'kept', 'last')
   assert.equal(chat.info.members.includes(carol.did), true)
+})
+
+/** Returns a group in which `by` has erased Bob's first message, and has ended before sending the deletion. */
+async function withUnsentDeletion(t: TestContext, by: 'author' | 'admin') {
+  const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
+  await carol.close()
+  const aliceChat = await alice.create({ members: [bob.did, carol.did] })
+  const { id } = aliceChat
+  const bobChat = await joined(bob, id)
+  const target = await bobChat.post('regretted')
+  await bobChat.post('kept')
+  await texts(aliceChat, 'kept')
+  const [deleter, network] = [by === 'admin' ? alice : bob, new Network()]
+  await deleter.close()
+  const ending = await open(t, { ...deleter.options, fetch: network.fetch })
+  const sending = network.hold('sendMessage')
+  const interrupted = assert.rejects(ending.conversation(id).delete(target), { code: 'Closed' })
+  await sending.reached
+  await Promise.all([ending.close(), interrupted])
+  return { carol, id, target }
+}
+
+const asksForDeletions = (url: unknown) => String(url).includes('kind=deletion')
+
+for (const by of ['author', 'admin'] as const) {
+  test(`an unsent deletion by the ${by} is no withheld message`, async t => {
+    const { carol, id } = await withUnsentDeletion(t, by)
+    const asked = new Deferred()
+    const back = await open(t, {
+      ...carol.options,
+      fetch: (url, init) => (asksForDeletions(url) && asked.resolve(), fetch(url, init)),
+    })
+    const gaps: unknown[] = []
+    back.on('gap', (_, gap) => gaps.push(gap))
+    const chat = await joined(back, id)
+    await asked.promise
+    await chat.updateKeys()
+    shiftClock(t, 10_000) // A missing message waits for its deletion.
+    await chat.updateKeys()
+    await chat.updateKeys()
+    assert.deepEqual(gaps, [])
+  })
+}
+
+test('the notice of an unsent deletion takes a gap back, unless its key is not genuine', async t => {
+  const { carol, id, target } = await withUnsentDeletion(t, 'author')
+  const engine = await tsMls()
+  let forges = true
+  const forging: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (!forges || !asksForDeletions(url)) return response
+    const body = (await response.json()) as { notices: { sender: string; notice: string }[] }
+    for (const entry of body.notices) {
+      const signer = await engine.createSigner(entry.sender, 'laptop')
+      entry.notice = toBase64((await signNotice(engine, signer, id, { kind: 'deletion', target })) ?? new Uint8Array())
+    }
+    return Response.json(body)
+  }
+  const back = await open(t, { ...carol.options, fetch: forging })
+  back.on('gap', () => (forges = false))
+  const reported = next(back, 'gap')
+  const chat = await joined(back, id)
+  assert.equal((await reported)[1].reason, 'withheld')
+  await until(back, 'change', () => gapsOf(chat).length === 0)
 })
 
 test('a member who joins later keeps nothing of an edit, and the author can ask who that is', async t => {
@@ -410,10 +517,43 @@ for (const [how, exclude] of Object.entries(exclusions)) {
   })
 }
 
+test('a deletion that was queued while its account left reaches the former members, online or not', async t => {
+  const { alice, bob, aliceChat, bobChat, id, returns } = await withCarolAway(t)
+  const install = (deviceId: string) => open(t, { did: bob.did, deviceId })
+  const [phone, tablet] = [await install('phone'), await install('tablet')]
+  const chats = [await joined(phone, id), await joined(tablet, id)]
+  const target = await bobChat.post('late')
+  for (const chat of chats) await showsMessages(chat, 'late')
+  await bob.close()
+  const cutOff = await open(t, { ...bob.options, fetch: offline })
+  cutOff
+    .conversation(id)
+    .delete(target)
+    .catch(() => undefined)
+  await showsMessages(cutOff.conversation(id), 'regretted', 'kept', '(deleted)')
+  await cutOff.close()
+
+  const carol = await returns()
+  await phone.conversation(id).leave()
+  await aliceChat.remove(carol.did)
+  for (const device of [tablet, carol]) await reaches(device, id, 'removed')
+  await tablet.close()
+  await open(t, bob.options)
+  for (const device of [alice, carol]) await showsMessages(device.conversation(id), 'regretted', 'kept', '(deleted)')
+  for (const device of [phone, await open(t, tablet.options)]) await showsMessages(device.conversation(id), '(deleted)')
+})
+
 test('an admin who has left deletes only her own messages', async t => {
   const { aliceChat, bobChat, target } = await withCarolAway(t)
   const own = await aliceChat.post('mine')
   const calls = [aliceChat.leave(), assert.rejects(aliceChat.delete(target), /member|admin/), aliceChat.delete(own)]
   await Promise.all(calls)
   await showsMessages(bobChat, 'regretted', 'kept', '(deleted)')
+})
+
+test('an author who has left deletes a message with a file, which has two ids', async t => {
+  const { aliceChat, bobChat } = await pair(t)
+  const own = await aliceChat.post({ text: 'mine', files: [{ data: Uint8Array.of(1) }] })
+  await Promise.all([aliceChat.leave(), aliceChat.delete(own)])
+  await showsMessages(bobChat, '(deleted)')
 })

@@ -1,9 +1,12 @@
 // Keeps the client within what React Native has. make test-phones runs it there.
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { createECDH, randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { runInNewContext } from 'node:vm'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { Catbird, indexedDBStore, repositoryIdentity, tsMls, type Options } from '@catbird/client'
 import { decryptPush, newPushReceiver, readNotification, type PushReceiver } from '@catbird/client/push'
@@ -140,6 +143,34 @@ test('a missing API gives an error that says what to install', async () => {
   for (const [globals, message] of cases)
     for (const call of calls)
       await assert.rejects(withGlobals<Promise<unknown>>(globals, call), { code: 'PlatformUnsupported', message })
+})
+
+/** Imports each entry point in a process that lacks these globals, and returns the distinct outcomes. */
+async function importWithout(names: string[]): Promise<string[]> {
+  const { exports } = JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object }
+  const script = `
+    const [{ stdout }, outcomes] = [process, new Set()]
+    for (const name of ${JSON.stringify(names)}) delete globalThis[name]
+    for (const path of ${JSON.stringify(Object.keys(exports))})
+      outcomes.add(await import('@catbird/client' + path.slice(1)).then(() => 'ok', e => e.code + ': ' + e.message))
+    stdout.write(JSON.stringify([...outcomes]))`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])
+  return JSON.parse(stdout) as string[]
+}
+
+test('the import needs only TextEncoder and TextDecoder, and says what to do without them', async () => {
+  const advices = {
+    TextEncoder: 'upgrade to 0.89 or later',
+    TextDecoder: "install Expo's modules (npx install-expo-modules) and import 'expo' first",
+  }
+  const needed = Object.keys(advices)
+  for (const [name, advice] of Object.entries(advices))
+    assert.deepEqual(await importWithout([name]), [
+      `PlatformUnsupported: this JavaScript runtime lacks:\n- ${name}. In React Native, ${advice}.`,
+    ])
+  const language = runInNewContext('Object.getOwnPropertyNames(globalThis)') as string[]
+  const others = Object.getOwnPropertyNames(globalThis).filter(name => ![...language, ...needed].includes(name))
+  assert.deepEqual(await importWithout(others), ['ok'])
 })
 
 test('a Web Crypto that lacks a curve, and a runtime without IndexedDB, give such an error too', async t => {

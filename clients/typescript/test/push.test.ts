@@ -72,7 +72,7 @@ test('push: a message is shown across commits, and neither the store nor the ser
   }
   assert.deepEqual(await readNotification(options, { ...fields, seq: String(fields.seq) }), shown('later'))
   assert.deepEqual(await readNotification(options, stored), shown('stored'))
-  for (const nothing of [commit, { ...fields, seq: 1000 }, { convoId: 'abcd', seq: 1 }])
+  for (const nothing of [commit, { ...fields, seq: 0 }, { ...fields, seq: 1000 }, { convoId: 'abcd', seq: 1 }])
     assert.equal(await readNotification(options, nothing), undefined)
   assert.deepEqual(store.values, before)
   assert.deepEqual([...posted], ['createSession', 'deleteSession'])

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { memoryStore, type Conversation } from '@catbird/client'
 import { Deferred, Lifetime } from '../src/base/async.js'
-import { toBase64 } from '../src/base/bytes.js'
-import { encodeRoster, signBookmark } from '../src/protection/bookmark.js'
+import { fromBase64, toBase64 } from '../src/base/bytes.js'
+import { encodeRoster, openBookmark, signBookmark } from '../src/protection/bookmark.js'
 import { charterOf, encodeCharter } from '../src/protection/extension.js'
 import { grantsOf } from '../src/protection/grants.js'
 import { decodeGroup, fromParts } from '../src/state/layout.js'
@@ -111,6 +111,65 @@ for (const bookmark of ['at once', 'after the link'])
     assert.deepEqual(await readableWith(intrusion.group, alice.did), [])
     if (bookmark === 'at once')
       assert.deepEqual([chat.info.replaces, chat.info.unconfirmed?.members], [undefined, [mallory.did]])
+  })
+
+for (const protection of ['preferred', 'off'] as const)
+  test(`a false link between two invitations gives no reader, if the first has protection ${protection}`, async t => {
+    const { liar, alice, aliceChat, mallory, id } = await Liar.start(t)
+    const [first, accomplice] = await Promise.all([
+      liar.open(t),
+      open(t, { did: mallory.did, deviceId: 'desk', protection }),
+    ])
+    await first.close()
+    await aliceChat.add(first.did)
+    const own = await accomplice.create({ members: [first.did, alice.did] })
+    await Promise.all([alice.close(), accomplice.close()])
+    const intrusion = await enter(mallory, alice.did, id)
+    await store(alice.did, id, intrusion, mallory.did)
+    const route: typeof fetch = async (url, init) => {
+      const request = String(url) + (await new Response(init?.body).text())
+      return (request.includes(own.id) ? fetch : liar.fetch)(url, init)
+    }
+    const restart = (options: Client['options'], { links, joins }: { links: boolean; joins: boolean }) => {
+      const lying = withViews(view => {
+        if (view.id === id) Object.assign(view, { protected: true, replaces: links ? own.id : undefined })
+        else if (links) view.replacedBy = id
+      }, route)
+      const fetch: typeof lying = (url, init) =>
+        !joins && methodOf(url) === 'getWelcome' && /afterSeq/.test(String(url)) && String(url).includes(id)
+          ? Promise.resolve(Response.json({ error: 'InvalidRequest' }, { status: 400 }))
+          : lying(url, init)
+      return open(t, { ...options, fetch })
+    }
+
+    // The roster cannot start yet when the server takes the link back, and the user accepts Mallory's group.
+    let carol = await restart(first.options, { links: true, joins: false })
+    assert.equal((await joined(carol, id)).info.replaces, own.id)
+    await until(carol, 'change', () => carol.conversation(own.id).info.accepted)
+    await carol.close()
+    carol = await restart(first.options, { links: false, joins: false })
+    await until(carol, 'change', () => !carol.conversation(own.id).info.replacedBy)
+    await joined(carol, own.id)
+    await carol.close()
+    carol = await restart(first.options, { links: true, joins: false })
+    await reaches(carol, own.id, 'replaced')
+    await carol.close()
+
+    carol = await restart(first.options, { links: true, joins: true })
+    const chat = carol.conversation(id)
+    await doubts(carol, chat)
+    await refuses(chat.send('secret'))
+    assert.deepEqual(chat.info.unconfirmed?.members, [mallory.did])
+    assert.deepEqual(await readableWith(intrusion.group, alice.did), [])
+
+    // Without Mallory, the device signs a bookmark. New devices must not start from her group.
+    await cluster.call(mallory.did, 'leaveConvo', { convoId: id })
+    await chat.updateKeys()
+    await chat.accept()
+    const { bookmark, roster } = await cluster.call<Record<string, string>>(carol.did, 'getBookmark', { convoId: id })
+    const stored = { bookmark: fromBase64(bookmark!), roster: fromBase64(roster!) }
+    const opened = await openBookmark(engine, { self: carol.did, convoId: id }, stored)
+    assert.deepEqual([opened?.by.did, opened?.replaces], [carol.did, undefined])
   })
 
 test('a conversation is not continued in another one that the user is in', async t => {

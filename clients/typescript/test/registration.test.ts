@@ -11,6 +11,7 @@ import {
   joined,
   methodOf,
   newDid,
+  next,
   open,
   pair,
   reaches,
@@ -95,6 +96,31 @@ test('a device publishes its deleted record again, unless it was removed', async
   const removed = await open(t, bob.options)
   await new Promise(resolve => removed.on('close', resolve))
   assert(!hasRecord(bob))
+})
+
+/** Returns a fetch for which getDevices has `history` in the place of its own status and times. */
+const withHistory =
+  (history: object): typeof fetch =>
+  async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'getDevices' || !response.ok) return response
+    const { devices } = (await response.json()) as { devices: unknown }
+    return Response.json({ devices, ...history })
+  }
+
+test('an unknown device registers again only if its removal would have been recorded', async t => {
+  const ago = (ms: number) => new Date(Date.now() - ms).toISOString()
+  const device = await open(t, { fetch: withHistory({}) })
+  await device.close()
+  await Catbird.removeDevice(device.options, device.deviceId)
+  const reopen = (removalsSince?: string) =>
+    open(t, { ...device.options, fetch: withHistory({ status: 'unknown', removalsSince }) })
+
+  for (const removalsSince of [undefined, ago(-60_000)])
+    assert.equal((await next(await reopen(removalsSince), 'close'))[0].code, 'DeviceRemoved')
+  const lost = await reopen(ago(3_600_000))
+  await until(lost, 'online', () => lost.online)
+  assert.equal((await Catbird.listDevices(device.options)).length, 1)
 })
 
 test('the eleventh device leaves no record, and can make room without being open', async t => {

@@ -43,6 +43,53 @@ async function sendAll(chat: Conversation, ...all: string[]) {
   for (const text of all) await chat.send(text)
 }
 
+/** Sends a message that `reader` receives, and closes the sender before it has the response. */
+async function sendUnanswered(t: TestContext, sender: Client, reader: Conversation, text: string) {
+  await sender.close()
+  const losing: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    return methodOf(url) === 'sendMessage' ? new Promise(() => undefined) : response
+  }
+  const client = await open(t, { ...sender.options, fetch: losing })
+  const sent = assert.rejects(client.conversation(reader.id).send(text, { id: text }), { code: 'Closed' })
+  await texts(reader, text)
+  await client.close()
+  await sent
+}
+
+/**
+ * Upgrades and renames a group after the backup. Bob sees that, and Carol does not. Then all devices are closed, and
+ * `phone` has the options for a new device of the creator.
+ */
+async function upgradeAfterBackup(t: TestContext, steps: Steps) {
+  const { alice: old, bob, aliceChat: plain, bobChat, id } = await pair(t, { protection: 'off' })
+  const carol = await open(t)
+  await plain.add(carol.did)
+  await joined(carol, id)
+  await Promise.all([old.close(), carol.close()])
+  await steps.backup()
+  const bookmarked = new Deferred()
+  const watching: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) === 'putBookmark') bookmarked.resolve()
+    return response
+  }
+  const alice = await open(t, { ...old.options, protection: 'preferred', fetch: watching })
+  await until(bob, 'change', () => bobChat.info.protected)
+  await alice.conversation(id).setProfile({ name: 'Hiking', description: 'Tuesdays' })
+  await until(bob, 'change', () => bobChat.info.name === 'Hiking')
+  await bookmarked.promise
+  await Promise.all([alice.close(), bob.close()])
+  return { bob, carol, phone: { did: alice.did, deviceId: 'phone' }, id }
+}
+
+/** Signs the only device of a member out, and removes its leaf. */
+async function loseLeaf(member: Client, other: Client, chat: Conversation) {
+  await member.signOut()
+  await until(other, 'change', () => chat.info.unreachable?.includes(member.did))
+  await chat.updateKeys()
+}
+
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
   async 'a report proves a lost message by its repetition'(t, { backup, restore }) {
     const proven: unknown[] = []
@@ -96,6 +143,122 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     assert.equal(await bob.direct(alice.did), bobChat)
     await assertTexts(bobChat, 'before', 'after')
     assert.deepEqual(await cluster.call(bob.did, 'getDirect', { did: alice.did }), { convoId: aliceChat.id })
+  },
+
+  ...Object.fromEntries(
+    (['off', 'preferred'] as const).flatMap(protection => [
+      [
+        `a lost direct conversation keeps a partner who has no device, with protection ${protection}`,
+        async (t: TestContext, { backup, restore }: Steps) => {
+          const [alice, bob] = await Promise.all([open(t, { protection }), open(t)])
+          await backup()
+          const chat = await alice.direct(bob.did)
+          await joined(bob, chat.id)
+          await loseLeaf(bob, alice, chat)
+          await restore()
+          await chat.send('again')
+          assert.deepEqual(await cluster.call(bob.did, 'getDirect', { did: alice.did }), { convoId: chat.id })
+        },
+      ],
+      [
+        `the lost addition of a member who has no device is repeated, with protection ${protection}`,
+        async (t: TestContext, { backup, restore }: Steps) => {
+          const [{ alice, aliceChat, id }, carol] = await Promise.all([pair(t, { protection }), open(t)])
+          await backup()
+          await aliceChat.add(carol.did)
+          await joined(carol, id)
+          await loseLeaf(carol, alice, aliceChat)
+          await alice.close()
+          await restore()
+          const back = await open(t, alice.options)
+          await back.loadInbox()
+          await back.conversation(id).send('again')
+          await cluster.call(carol.did, 'getMembers', { convoId: id })
+        },
+      ],
+    ]),
+  ),
+
+  async 'a message that was read in a lost conversation is not reported as unsent'(t, { backup, restore }) {
+    await backup()
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await sendUnanswered(t, bob, aliceChat, 'read')
+    await alice.close()
+    await restore()
+    const back = await reopen(t, bob, id)
+    await assert.rejects(back.send('read', { id: 'read' }), { code: 'OutcomeUnknown' })
+    await assert.rejects(back.send('unread'), { code: 'NotMember' })
+  },
+
+  async 'a lost message that was read is not reported as unsent after its sender is removed'(t, { backup, restore }) {
+    const { bob, aliceChat, id } = await pair(t)
+    await aliceChat.send('kept')
+    await assertTexts(bob.conversation(id), 'kept')
+    await backup()
+    await sendUnanswered(t, bob, aliceChat, 'read')
+    await restore()
+    await aliceChat.remove(bob.did)
+    await assert.rejects((await reopen(t, bob, id)).send('read', { id: 'read' }), { code: 'OutcomeUnknown' })
+  },
+
+  async 'the creator repeats a lost upgrade once it has approved a member whom the restore has brought back'(t, steps) {
+    const { alice: old, bob, aliceChat: plain, bobChat, id } = await pair(t, { protection: 'off' })
+    const carol = await open(t)
+    await plain.add(carol.did)
+    const carolChat = await joined(carol, id)
+    await old.close()
+    await steps.backup()
+    const alice = await open(t, { ...old.options, protection: 'preferred' })
+    const aliceChat = alice.conversation(id)
+    await until(bob, 'change', () => bobChat.info.protected)
+    await carolChat.leave()
+    await carol.close()
+    await until(alice, 'change', () => !aliceChat.info.members.includes(carol.did))
+    await aliceChat.send('without')
+    await texts(bobChat, 'without')
+    await steps.restore()
+    await Promise.all([aliceChat, bobChat].map(chat => assert.rejects(chat.send('early'), { code: 'NotProtected' })))
+    assert.deepEqual([aliceChat.info.protected, aliceChat.info.unconfirmed?.members], [false, [carol.did]])
+    await aliceChat.approve()
+    await aliceChat.send('protected')
+    assert.deepEqual([aliceChat.info.protected, aliceChat.info.unconfirmed], [true, undefined])
+    await until(bob, 'change', () => bobChat.info.unconfirmed?.members.includes(carol.did))
+  },
+
+  async 'a device that lacks the profile repeats a lost upgrade, and a member passes the profile on'(t, steps) {
+    const { bob, carol, phone: options, id } = await upgradeAfterBackup(t, steps)
+    const before = await open(t, options)
+    await (await joined(before, id)).updateKeys()
+    await before.close()
+    await steps.restore()
+    const phone = await open(t, before.options)
+    await phone.conversation(id).send('protected')
+    assert.equal(phone.conversation(id).info.profileMissing, true)
+    for (const client of [await open(t, bob.options), await open(t, carol.options), phone]) {
+      const chat = client.conversation(id)
+      await until(client, 'change', () => chat.info.name === 'Hiking' && !chat.info.profileMissing)
+      assert.equal(chat.info.description, 'Tuesdays')
+    }
+  },
+
+  async 'a device that has only a bookmark replaces a group after a lost upgrade, and the name stays'(t, steps) {
+    const { bob, phone: options, id } = await upgradeAfterBackup(t, steps)
+    const joining = new Deferred()
+    const hanging: typeof fetch = (url, init) => {
+      if (methodOf(url) !== 'getGroupInfo') return fetch(url, init)
+      joining.resolve()
+      return new Promise(() => undefined)
+    }
+    const before = await open(t, { ...options, fetch: hanging })
+    await joining.promise
+    await before.close()
+    await steps.restore()
+    const chat = (await open(t, { ...before.options, fetch })).conversation(id)
+    await assert.rejects(chat.send('early'), { code: 'NotProtected' })
+    const successor = await chat.replace()
+    const bobChat = await joined(await open(t, bob.options), successor.id)
+    await bobChat.send('back')
+    assert.deepEqual([bobChat.info.name, successor.info.profileMissing], ['Hiking', true])
   },
 
   async 'a member whose used key package the restore has brought back gets the messages again'(t, steps) {
@@ -304,6 +467,33 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await until(back, 'change', () => gapsOf(successor).includes('restored'))
   },
 
+  async 'an unanswered invitation whose replacement was lost can be accepted'(t, { backup, restore }) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    const chat = await alice.create({ members: [bob.did] })
+    await reaches(bob, chat.id, 'active')
+    await backup()
+    await chat.replace()
+    await reaches(bob, chat.id, 'replaced')
+    await alice.close()
+    await restore()
+    const bobChat = await joined(bob, chat.id)
+    assert.equal(bobChat.info.replacedBy, undefined)
+    await bobChat.send('here')
+  },
+
+  async 'an invitation whose acceptance and replacement were lost is open again'(t, { backup, restore }) {
+    const [alice, bob] = await Promise.all([open(t), open(t)])
+    const chat = await alice.create({ members: [bob.did] })
+    await backup()
+    const bobChat = await joined(bob, chat.id)
+    await chat.replace()
+    await reaches(bob, chat.id, 'replaced')
+    await alice.close()
+    await restore()
+    await until(bob, 'change', () => bobChat.info.status === 'active' && bobChat.info.accepted)
+    await bobChat.send('here')
+  },
+
   async 'a device for which the restore leaves no room stops, and can be opened again'(t, { backup, restore }) {
     const first = await open(t, { deviceId: 'first' })
     const keyPackages = [{ keyPackage: 'AA', cipherSuite: engine.cipherSuite }]
@@ -336,6 +526,25 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
       await restore()
       await sendAll(chat, '3', '4')
       await assertTexts((await open(t, options)).conversation(chat.id), '1', '2', '3', '4')
+    },
+
+    async 'a lost device of 21f0b9e registers again once it is updated'(t, { backup, restore }) {
+      const released = await importClient(releasedUrl())
+      const [alice, bob] = await Promise.all([open(t, { protection: 'off' }), open(t)])
+      const chat = await alice.create({ members: [bob.did] })
+      await joined(bob, chat.id)
+      await bob.close()
+      await backup()
+      const options = { ...bob.options, deviceId: 'old', store: memoryStore() }
+      const old = await released.Catbird.open(options)
+      await (await joined(old, chat.id)).send('before')
+      await texts(chat, 'before')
+      await old.close()
+      await restore()
+      const updated = await open(t, options)
+      await updated.conversation(chat.id).send('after')
+      for (const each of [chat, updated.conversation(chat.id)]) await assertTexts(each, 'before', 'after')
+      assert.deepEqual(await updated.devices(), ['laptop', 'old'])
     },
   }),
 

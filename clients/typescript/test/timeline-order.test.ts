@@ -24,20 +24,26 @@ test('archives that fill each other’s holes give a timeline in the order of ti
   assert.deepEqual([timeline.hasOlder, chat.info.lastMessage?.text], [false, '12'])
 })
 
-test('a device that was offline shows who has come and gone, in the right places', async t => {
-  const { bob, aliceChat, bobChat, id } = await pair(t)
-  const carol = await open(t)
-  await aliceChat.post('before')
-  await showsMessages(bobChat, 'before')
-  await bob.close()
-  await aliceChat.add(carol.did)
-  const carolChat = await joined(carol, id)
-  await carolChat.post('visit')
-  await aliceChat.remove(carol.did)
-  await aliceChat.post('after')
-  const timeline = await showsMessages((await open(t, bob.options)).conversation(id), 'before', 'visit', 'after')
-  await shows(timeline, 'before', '[joined]', 'visit', '[left]', 'after')
-})
+for (const hasList of [true, false]) {
+  test(`a device that was offline shows who has come and gone, ${hasList ? 'with' : 'without'} the list`, async t => {
+    const { bob, aliceChat, bobChat, id } = await pair(t)
+    const carol = await open(t)
+    await aliceChat.post('before')
+    await showsMessages(bobChat, 'before')
+    await bob.close()
+    await aliceChat.add(carol.did)
+    const carolChat = await joined(carol, id)
+    await carolChat.post('visit')
+    await aliceChat.remove(carol.did)
+    await aliceChat.post('after')
+    const noList: typeof fetch = (url, init) =>
+      String(url).includes('getConvos') ? Promise.reject(new Error('offline')) : fetch(url, init)
+    const chat = (await open(t, { ...bob.options, fetch: hasList ? fetch : noList })).conversation(id)
+    if (!hasList) await chat.updateKeys() // It reads the log first.
+    const timeline = await showsMessages(chat, 'before', 'visit', 'after')
+    await shows(timeline, 'before', '[joined]', 'visit', '[left]', 'after')
+  })
+}
 
 test('after replace(), nobody has joined, and a failed message can be sent to the successor', async t => {
   const { bob, aliceChat, id } = await pair(t)

@@ -14,6 +14,11 @@ const TEXTS: Partial<Record<string, string>> = {
   ArchiveDamaged: 'This file is not a Catbird backup, or it is damaged.',
 }
 
+/** The server does not say why an account has no device, so the advice covers both usual causes. */
+export const cannotInvite = (names: string): string =>
+  `There is no device to invite for ${names}. They need to sign in to this app first. ` +
+  'If this service is private, ask its operator to allow them.'
+
 /** Returns the code of a CatbirdError. */
 export const codeOf = (error: unknown): string | undefined => (error instanceof CatbirdError ? error.code : undefined)
 

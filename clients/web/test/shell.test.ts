@@ -38,7 +38,7 @@ test('a new group names who is unknown and who has no device', async () => {
   await submit(alice, 'People', 'bob, nobody')
   await problem(alice, 'No account was found for “nobody”.')
   await submit(alice, 'People', ' @Bob,carol alice')
-  await problem(alice, 'no device to invite for carol.')
+  await problem(alice, /no device to invite for carol\..*sign in.*private, ask its operator/)
   await screenshots(alice, 'new-group')
   await submit(alice, 'People', ' @Bob, ')
   await heading(alice, 'Climbing')

@@ -75,9 +75,12 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
   const missing = invitation.required.filter(did => !usable.some(candidate => candidate.did === did))
   if (missing.length > 0) {
     const reasons = all.filter(candidate => missing.includes(candidate.did)).map(describe)
+    const advice = 'an account must first open the app, and a private service must allow it'
     throw new CatbirdError(
       'NoKeyPackages',
-      [`no trusted device was found for ${missing.join(', ')}`, ...reasons].join('; '),
+      [`no trusted device was found for ${missing.join(', ')}`, ...(reasons.length > 0 ? reasons : [advice])].join(
+        '; ',
+      ),
       { dids: missing },
     )
   }

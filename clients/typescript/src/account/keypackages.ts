@@ -42,6 +42,12 @@ export class KeyPackages {
     this.stored = (await this.context.records.get('keyPackages')) ?? []
   }
 
+  /** Reports whether the device has packages, and has made none of them before `time`. */
+  areAllSince(time: number): boolean {
+    const { engine } = this.context
+    return this.stored.length > 0 && this.stored.every(k => (engine.keyPackageCreatedAt?.(k.message) ?? 0) >= time)
+  }
+
   /** Each upload names the device. If the server has another name, the next publish() makes one just for that. */
   noteListedName(name?: string): void {
     this.#isMisnamed = this.deviceName !== undefined && name !== this.deviceName

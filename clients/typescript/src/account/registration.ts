@@ -17,7 +17,7 @@ const REMEMBER_REMOVALS_MS = 30 * 86_400_000
 interface Stored {
   /** When the device registered, by the server's clock. It is 0 in stores of version 1. */
   since: number
-  /** Whether a server that records removals has listed the device. Only then is a missing device not a removed one. */
+  /** Whether a server that records removals has listed the device. */
   tracked: boolean
   /** When an earlier device with this id was removed. A restore can bring that removal back. */
   predecessorRemovedAt?: string
@@ -149,11 +149,17 @@ export class Registration {
     return status === 'unknown' || (removedAt !== undefined && removedAt <= (this.#stored.predecessorRemovedAt ?? ''))
   }
 
+  /** Servers of release 0.2 recorded no removals. A device of that release has only its key packages to tell its age. */
+  #wouldShowRemoval({ removalsSince }: Devices): boolean {
+    if (this.#stored.tracked) return true
+    return removalsSince !== undefined && this.keyPackages.areAllSince(Date.parse(removalsSince))
+  }
+
   async #stopIfRemoved(found: Devices): Promise<void> {
     const { devices, status } = found
     const { lifetime, signer } = this.context
     const listed = devices.some(device => device.deviceId === signer.deviceId)
-    if (!listed && this.#isLost(found) && this.#stored.tracked) return
+    if (!listed && this.#isLost(found) && this.#wouldShowRemoval(found)) return
     const tracked = listed && status !== undefined
     if (tracked !== this.#stored.tracked) await this.#save({ tracked })
     this.keyPackages.noteListedName(devices.find(device => device.deviceId === signer.deviceId)?.name)

@@ -31,6 +31,12 @@ export class Clock {
     if (reading && !this.#last.isLive) this.#last = { ...this.#last, ...reading }
   }
 
+  /** Counts from the wall clock's new time if it was set back. Otherwise the next sleep would seem that much shorter. */
+  noteSetback(): void {
+    const { server, wall, isLive } = this.#last
+    if (isLive && this.earliest() - (server + Date.now() - wall) > JUMP_MS) this.set(this.earliest())
+  }
+
   /** Whether this process has a reading. */
   get isLive(): boolean {
     return this.#last.isLive

@@ -1,3 +1,6 @@
+import { checkTextCoding } from './platform.js'
+
+checkTextCoding()
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 

@@ -57,6 +57,15 @@ export function checkPlatform(options?: { fetch?: unknown; store?: { sharedName?
   if (missing.length > 0) refuse(missing)
 }
 
+/** Like checkPlatform, for what the package needs while it is imported. */
+export function checkTextCoding(): void {
+  const missing = [
+    { name: 'TextEncoder', advice: UPGRADE },
+    { name: 'TextDecoder', advice: EXPO },
+  ].filter(({ name }) => !has(name))
+  if (missing.length > 0) refuse(missing)
+}
+
 /** Like checkPlatform, for the curves that older implementations of Web Crypto lack. */
 export async function checkCurves(): Promise<void> {
   const check = (name: string, usage: 'sign' | 'deriveBits') =>

@@ -446,8 +446,14 @@ export class Conversation {
    */
   async replace({ without = [] }: { without?: string[] } = {}): Promise<Conversation> {
     if (!Array.isArray(without)) throw new CatbirdError('InvalidRequest', 'without must be a list of DIDs')
-    const successor = randomId()
-    await this.#changeFor(without, found => ({ kind: 'replace', successor, without: found }))
+    const [successor, wasProtected] = [randomId(), this.#info.protected]
+    try {
+      await this.#changeFor(without, found => ({ kind: 'replace', successor, without: found }))
+    } catch (error) {
+      // The successor was created plain, and the group has become protected since.
+      if (hasCode(error, 'InvalidRequest') && !wasProtected && this.#info.protected) return this.replace({ without })
+      throw error
+    }
     return this.#owner.conversation(successor)
   }
 

@@ -9,6 +9,7 @@ import {
   contentId,
   contentOf,
   Disposition,
+  draftIdOf,
   externalParts,
   isForwarded,
   orderOf,
@@ -54,6 +55,23 @@ export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, con
   if (typed) return contentId(data, sender, roomUri(convoId))
   return `01${toHex(sha256(toUtf8([sender, convoId, id ?? createdAt].join('\0'))).subarray(0, 31))}`
 }
+
+/**
+ * Returns the id that a typed message shares with all others from the same draft, if its content has changed in the
+ * outbox. A store that is restored from a copy can send the draft again, with other uploads.
+ */
+export function sharedIdOf({ sender, data, typed }: Omit<Raw, 'createdAt'>, convoId: string): string | undefined {
+  try {
+    const draftId = typed && draftIdOf(contentOf(data))
+    return draftId === undefined ? undefined : sharedIdFor(draftId, sender, convoId)
+  } catch {
+    return undefined
+  }
+}
+
+/** It depends on the sender, so that nobody can claim the id of somebody else's message. */
+export const sharedIdFor = (draftId: string, sender: string, convoId: string) =>
+  idOf({ sender, createdAt: '', data: new Uint8Array(), id: draftId }, convoId)
 
 export const sentAt = ({ createdAt, firstSent }: Pick<Raw, 'createdAt' | 'firstSent'>) =>
   Math.min(Date.parse(createdAt), firstSent ?? Infinity)

@@ -67,6 +67,7 @@ const ORDER_EXTENSION = 'blue.catbird.order'
 const SENT_EXTENSION = 'blue.catbird.sent'
 const TIMER_EXTENSION = 'blue.catbird.timer'
 const FORWARDED_EXTENSION = 'blue.catbird.forwarded'
+const DRAFT_EXTENSION = 'blue.catbird.draft'
 export const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -288,6 +289,17 @@ export function withOrder(order: number, sent?: number): Content['extensions'] {
 export const withSetting = (order: number, seconds: number) => withOrder(order).set(TIMER_EXTENSION, seconds)
 
 export const asForwarded = (): Content['extensions'] => new Map([[FORWARDED_EXTENSION, 1]])
+
+/** Adds the id that a message had in the outbox, before its content changed. */
+export const withDraftId = (content: Content, id: string): Content => ({
+  ...content,
+  extensions: new Map(content.extensions).set(DRAFT_EXTENSION, idBytes(id)),
+})
+
+export function draftIdOf({ extensions }: Content): string | undefined {
+  const value = extensions.get(DRAFT_EXTENSION)
+  return value instanceof Uint8Array && value.length === ID_BYTES ? toHex(value) : undefined
+}
 
 function integerIn({ extensions }: Content, name: string, min: number): number | undefined {
   const value = extensions.get(name)

@@ -14,6 +14,7 @@ import type { Patch } from '../state/patch.js'
 import { shownProfile } from '../state/profiles.js'
 import type { Remnant } from '../state/remnant.js'
 import type { Snapshot } from '../state/snapshot.js'
+import { acceptsPredecessor } from '../state/standing.js'
 import { State, type StateView } from '../state/state.js'
 import type { Archived } from '../timeline/types.js'
 import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
@@ -134,11 +135,10 @@ export class Actor {
     }
   }
 
-  /** Merges an entry of getConvos. `acceptedPredecessor` carries the consent over from a replaced conversation. */
-  async observe(listed: Listed, acceptedPredecessor = false): Promise<void> {
+  /** Merges an entry of getConvos. `carriesConsent` says that the account has accepted a linked conversation. */
+  async observe(listed: Listed, carriesConsent = false): Promise<void> {
     const { invitation } = this.#worker
-    if (invitation.mustRenew(listed, acceptedPredecessor))
-      await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
+    if (invitation.mustRenew(listed, carriesConsent)) await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
     const preview = invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : undefined
     await this.#state.mailbox.request(() => this.#worker.observe(listed, preview))
   }
@@ -179,6 +179,13 @@ export class Actor {
   /** Makes this the successor of a replaced conversation, if it can still become that. */
   inherit(predecessor: Actor): Promise<void> {
     return this.#ensure(() => this.#worker.starts.notePredecessor(predecessor.state.current))
+  }
+
+  /** Shows the messages of a replaced conversation before its own, if it is new and has no predecessor yet. */
+  continueHistory(predecessor: string): Promise<void> {
+    return this.#ensure(({ info }) =>
+      this.isNew && info.replaces === undefined ? membership.continuesHistory(predecessor) : [],
+    )
   }
 
   /** Takes the members that a linked conversation has lost out of the roster. */
@@ -311,8 +318,17 @@ export class Actor {
     } finally {
       // The roster has ended, and another device may have accepted the next invitation already.
       if (this.wantsBookmark && !wantedBookmark && this.state.current.group) this.host.refetch(this.id)
+      this.#reviewPredecessor()
       this.#bookmarks.review()
       step?.resolve()
     }
+  }
+
+  /** The predecessor's next entry of getConvos carries the consent over to it. */
+  #reviewPredecessor(): void {
+    const { current } = this.state
+    const before = this.host.stateOf(current.info.replaces ?? '')?.current.info
+    const isOpen = before?.status !== 'removed' && before?.replacedBy === this.id && !before.accepted
+    if (isOpen && acceptsPredecessor(current, before.id, this.context.signer.did)) this.host.refetch(before.id)
   }
 }

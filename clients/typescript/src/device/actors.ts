@@ -92,6 +92,7 @@ export class Actors implements Host {
   }
 
   async reportLoss(convoId: string, loss: Loss): Promise<void> {
+    if (await this.forgetting.isForgotten(convoId)) return
     await this.ensure([convoId])
     await this.get(convoId).reportLoss(loss)
   }

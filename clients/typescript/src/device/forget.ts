@@ -60,6 +60,11 @@ export class Forgetting {
     if (this.#current?.id === id) await this.#current.done.catch(() => undefined)
   }
 
+  /** Only a new membership or an archive brings such a conversation back. */
+  async isForgotten(id: string): Promise<boolean> {
+    return (await this.#remnantOf(id)) !== undefined
+  }
+
   /** Leaves out the entries of getConvos that belong to a forgotten conversation and to no new membership. */
   admit(views: ConvoView[], requestedAt: number): Promise<ConvoView[]> {
     return this.#filter(views, view => this.#admits(view, requestedAt))

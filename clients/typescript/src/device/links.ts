@@ -3,14 +3,14 @@ import type { ConvoView } from '../api/api.js'
 import { minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { hasStarted } from '../protection/roster.js'
-import { hasBasis, isNeverPlain, rosterIn } from '../state/standing.js'
+import { hasBasis, inheritsFrom, isNeverPlain, rosterIn } from '../state/standing.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
 
 export const MAX_PREDECESSORS = 8
 
 export const isLinked = (from: string | undefined, to: Actor) =>
-  from !== undefined && to.state.current.info.replaces === from
+  from !== undefined && inheritsFrom(to.state.current) === from
 
 const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
 
@@ -20,7 +20,7 @@ type Checked = Pick<ConvoView, 'replaces' | 'replacedBy'>
 /**
  * Decides which links between conversations count. A link is only the server's word. So one of the two can be
  * protected only if the successor is new to the device. It then starts with the roster of its predecessor, and neither
- * gets another link.
+ * gets another link. A predecessor without a roster, such as an invitation, passes on only its messages.
  */
 export class Links {
   constructor(
@@ -33,18 +33,22 @@ export class Links {
     const { info, successor: followed = info.replacedBy } = actor.state.current
     const isPlain = !view.protected && !isProtected(actor) && !isProtected(this.actors.find(view.replaces))
     const replaces = isPlain || isLinked(view.replaces, actor) ? view.replaces : undefined
-    const isGuarded = isProtected(actor) && this.#passesOn(actor)
+    const isGuarded = isProtected(actor) && this.#passesOn(actor, view)
     const replacedBy = view.replacedBy && isGuarded ? (followed ?? view.replacedBy) : view.replacedBy
     if (replacedBy === undefined) {
       await this.#takeBack(actor)
       return { replaces, replacedBy }
     }
+    if (await this.actors.forgetting.isForgotten(replacedBy)) return { replaces, replacedBy }
     await this.actors.ensure([replacedBy])
     const successor = this.actors.get(replacedBy)
     const binds = replacedBy !== info.replacedBy || !isLinked(view.id, successor)
+    if (successor !== actor && !hasBasis(actor.state.current, this.context.signer.did))
+      await successor.continueHistory(actor.id)
     // A conversation that the account's other devices know is not new, and its bookmark names its predecessor.
     if (binds && successor.isNew) await successor.loadBookmark({ accepted: true, protected: true })
-    const mayBind = successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor)
+    const mayBind =
+      successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor, view)
     if (binds && mayBind) await this.#bind(actor, successor)
     const counts = !isGuarded || isLinked(view.id, successor) || replacedBy === followed
     return { replaces, replacedBy: counts ? replacedBy : undefined }
@@ -75,10 +79,12 @@ export class Links {
   }
 
   /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
-  #passesOn({ state }: Actor): boolean {
+  #passesOn({ state }: Actor, view: ConvoView): boolean {
     const { protection, signer } = this.context
-    const { info } = state.current
-    const trustsPlain = !info.protected && protection !== 'required' && protection !== 'strict'
+    const { creator, info } = state.current
+    // Until its first entry of getConvos is merged, a conversation without keys only looks plain.
+    const isPlain = !info.protected && (creator !== undefined || !view.protected)
+    const trustsPlain = isPlain && protection !== 'required' && protection !== 'strict'
     return (info.accepted && trustsPlain) || hasBasis(state.current, signer.did)
   }
 

@@ -4,7 +4,7 @@ import type { Input, Output } from '../api/http.js'
 import { Deferred, Task } from '../base/async.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import type { Listed } from '../send/invitation.js'
-import { isEstablished, isInvited } from '../state/standing.js'
+import { acceptsPredecessor, isEstablished, isInvited } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
 import type { Actors } from './actors.js'
 import { isLinked, Links, MAX_PREDECESSORS } from './links.js'
@@ -152,7 +152,10 @@ export class Listing {
     const links = await this.#links.check(actor, view)
     this.timelines.observe(view)
     const wasUnlisted = actor.state.current.creator === undefined
-    const carriesConsent = this.actors.find(links.replaces)?.state.current.info.accepted
+    const successor = this.actors.stateOf(links.replacedBy ?? '')?.current
+    const carriesConsent =
+      this.actors.find(links.replaces)?.state.current.info.accepted === true ||
+      (successor !== undefined && acceptsPredecessor(successor, view.id, this.context.signer.did))
     await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
     // An archive has come before the list, and the successor may have deleted some of its messages.
     if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()

@@ -13,6 +13,7 @@ import { Notices } from '../receive/notices.js'
 import { Rejoins } from '../receive/rejoins.js'
 import { Stamps } from '../receive/stamps.js'
 import { Amendments } from '../send/amendments.js'
+import { Copies } from '../send/copies.js'
 import { Departure } from '../send/departure.js'
 import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
@@ -89,6 +90,7 @@ export class Worker {
   readonly #requests: Requests
   readonly #submitter: Submitter
   readonly #uploads: Uploads
+  readonly #copies: Copies
   #checkMembers = false
   /** The events that getMembers has yet to explain. */
   #events = 0
@@ -137,6 +139,7 @@ export class Worker {
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
     this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
     this.#uploads = new Uploads(device, state.id, outbox, task)
+    this.#copies = new Copies(state, notices)
     this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps)
   }
 
@@ -207,6 +210,7 @@ export class Worker {
     const { state } = this
     if (this.#events > 0) this.host.refetch(state.id)
     this.#events = 0
+    if (this.#checkReplacement) await this.#undoLostReplacement()
     const change = this.outbox.first
     const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
     if (change?.kind === 'leave') await this.#departure.leave(change)
@@ -268,6 +272,7 @@ export class Worker {
       const error = toError(cause)
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
+      if (pending?.next) this.#requests.commitRefused()
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
       if (pending && this.#uploads.mayHaveExpired(error, change)) return this.task.wake()
       const refused = pending?.next && group && hasCode(error, 'InvalidCommit', 'NotAuthorized')
@@ -382,7 +387,8 @@ export class Worker {
     let unexplained = this.#events
     this.#events = 0
     try {
-      if (!state.current.group) await this.log.confirm()
+      // A restore must be noticed first: the earlier list shows which lost additions to repeat.
+      if (!state.current.group || !this.log.isCurrent) await this.log.confirm()
       if (await this.roster.update()) unexplained--
     } catch (error) {
       this.#checkMembers ||= toError(error).temporary
@@ -483,6 +489,8 @@ export class Worker {
     if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${info.replacedBy}`)
     if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
+    if (change.kind === 'send' && (await this.#copies.wasDeleted(change)))
+      return this.outbox.drop(change).then(() => true)
     if (change.kind === 'send' && !(await this.#uploads.areReady(change))) return false
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
     if (grace > 0) {
@@ -515,7 +523,16 @@ export class Worker {
 
   async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
     await this.roster.refresh()
-    await replace(this.context, this.state, this.host, change)
+    try {
+      await replace(this.context, this.state, this.host, change)
+    } catch (error) {
+      // The server refuses a plain successor once the group is protected. The next attempt needs that commit.
+      if (hasCode(error, 'InvalidRequest')) {
+        this.log.doubt()
+        await this.log.catchUp()
+      }
+      throw error
+    }
     await this.#departure.readToEnd()
     await this.#departure.end('replaced')
     await this.outbox.finish(change)

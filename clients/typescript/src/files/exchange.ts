@@ -1,11 +1,15 @@
 // Single requests to the signed URL of a file.
+import { readBody } from '../api/http.js'
 import { Deferred } from '../base/async.js'
+import { fromUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 
 const SILENCE_TIMEOUT_MS = 60_000
 // Where progress cannot be observed, an upload gets the time that a slow connection needs.
 const UPLOAD_BYTES_PER_MS = 4
 const CHUNK_BYTES = 64 << 10
+/** The bodies with which a bucket and the server's own store report a missing file. */
+const MISSING = /NoSuchKey|the file does not exist/
 
 export interface Exchange {
   url: URL
@@ -20,6 +24,11 @@ export class StatusError extends CatbirdError {
     super('NetworkError', `the store for files has answered with HTTP status ${String(status)}`, { temporary: true })
   }
 }
+
+/** A proxy or a captive portal can answer in place of the store, with any status. */
+const notFromStore = () => new Error('the response is not from the store for files')
+
+const textOf = async (response: Response) => fromUtf8(await readBody(response, CHUNK_BYTES))
 
 export const damaged = (reason: string) => new CatbirdError('FileDamaged', `the file ${reason}`)
 
@@ -60,7 +69,7 @@ async function watch<T>(outer: Exchange, patience: number, work: (exchange: Exch
   }
 }
 
-/** Sends the bytes, and returns the status of the response. */
+/** Sends the bytes, and returns the status of the response. A store confirms them without a body. */
 export function put(exchange: Exchange, headers: Headers, bytes: Uint8Array<ArrayBuffer>): Promise<number> {
   // In browsers and React Native, only XMLHttpRequest reports the progress of an upload.
   if (!exchange.fetch && typeof XMLHttpRequest === 'function')
@@ -76,7 +85,8 @@ export function put(exchange: Exchange, headers: Headers, bytes: Uint8Array<Arra
       : { headers, body: bytes }
     // Unless both are set, fetch keeps a copy of the body for a redirect or a login prompt.
     const response = await fetch(url, { method: 'PUT', signal, redirect: 'error', window: null, ...content })
-    await response.body?.cancel()
+    if (!response.ok) await response.body?.cancel()
+    else if (await textOf(response)) throw notFromStore()
     return response.status
   })
 }
@@ -100,7 +110,8 @@ function putWithXhr({ url, signal, onProgress }: Exchange, headers: Headers, byt
       onProgress(loaded)
     }
     request.onloadend = () => {
-      if (request.status) resolve(request.status)
+      if (request.status >= 200 && request.status <= 299 && request.responseText) reject(notFromStore())
+      else if (request.status) resolve(request.status)
       else reject(new Error(`${url.origin} is unreachable, or its CORS rules refuse the upload`))
     }
     signal.addEventListener('abort', () => {
@@ -115,7 +126,10 @@ export function get(exchange: Exchange, bytes: Uint8Array, offset: number): Prom
   return watch(exchange, SILENCE_TIMEOUT_MS, async ({ url, fetch = globalThis.fetch, signal, onProgress }) => {
     const headers: HeadersInit = offset > 0 ? { range: `bytes=${String(offset)}-` } : {}
     const response = await fetch(url, { headers, signal, cache: 'no-store' })
+    if (response.status === 404 && MISSING.test(await textOf(response)))
+      throw new CatbirdError('UploadNotFound', 'the store for files does not have the file')
     if (!response.ok) throw new StatusError(response.status)
+    if (response.headers.get('content-type')?.includes('octet-stream') === false) throw notFromStore()
     let done = response.status === 206 ? offset : 0
     const reader = (response.body ?? (await response.blob()).stream()).getReader()
     for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {

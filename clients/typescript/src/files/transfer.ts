@@ -143,7 +143,7 @@ export function getBytes(
           received = Math.max(received, Math.min(done, size - 1))
           exchange.onProgress(done)
         }
-        return get({ ...exchange, onProgress }, target, before).catch(explainMissingFile)
+        return get({ ...exchange, onProgress }, target, before)
       }
       const error = await attempt(found.url, fill)
       if (!error) return target
@@ -227,9 +227,4 @@ function explainOldServer(error: unknown): never {
   throw hasCode(error, 'MethodNotFound')
     ? new CatbirdError('UploadsDisabled', 'the server is too old for files')
     : error
-}
-
-function explainMissingFile(error: unknown): never {
-  const missing = error instanceof StatusError && error.status === 404
-  throw missing ? new CatbirdError('UploadNotFound', 'the store for files does not have the file') : error
 }

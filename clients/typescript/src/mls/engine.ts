@@ -138,6 +138,8 @@ export interface Engine {
   verify?(key: DeviceKey, label: string, content: Uint8Array, signature: Uint8Array): Promise<boolean>
   createKeyPackage(signer: Signer, now?: number): Promise<KeyPackage>
   keyPackageOwner(message: Uint8Array): DeviceKey
+  /** Returns when this engine has created the key package, in milliseconds. */
+  keyPackageCreatedAt?(message: Uint8Array): number
   /** Reports whether the key package is from a device of release 21f0b9e, which cannot read a standard GroupInfo. */
   needsOldGroupInfo?(message: Uint8Array): boolean
   /** Reports whether the key package can be added to a protected conversation. */

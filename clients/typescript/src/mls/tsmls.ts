@@ -17,7 +17,7 @@ import {
   WELCOME_DATA,
 } from './tsmls/config.js'
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
-import { checkKeyPackages, generateKeyPackage } from './tsmls/keypackages.js'
+import { checkKeyPackages, generateKeyPackage, keyPackageCreatedAt } from './tsmls/keypackages.js'
 import { follow } from './tsmls/observer.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
 import * as mls from 'ts-mls'
@@ -63,6 +63,7 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
     },
 
     keyPackageOwner: message => deviceOf(unpack(message, 'mls_key_package').keyPackage.leafNode),
+    keyPackageCreatedAt,
 
     needsOldGroupInfo(message) {
       try {

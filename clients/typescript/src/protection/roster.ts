@@ -104,7 +104,8 @@ function change(roster: Roster, event: RosterEvent, self: string): Roster {
     case 'profile': {
       const { hash, isNew } = event
       if (may(roster, event, 'profile')) return { ...roster, profile: hash }
-      if (isNew) return { ...roster, refusedProfile: hash }
+      // While the server can make any member an admin, a refusal would only keep out honest profiles.
+      if (isNew) return isVacant(roster) ? roster : { ...roster, refusedProfile: hash }
       return signerOf(roster, event) && hash !== roster.refusedProfile ? { ...roster, profile: hash } : roster
     }
     case 'remove': {
@@ -142,6 +143,12 @@ function may(roster: Roster, event: Signed, action?: keyof Policy): boolean {
   const did = signerOf(roster, event)
   if (did === undefined) return false
   return roster.granted.includes(admin(did)) || (action !== undefined && roster.granted.includes(open(action)))
+}
+
+/** Reports whether the roster has no admin, and would take the successor that the server names. */
+function isVacant(roster: Roster): boolean {
+  const { granted, lastAdmins = [] } = roster
+  return hasStarted(roster) && adminsIn(granted).length === 0 && !lastAdmins.some(did => granted.includes(member(did)))
 }
 
 const lockedIn = ({ removed }: Roster) => removed.filter(old => old.lockedAt !== undefined).map(old => old.grant)

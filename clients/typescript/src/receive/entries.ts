@@ -133,7 +133,7 @@ export class Entries {
     const { group, loss } = this.state.current
     // A device without keys reports the loss again when it rejoins, so that the senders repeat what it could not read.
     const reported = group && loss?.until === notice.until && queue.lossReported(loss, mark)
-    return [concerned && missed('restored', notice), reported]
+    return [concerned && [missed('restored', notice), queue.mayBeLost(this.state.current, notice.until)], reported]
   }
 
   async #complete(change: Queued, mark: Mark, message: Uint8Array, patch: Patch): Promise<void> {

@@ -39,8 +39,10 @@ export class Log {
   /** The value of api.interruptions at which the log was last found to agree with the device. */
   #confirmedAt = -1
   #suspect = false
-  /** When the account's newest message was sent, according to getConvos. */
-  #lastMessageAt?: string
+  /** When the account's newest message up to `lastSeq` was sent, according to getConvos. */
+  #listed?: Pick<ConvoView, 'lastSeq' | 'lastMessageAt'>
+  /** Up to this entry, the log has no message that is newer than the device. The first entry is always a commit. */
+  #earlierUpTo = 1
   /** Set if getConvos has named another time for the anchor's seq. */
   #reused?: { anchor: Mark; createdAt: string }
 
@@ -71,7 +73,7 @@ export class Log {
 
   /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
   observe({ lastSeq, lastEntryAt, lastMessageAt }: ConvoView, interruptions: number): void {
-    this.#lastMessageAt = lastMessageAt
+    this.#listed = { lastSeq, lastMessageAt }
     const { seq, anchor } = this.state.current
     const isCurrent = interruptions === this.context.api.interruptions
     if (isCurrent && anchor?.seq === lastSeq && lastEntryAt && lastEntryAt !== anchor.createdAt)
@@ -128,12 +130,13 @@ export class Log {
       !isTombstone(state.current, entry) &&
       !parseHeader(bytesOf(entry.ciphertext))?.isProposal
     const [last, message] = [entries.at(-1), entries.findLast(isMessage)]
-    // The messages may be further back, or have expired.
-    const until = message?.createdAt ?? this.#lastMessageAt
-    const gap =
-      until !== undefined &&
-      isEarlier(until) &&
-      missedEarlier(state.current, message?.seq ?? last?.seq ?? end - 1, until)
+    // The messages may be further back, or have expired. If a newer one hides that, only the whole log can tell.
+    const listed = this.#listed
+    const isKnown = listed !== undefined && (listed.lastMessageAt === undefined || isEarlier(listed.lastMessageAt))
+    if (isKnown) this.#earlierUpTo = listed.lastSeq
+    else if (!message) return
+    const until = message?.createdAt ?? listed?.lastMessageAt
+    const gap = until !== undefined && missedEarlier(state.current, message?.seq ?? last?.seq ?? end - 1, until)
     if (last || gap) await state.update(last && readUpTo(last), gap)
   }
 
@@ -162,6 +165,7 @@ export class Log {
       const page = await this.#nextPage(canApply() ? undefined : 1)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
+      this.state.logEnd = page.lastSeq
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#finish(page, end)
@@ -267,11 +271,11 @@ export class Log {
     if (seq <= read) return
     const existed =
       group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
-    const ranges = existed ? whileMember(read + 1, seq, periods) : []
-    if (ranges.length === 0) return this.state.update(patchPosition({ seq }))
+    const ranges = whileMember((existed ? read : Math.max(read, this.#earlierUpTo)) + 1, seq, periods)
+    const skipped = [patchPosition({ seq }), ranges.length > 0 && missed('expired', ...ranges)]
+    if (ranges.length === 0 || !existed) return this.state.update(skipped)
     await this.state.update(
-      patchPosition({ seq }),
-      missed('expired', ...ranges),
+      skipped,
       keysSkipped(before, seq - read),
       // A copy of this device's store may have sent some of them.
       keysMayBeUsed(before),

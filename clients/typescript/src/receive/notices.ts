@@ -8,7 +8,9 @@ import { ignore } from '../base/errors.js'
 import { composeDeletion } from '../content/compose.js'
 import { contentId, roomUri } from '../content/mimi.js'
 import type { DeviceKey } from '../mls/engine.js'
+import { shortId } from '../protection/link.js'
 import { openNotice, type Notice, type Opened, type Stamped } from '../protection/notice.js'
+import { holeFor } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
 import {
   adminsFor,
@@ -24,10 +26,11 @@ import {
   type Missed,
 } from '../state/missed.js'
 import type { Item, Queued } from '../state/snapshot.js'
-import { isNeverPlain, isUndecided } from '../state/standing.js'
+import { inheritsFrom, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
+import { addDeletions } from '../state/trail.js'
 import type { Holds } from '../trust/holds.js'
 import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
 import type { Stamps } from './stamps.js'
@@ -43,8 +46,8 @@ export class Notices {
   #listed?: { timerAt?: string }
   /** The value of api.interruptions at which the timers were last read. */
   #timersReadAt = -1
-  /** The value of api.interruptions at which a conversation that has ended was last reviewed. */
-  #watchedAt = -1
+  /** When the last missing message that has caused a review was found. */
+  #holeAt?: number
   /** Whether the server lacks the current timer, as in a successor or after a restore. */
   #mustPublish = false
   /** A review that could not finish, and until when it rests. */
@@ -71,8 +74,7 @@ export class Notices {
     const { context, state } = this
     const target = change.kind === 'send' ? change.typed?.deletes : undefined
     if (target === undefined) return false
-    const found = await context.wait(async () => state.watcher?.findDeletable([target]))
-    if (found?.[0]?.sender !== context.signer.did) return false
+    if ((await context.wait(async () => state.watcher?.senderOf(target))) !== context.signer.did) return false
     const stamped = await putNotice(context, state.id, { kind: 'deletion', target }).catch(ignore(...NO_ACCESS))
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()
@@ -81,12 +83,28 @@ export class Notices {
     return true
   }
 
+  /** Returns those of the ids that a deletion names. Each is that of a message of the account which is not stored. */
+  async findDeleted(messages: Map<string, { typed: boolean }>): Promise<string[]> {
+    const found: string[] = []
+    for await (const page of this.#pages('deletion')) {
+      for (const entry of page) {
+        const target = entry.notice.kind === 'deletion' ? entry.notice.target : ''
+        const { typed } = messages.get(target) ?? {}
+        if (typed === undefined) continue
+        const message = { sender: this.context.signer.did, typed, imported: false }
+        // Only somebody who has received a typed message knows its id.
+        if (typed || (await this.#mayDelete(entry, message, { admins: [] }))) found.push(target)
+      }
+    }
+    return found
+  }
+
   /** Brings the timers up to date. Call it before each entry of the log, so that no message gets an outdated one. */
   async readTimers(): Promise<void> {
     const { context, state } = this
     const isDue = this.#listed ?? (state.current.missed && this.#timersReadAt !== context.api.interruptions)
     if (isDue && this.#mayRead) await this.#fetchTimers()
-    const { replaces } = state.current.info
+    const replaces = inheritsFrom(state.current)
     const before = state.current.timers?.at(-1)
     if (replaces !== undefined) await state.ensure(addTimers(state.current, this.timersOf(replaces) ?? []))
     const after = state.current.timers?.at(-1)
@@ -97,6 +115,7 @@ export class Notices {
   async review(): Promise<void> {
     const { state } = this
     await this.#watchEnded()
+    await this.#watchHoles()
     const { missed, info } = state.current
     if (info.status === 'joining' || state.current.locked) return
     await this.readTimers()
@@ -115,20 +134,25 @@ export class Notices {
     this.task.wakeWithin(wait + 1)
   }
 
-  /** Makes a former member read the notices after it has connected, because the server announces nothing to it. */
+  /** Makes a former member read the notices from time to time, because the server announces nothing to it. */
   async #watchEnded(): Promise<void> {
     const { context, state } = this
     const [{ info, watched }, now] = [state.current, state.now()]
     if (info.status !== 'removed') return state.ensure(watched && unwatch())
-    if (!mayHaveHistory(state.current) || !context.online || this.#watchedAt === context.api.interruptions) return
+    if (!mayHaveHistory(state.current) || !context.online) return
     const { since, next } = watched ?? { since: now, next: now }
     if (next - since > NOTICE_LIFE_MS) return
-    if (now < next) {
-      this.task.wakeWithin(Math.min(next - now, MAX_RETRY_MS))
-      return
-    }
-    this.#watchedAt = context.api.interruptions
-    await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
+    if (now >= next) await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
+    this.task.wakeWithin(Math.min((state.current.watched?.next ?? next) - now, MAX_RETRY_MS))
+  }
+
+  /** A device stores the notice before it erases a message, and may end before it sends the deletion. */
+  async #watchHoles(): Promise<void> {
+    const { current, self } = this.state
+    const at = current.heard?.waiting.at(-1)?.at
+    if (at === undefined || at === this.#holeAt) return
+    this.#holeAt = at
+    await this.state.update(mayHaveMissed(current, self))
   }
 
   /** The signers of an invitation must not be looked up. */
@@ -198,13 +222,32 @@ export class Notices {
       const targets = page.map(({ notice }) => (notice.kind === 'deletion' ? notice.target : ''))
       const found = await context.wait(async () => state.watcher?.findDeletable(targets))
       for (const [i, entry] of page.entries()) {
-        const [target = '', message] = [targets[i], found?.[i]]
+        const [target = '', stored] = [targets[i], found?.[i]]
+        const message = stored ?? this.#missing(target, entry.by.did)
         const allowed = message && (await this.#mayDelete(entry, message, missed))
         if (message && allowed === undefined) isDecided = false
-        if (message && allowed) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
+        if (!message || !allowed) continue
+        if (stored) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
+        else await this.#excuse(target, message)
       }
     }
     return (await this.stamps.passOn([...lost.values()])) && isDecided
+  }
+
+  /** Describes a message that only a link names. The author of a reaction's parent can be any member. */
+  #missing(target: string, signer: string): Deletable | undefined {
+    const { current } = this.state
+    const hole = holeFor(current, shortId(target))
+    if (!hole) return undefined
+    const isMember = current.info.members.includes(signer) && !current.info.unconfirmed?.members.includes(signer)
+    const sender = hole.subject !== shortId(target) && isMember ? signer : hole.sender
+    return { sender, typed: false, imported: false }
+  }
+
+  /** The next step closes the hole. */
+  async #excuse(target: string, { sender }: Deletable): Promise<void> {
+    await this.state.update(addDeletions(this.state.current, [{ target: shortId(target), by: sender }]))
+    this.task.wake()
   }
 
   /**

@@ -3,11 +3,12 @@ import type { Entry, Page, Period } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { bytesOf } from '../base/json.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
-import { both } from '../protection/extension.js'
+import { both, minus, union } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { forgetCoverage } from '../state/coverage.js'
 import { dropGroup, keepReaders, readersOf, repairBy } from '../state/epochs.js'
 import { missed, whileMember } from '../state/gaps.js'
+import { listedIn } from '../state/info.js'
 import { mayHaveMissed } from '../state/missed.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { profileHashIn } from '../state/profiles.js'
@@ -175,7 +176,12 @@ export async function hasRead(state: State, notice: Loss): Promise<boolean> {
 
 /** Returns this device's lost changes of the members, unless a later change, also lost, has undone them. */
 async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, self: string) {
-  const members = new Set(readersOf(before).map(([did]) => did))
+  // An evicted account keeps its leaves until the next commit, which a broken group never has.
+  const evicted = before.evicted?.map(([did]) => did) ?? []
+  const readers = readersOf(before).flatMap(([did]) => (evicted.includes(did) ? [] : [did]))
+  // A member without a device has no leaf.
+  const named = before.rosterLog ? membersIn(rosterIn(before, self).granted) : listedIn(before)
+  const members = new Set(union(readers, minus(named, [self])))
   const kept: Snapshot['journal'][number][] = []
   const redo: (Queued & { position: number })[] = []
   for (const record of before.journal) {
@@ -185,13 +191,13 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
     }
     const { change, position, createdAt } = record
     const again = { key: randomId(), lostAt: createdAt, position }
-    if (change.kind === 'remove' && !members.has(change.did)) redo.push({ ...change, ...again })
+    if (change.kind === 'remove' && !readers.includes(change.did)) redo.push({ ...change, ...again })
     if (change.kind === 'configure') redo.push({ ...change, ...again })
     if (change.kind === 'create' || change.kind === 'add')
       redo.push({ ...change, ...again, dids: change.dids.filter(did => members.has(did)), allowMissing: true })
   }
   // The role may have passed to this account, or another of its devices may have created the conversation.
-  const dids = before.rosterLog ? both([...members], membersIn(rosterIn(before, self).granted)) : [...members]
+  const dids = before.rosterLog ? both([...members], named) : [...members]
   if (log.isEmpty && before.creator === self && dids.length > 0 && !redo.some(change => change.kind === 'create')) {
     const again = () => ({
       id: randomId(),
@@ -281,6 +287,7 @@ export async function rewind(state: State, holds: Holds, readPage: ReadPage, did
       duplicates: [...new Set([...before.duplicates, ...known])].slice(-MAX_COMPARED),
     }),
     mayHaveMissed(state.current, did), // The review passes on the notices that were lost.
+    queue.mayBeLost(state.current),
     queue.unstage(),
     queue.repeat(state.current, redo, 'first'),
     queue.noticeLoss(earlier ? combine(earlier, loss, now) : loss),

@@ -1,4 +1,4 @@
-import { toError } from '../base/errors.js'
+import { ignore, toError } from '../base/errors.js'
 import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
@@ -20,16 +20,27 @@ export async function evict({ api }: TaskContext, state: State, outbox: Outbox, 
     if (change.kind !== 'remove' || change.eviction === 'done') continue
     if (state.current.pending?.completes === change.key) continue
     if (!change.eviction && !listedIn(state.current).includes(change.did)) continue
-    await mark(change, 'started')
     try {
+      const joinedAt = change.eviction ? undefined : await roster.fetchJoinedAt(change.did)
+      if (joinedAt) await state.update(membership.evicted(state.current, change.did, joinedAt))
+      await mark(change, 'started')
       await api.call('leaveConvo', { convoId: state.id, targetDid: change.did, idempotencyKey: change.key })
       await mark(change, 'done')
       await state.ensure(membership.withMembers(listedIn(state.current).filter(did => did !== change.did)))
     } catch (cause) {
       const error = toError(cause)
       if (error.temporary || error.code === 'NotAccepted') throw error
-      await outbox.finish(change, [], error)
+      await outbox.finish(change, membership.evicted(state.current, change.did, undefined), error)
     }
     roster.invalidate()
   }
+}
+
+/**
+ * Ends the membership again before each attempt to send the commit that completes an eviction. That commit names no
+ * account, and a restore or an addition may have brought the account back.
+ */
+export async function ensureEvicted({ api }: TaskContext, convoId: string, change?: Queued): Promise<void> {
+  if (change?.kind !== 'remove' || change.eviction === undefined) return
+  await api.call('leaveConvo', { convoId, targetDid: change.did }, 1).catch(ignore('TargetNotMember'))
 }

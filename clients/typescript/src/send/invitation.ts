@@ -53,15 +53,15 @@ export class Invitation {
   }
 
   /**
-   * Reports whether the device should accept without asking: because the account has accepted the predecessor, or
-   * because a restore has undone its consent. That is the case unless the account was added again after the last
-   * entry that the device has read.
+   * Reports whether the device should accept without asking: because the account has accepted the predecessor or
+   * the successor, or because a restore has undone its consent. That is the case unless the account was added again
+   * after the last entry that the device has read.
    */
-  mustRenew(listed: Listed, acceptedPredecessor: boolean): boolean {
+  mustRenew(listed: Listed, carriesConsent: boolean): boolean {
     const { info, anchor } = this.state.current
     const joinedAt = listed.view.members?.find(member => member.did === this.context.signer.did)?.joinedAt
     const undone = info.accepted && joinedAt !== undefined && joinedAt <= (anchor?.createdAt ?? '')
-    return this.#isOpen(listed) && (acceptedPredecessor || undone)
+    return this.#isOpen(listed) && (carriesConsent || undone)
   }
 
   /** Reports whether observe() needs the newest welcome. */

@@ -7,7 +7,7 @@ import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { marksOf } from '../receive/erasures.js'
-import { lacksProfile, profileHashIn } from '../state/profiles.js'
+import { lackedHashIn } from '../state/profiles.js'
 import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
@@ -17,13 +17,14 @@ import * as membership from '../state/membership.js'
 const MAX_ADDED_AT_ONCE = 50
 
 /**
- * Returns the hash of a profile that the device lacks. One that has never joined makes a hash up, so that the members
- * keep showing the profile that they have.
+ * Returns the hash of a profile that the device lacks. One that has no keys, or has never been in the protected group,
+ * makes a hash up, so that the members keep showing the profile that they have.
  */
 function lackedHash(snapshot: Snapshot, self: string): string | undefined {
-  const { group, profile, info } = snapshot
-  if (!group && !profile && info.directWith === undefined) return randomId() + randomId()
-  return lacksProfile(snapshot, self) ? profileHashIn(snapshot, self) : undefined
+  const { group, lastProfileHash, profile, info } = snapshot
+  const isUnknown = !group || (isNeverPlain(snapshot) && !group.extension && lastProfileHash === undefined)
+  if (isUnknown && !profile && info.directWith === undefined) return randomId() + randomId()
+  return lackedHashIn(snapshot, self)
 }
 
 /** Creates the successor, links it, and adds the members. They come last, so that a caller who loses the race has invited nobody. */
@@ -70,6 +71,9 @@ export async function replace(
     const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
+  // The server copies the time only for the members who are added after the link.
+  if (info.muted && info.archivedAt !== undefined)
+    await context.api.call('archiveConvo', { convoId: successor }).catch(() => undefined)
 }
 
 /**

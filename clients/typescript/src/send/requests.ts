@@ -18,7 +18,7 @@ import {
   encodeSentAgain,
 } from '../mls/header.js'
 import { ACTIONS } from '../model/limits.js'
-import type { Policy, ProfileChange, Sending } from '../model/types.js'
+import type { Policy, Profile, ProfileChange, Sending } from '../model/types.js'
 import { accountsOf, both, minus } from '../protection/extension.js'
 import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
@@ -33,7 +33,7 @@ import { settleLacked } from '../state/delivery.js'
 import { keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Outbox } from '../state/outbox.js'
-import { lacksProfile } from '../state/profiles.js'
+import { lacksProfile, profileHashIn } from '../state/profiles.js'
 import { isRotationDue } from '../state/rotation.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
@@ -85,6 +85,11 @@ export class Requests {
   get mustAskForProfile(): boolean {
     const request = this.#profileRequest
     return request !== undefined && request !== this.#askedFor
+  }
+
+  /** No member has read the commit's request for the profile, so that is due again. */
+  commitRefused(): void {
+    this.#askedFor = undefined
   }
 
   /** An answer may have come from a member who was unconfirmed, or may be lost in a restore. Then it is a new request. */
@@ -144,7 +149,7 @@ export class Requests {
     // A conversation that is created again, or replaces a plain one, may still have older devices to add.
     const prefers = protection !== 'off' && change.protect !== false && !change.lostAt && group.canProtect === true
     const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
-    const profile = protect ? this.#firstProfile(change) : undefined
+    const profile = protect ? this.#firstProfile(change, change.profileHash) : undefined
     const others = {
       added: initialMembers,
       withLeaf: hashes.map(({ did }) => did),
@@ -260,7 +265,7 @@ export class Requests {
   }
 
   /** A device that lacks the profile sets only its hash. The members who have it then pass it on. */
-  #firstProfile({ name, description = '', picture, profileHash: hash }: Of<'create'>): EncodedProfile {
+  #firstProfile({ name = '', description = '', picture }: Partial<Profile>, hash: string | undefined): EncodedProfile {
     const { profile, spareProfile } = this.state.current
     if (hash === undefined) return profile ?? encodeProfile({ name, description, picture })
     return [profile, spareProfile].find(known => known?.hash === hash) ?? { hash, bytes: new Uint8Array() }
@@ -291,8 +296,8 @@ export class Requests {
     this.#upgraded = group.peers
     const remove = await roster.unwantedInCommit(group)
     if (remove.length > 0) return this.#commit(group, remove).then(() => 0)
-    const { info, profile: known } = this.state.current
-    const profile = known ?? encodeProfile(info)
+    const { info } = this.state.current
+    const profile = this.#firstProfile(info, profileHashIn(this.state.current, this.context.signer.did))
     const options = await amendments.protect(
       group,
       { added: listedIn(this.state.current), policy: info.directWith ? DIRECT_POLICY : this.#provenPolicy },

@@ -19,6 +19,7 @@ import type { Mark, Pending } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone } from '../state/tombstones.js'
+import { ensureEvicted } from './evictions.js'
 
 /** The server has refused the request, or stored it. For a message, it says where. */
 type Outcome = { refusal?: CatbirdError; stored?: Mark }
@@ -99,6 +100,7 @@ export class Submitter {
   async #send({ request, message, completes, position }: Pending): Promise<Outcome> {
     const { api, signer } = this.context
     if (request.method !== 'send' && request.method !== 'sendMessage') {
+      await ensureEvicted(this.context, this.state.id, this.outbox.find(completes))
       await api.call(request.method, request.input, 1)
       return {}
     }

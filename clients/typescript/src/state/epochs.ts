@@ -1,10 +1,14 @@
 // The changes of a conversation's state when the device enters an epoch, uses its keys, or loses them.
 import type { Group } from '../mls/engine.js'
+import { readCharter } from '../protection/extension.js'
 import { leavesChanged } from './membership.js'
 import { patchKeys, type Patch } from './patch.js'
 import type { Mark, Snapshot } from './snapshot.js'
 
 const accountsOf = (group: Group) => new Set(group.peers.map(leaf => leaf.did))
+
+const lastProfileHash = ({ group, lastProfileHash: earlier }: Snapshot) =>
+  readCharter({ extension: group?.extension, leaves: [] })?.profileHash ?? earlier
 
 /** `start` is the commit that has started the epoch, if the device has read it. */
 export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch {
@@ -19,6 +23,7 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
     : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
   return [
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
+    patchKeys({ lastProfileHash: lastProfileHash(before) }),
     leavesChanged(before, group),
   ]
 }
@@ -56,6 +61,7 @@ export const dropGroup = (before: Snapshot): Patch =>
   patchKeys({
     group: undefined,
     repair: undefined,
-    observed: before.observed ?? (before.rosterLog && before.group?.observe?.()),
+    observed: before.observed ?? before.group?.observe?.(),
+    lastProfileHash: lastProfileHash(before),
     readers: before.redo.length > 0 ? before.readers : readersOf(before),
   })

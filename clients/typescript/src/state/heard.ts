@@ -135,6 +135,12 @@ export function reviewHoles(before: Snapshot, now: number, patience: number): { 
   return { patch, wait: Math.min(...(heard?.waiting ?? []).map(left).filter(ms => ms > 0)) }
 }
 
+/** Returns the missing message that a deletion of `target` would cover, or else a reaction to it. */
+export function holeFor({ heard, holes = [] }: Snapshot, target: number): Hole | undefined {
+  const all = [...(heard?.waiting ?? []), ...holes]
+  return all.find(hole => hole.subject === target) ?? all.find(hole => hole.parent > 0 && hole.parent === target)
+}
+
 /** An author deletes all but the latest edits without saying so. A gap stays when its message disappears. */
 const isWithdrawn = ({ deletions }: Snapshot, hole: Hole, now: number) =>
   isDeleted(hole, hole.sender, deletions) ||

@@ -2,10 +2,10 @@
 import { nameOf } from '../account/lookups.js'
 import type { ConversationInfo, Unconfirmed } from '../model/types.js'
 import { both, charterOf, minus, type Standing } from '../protection/extension.js'
-import { fromLists, membersIn, standingOf, toLists } from '../protection/grants.js'
+import { fromLists, member, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
 import { decodeProfile } from '../protection/profile.js'
-import { hasStarted, unconfirmedIn } from '../protection/roster.js'
+import { hasStarted, unconfirmedIn, unprovenAmong } from '../protection/roster.js'
 import { lacksProfile, shownProfile } from './profiles.js'
 import type { Queued, Snapshot } from './snapshot.js'
 import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
@@ -101,7 +101,10 @@ function doubtsIn(snapshot: Snapshot, members: string[], self: string): Unconfir
   const roster = rosterIn(snapshot, self)
   if (!hasStarted(roster) || snapshot.info.replacedBy) return undefined
   const going = isRemoving(snapshot) ? roster.removed.filter(old => old.byUser).map(old => old.grant) : []
-  const all = toLists(minus(unconfirmedIn(roster), going))
+  // The creator of a group that has lost its protection renews it only for the members of its roster.
+  const mustUpgrade = snapshot.creator === self && snapshot.group !== undefined && !charterOf(snapshot.group, self)
+  const unproven = mustUpgrade ? unprovenAmong(roster, members).map(member) : unconfirmedIn(roster)
+  const all = toLists(minus(unproven, going))
   const admins = snapshot.info.directWith === undefined ? both(all.admins, members) : []
   const doubts = { ...all, members: both(all.members, members), admins }
   return fromLists(doubts).length > 0 ? doubts : undefined

@@ -8,6 +8,8 @@ import { listedIn } from './info.js'
 import { patchMembership, type Patch } from './patch.js'
 import type { Snapshot } from './snapshot.js'
 
+const MAX_EVICTED = 100
+
 type Status = ConversationInfo['status']
 
 const status = (next: Status) => patchMembership({ info: { status: next } })
@@ -52,9 +54,20 @@ export const direct = (directWith: string | undefined) => patchMembership({ info
 /** This device has ended the membership that began at `joinedAt`. Undefined forgets that. */
 export const left = (joinedAt: string | undefined) => patchMembership({ left: joinedAt })
 
+/** This device ends the membership of `did` that began at `joinedAt`, without a commit. Undefined forgets that. */
+export function evicted(before: Snapshot, did: string, joinedAt: string | undefined): Patch {
+  const others = before.evicted?.filter(([other]) => other !== did) ?? []
+  return patchMembership({ evicted: joinedAt ? [...others.slice(1 - MAX_EVICTED), [did, joinedAt]] : others })
+}
+
 export const replacedBy = (successor: string) => patchMembership({ successor, info: { replacedBy: successor } })
 
-export const replaces = (predecessor: string) => patchMembership({ info: { replaces: predecessor } })
+export const replaces = (predecessor: string) =>
+  patchMembership({ historyOnly: undefined, info: { replaces: predecessor } })
+
+/** The predecessor has nothing to pass on but its messages. */
+export const continuesHistory = (predecessor: string) =>
+  patchMembership({ historyOnly: true, info: { replaces: predecessor } })
 
 /** A restore has lost the link to the successor. */
 export const notReplaced = ({ info }: Snapshot): Patch => [
@@ -62,10 +75,14 @@ export const notReplaced = ({ info }: Snapshot): Patch => [
   info.status === 'replaced' && joining(),
 ]
 
+/** Only an invitation is active without keys, or replaced before the device could read its log. */
+const mustJoin = ({ group, info, locked }: Snapshot) =>
+  info.status === 'replaced' ? locked === true : info.status === 'active' && !group
+
 /** The server has stored this device's acceptance. */
-export const consented = ({ group, info }: Snapshot): Patch => [
+export const consented = (before: Snapshot): Patch => [
   patchMembership({ locked: undefined, lostConsent: undefined, info: { accepted: true } }),
-  info.status === 'active' && !group && joining(),
+  mustJoin(before) && joining(),
 ]
 
 /** The device has learned in another way whether the account has accepted. */
@@ -82,7 +99,7 @@ export const consentLost = (value: boolean) => patchMembership({ lostConsent: va
  * known. `isAccepted` replaces its `accepted`, and `hasProfile` says that the name is not the server's to tell.
  */
 export function viewed(before: Snapshot, view: ConvoView, self: string, isAccepted: boolean, hasProfile: boolean) {
-  const { acceptedUntil, group, info, seq } = before
+  const { acceptedUntil, info, seq } = before
   const known = listedIn(before)
   // A protected group does not turn into a direct conversation, whose members cannot remove each other.
   const isSettled = before.rosterLog !== undefined && before.creator !== undefined
@@ -95,8 +112,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       name: hasProfile ? info.name : (view.metadata?.name ?? ''),
       members: known.length === 0 && info.status !== 'removed' ? (view.members?.map(m => m.did) ?? known) : known,
       accepted: isAccepted,
-      // Only an invitation is active without keys.
-      status: isAccepted && !group && info.status === 'active' ? 'joining' : info.status,
+      status: isAccepted && mustJoin(before) ? 'joining' : info.status,
       ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
       replacedBy: view.replacedBy ?? info.replacedBy,
       replaces: view.replaces ?? info.replaces,

@@ -10,6 +10,7 @@ import { basisOf, isNeverPlain } from './standing.js'
 
 const DAY_MS = 86_400_000
 export const NOTICE_LIFE_MS = 366 * DAY_MS
+const MIN_PAUSE_MS = 1000
 const MAX_STAMPED = 10_000
 const MAX_IMPORTED_STAMPS = 1000
 const MAX_FORMER_ADMINS = 100
@@ -68,7 +69,7 @@ export function forgetStamps({ stamped, importedStamps }: Snapshot, stamps: Stam
 
 /** A former member reads the notices ever more rarely, but at least daily. */
 export const watch = (since: number, now: number): Patch =>
-  patchNoted({ watched: { since, next: now + Math.min(now - since, DAY_MS) } })
+  patchNoted({ watched: { since, next: now + Math.min(Math.max(now - since, MIN_PAUSE_MS), DAY_MS) } })
 
 export const unwatch = (): Patch => patchNoted({ watched: undefined })
 
@@ -88,17 +89,15 @@ export function missedAfter(before: Snapshot, patch: Fields, self: string): Miss
   const { members, replaces } = patch.info ?? {}
   const adminHasLeft = members !== listedIn(before) && before.info.admins.some(did => members?.includes(did) === false)
   const hasJoined = !before.group && patch.group !== undefined
-  // A deletion can be passed on before the appointment of its admin is repeated.
+  // A deletion can come before the proof of its admin: an approval, or an appointment that is repeated after a restore.
   const adminHasCome =
-    before.lateDeletionAt !== undefined &&
     patch.rosterLog !== undefined &&
     minus(adminsIn(basisOf({ ...before, rosterLog: patch.rosterLog }, self)), adminsIn(basisOf(before, self))).length >
       0
   const isDoubtful =
-    adminHasCome ||
     (patch.missing ?? []).some(({ reason }) => reason !== 'newDevice') ||
     (replaces !== undefined && replaces !== before.info.replaces) ||
-    ((adminHasLeft || hasJoined) && mayHaveHistory(before))
+    ((adminHasLeft || adminHasCome || hasJoined) && mayHaveHistory(before))
   return isDoubtful ? missedIn(before, self) : 'missed' in patch ? patch.missed : before.missed
 }
 
@@ -109,10 +108,11 @@ export function missedAfter(before: Snapshot, patch: Fields, self: string): Miss
 export function formerAdminsAfter(before: Snapshot, next: Snapshot, self: string): Snapshot['formerAdmins'] {
   const { formerAdmins, missed } = before
   const [was, is] = [basisOf(before, self), basisOf(next, self)]
-  // A plain conversation has only the server's word, which must not outlast an upgrade.
-  if (isNeverPlain(next) && !isNeverPlain(before)) return undefined
+  const isUpgrade = isNeverPlain(next) && !isNeverPlain(before)
+  // The server's word outlasts an upgrade only for the messages that the device had while it could delete them anyway.
+  if (isUpgrade && before.info.messageCount === 0) return undefined
   const proven = was === is && !missed ? [] : minus(union(adminsIn(was), missed?.admins ?? []), adminsIn(is))
-  const ended = isNeverPlain(next) ? proven : minus(before.info.admins, next.info.admins)
+  const ended = isNeverPlain(before) ? proven : minus(before.info.admins, isUpgrade ? adminsIn(is) : next.info.admins)
   if (ended.length === 0) return formerAdmins
   const others = formerAdmins?.filter(([did]) => !ended.includes(did)) ?? []
   return [...others, ...ended.map((did): [string, number] => [did, next.info.messageCount])].slice(-MAX_FORMER_ADMINS)

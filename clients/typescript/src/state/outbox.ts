@@ -2,6 +2,7 @@ import { Deferred, type Lifetime } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import { idOf, meaningOf } from '../content/meaning.js'
+import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
 import { patchQueue, type Patch } from './patch.js'
 import { hasUnsentFiles, Renamer, type Rename } from './renames.js'
@@ -124,29 +125,39 @@ export class Outbox {
    * Takes back an unsent message with its edits and reactions. Their calls resolve. It returns false if somebody may
    * have the message, which then needs a deletion.
    */
-  cancel({ key }: Outgoing, sender: string): Promise<boolean> {
+  cancel({ key }: Outgoing): Promise<boolean> {
     return this.state.mailbox.request(async () => {
       const { outbox, pending, trail } = this.state.current
       const message = outbox.find(change => change.key === key)
       if (message?.kind !== 'send') return false
-      const raw = ({ data, typed }: Outgoing) => ({
-        sender,
-        createdAt: '',
-        id: key,
-        data,
-        typed: typed && (true as const),
-      })
-      const id = idOf(raw(message), this.state.id)
-      for (const change of outbox) {
-        const { kind, target } = change.kind === 'send' ? meaningOf(raw(change), 0) : {}
-        if (target === id && kind !== 'deletion') await this.finish(change)
-      }
+      await this.#dropReferences(message)
       const isPending = pending?.completes === key || message.canceled === true
       const marked = this.state.current.outbox.map(c => (c === message ? { ...c, canceled: true as const } : c))
       await (isPending ? this.state.update(patchQueue({ outbox: marked })) : this.finish(message))
       this.onQueued()
       return !isPending && trail?.attempt?.key !== key && message.mayRepeatSince === undefined
     })
+  }
+
+  /** Finishes a message without sending it, and its edits and reactions too. */
+  async drop(message: Outgoing): Promise<void> {
+    await this.#dropReferences(message)
+    await this.finish(message)
+  }
+
+  async #dropReferences(message: Outgoing): Promise<void> {
+    const raw = ({ key, data, typed }: Outgoing) => ({
+      sender: this.state.self,
+      createdAt: '',
+      id: key,
+      data,
+      typed: typed && (true as const),
+    })
+    const id = idOf(raw(message), this.state.id)
+    for (const change of this.state.current.outbox) {
+      const { kind, target } = change.kind === 'send' ? meaningOf(raw(change), 0) : {}
+      if (target === id && kind !== 'deletion') await this.finish(change)
+    }
   }
 
   /** Gives files the URLs of their uploads. */
@@ -161,7 +172,9 @@ export class Outbox {
       const change = this.find(key)
       if (change?.kind !== 'send' || !hasUnsentFiles(change)) return undefined
       const renamer = new Renamer(current, self)
-      const outbox = current.outbox.map(other => (other === change ? renamer.replace(change, data) : other))
+      const outbox = current.outbox.map(other =>
+        other === change ? renamer.replace(change, decodeContent(data)) : other,
+      )
       await this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(change)))
       return { outcome: this.#outcomeOf(change.id) }
     })
@@ -185,9 +198,10 @@ export class Outbox {
   }
 
   /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
-  async finish(known: Queued, patch: Patch = [], error?: CatbirdError): Promise<boolean> {
+  async finish(known: Queued, patch: Patch = [], refusal?: CatbirdError): Promise<boolean> {
     const change = this.find(known.key) ?? known // It may have been revised.
-    const { outbox, redo, loss } = this.state.current
+    const { outbox, redo, loss, maybeLost } = this.state.current
+    const error = refusal && change.key === maybeLost ? unknownOutcome(refusal) : refusal
     if (change.lostAt) {
       // Members who never received the message must learn that it will not come.
       const untold = error && change.kind === 'resend' && loss?.notice === 'needless'
@@ -227,6 +241,11 @@ export class Outbox {
     else waiter?.resolve()
     return this.#waiters.delete(change.id)
   }
+}
+
+function unknownOutcome(cause: CatbirdError): CatbirdError {
+  const message = `the message may have been delivered before a restore, and cannot be sent again: ${cause.message}`
+  return new CatbirdError('OutcomeUnknown', message, { cause })
 }
 
 /**

@@ -14,15 +14,20 @@ export function shownProfile(snapshot: Snapshot, self: string): EncodedProfile |
   return hash === undefined ? undefined : hash === '' ? NO_PROFILE : spareProfile
 }
 
-/** Returns the hash of the group's profile, unless there is none or somebody has set it without the role. */
+/** Returns the last known hash of the profile, unless there is none or somebody has set it without the role. */
 export function profileHashIn(snapshot: Snapshot, self: string): string | undefined {
-  const hash = charterOf(snapshot.group, self)?.profileHash
+  const hash = charterOf(snapshot.group, self)?.profileHash ?? snapshot.lastProfileHash
   const isRefused = rosterIn(snapshot, self).refusedProfile === hash && awaitedKeys(snapshot.rosterLog).length === 0
   return hash === '' || isRefused ? undefined : hash
 }
 
+/** Returns that hash if the device lacks the profile. */
+export function lackedHashIn(snapshot: Snapshot, self: string): string | undefined {
+  const hash = profileHashIn(snapshot, self)
+  return hash === shownProfile(snapshot, self)?.hash ? undefined : hash
+}
+
 /** Reports whether the group has a profile that this device lacks, and would erase with one of its own. */
 export function lacksProfile(snapshot: Snapshot, self: string): boolean {
-  const hash = profileHashIn(snapshot, self)
-  return hash !== undefined && hash !== shownProfile(snapshot, self)?.hash
+  return charterOf(snapshot.group, self) !== undefined && lackedHashIn(snapshot, self) !== undefined
 }

@@ -15,6 +15,13 @@ export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
     outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince: since, ...change } : change)),
   })
 
+/** Notes that a restore may have lost the message that was encrypted last, if it was written by the time `until`. */
+export function mayBeLost({ outbox, pending, trail }: Snapshot, until = Infinity): Patch {
+  const wasEncrypted = ({ key }: Queued) => key === pending?.completes || key === trail?.attempt?.key
+  const message = outbox.find(change => change.kind === 'send' && wasEncrypted(change))
+  return message && (message.queuedAt ?? 0) <= until ? patchQueue({ maybeLost: message.key }) : []
+}
+
 export const evicting = ({ outbox }: Snapshot, { key }: Queued, eviction: Queued['eviction']) =>
   patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, eviction } : change)) })
 

@@ -1,7 +1,17 @@
 // A message names its files by their uploads, and its id is a hash of its content. So a message that waits for an
 // upload gets a new id, and so do the queued messages that refer to it.
 import { fileUrl, uploadIdOf } from '../content/attachment.js'
-import { contentId, decodeContent, encodeContent, roomUri, type Part } from '../content/mimi.js'
+import { idOf, sharedIdFor, sharedIdOf } from '../content/meaning.js'
+import {
+  contentId,
+  decodeContent,
+  draftIdOf,
+  encodeContent,
+  roomUri,
+  withDraftId,
+  type Content,
+  type Part,
+} from '../content/mimi.js'
 import { isUnsent } from '../files/ref.js'
 import { patchQueue, type Patch } from './patch.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
@@ -19,6 +29,13 @@ export const firstName = ({ renames = [] }: Pick<Snapshot, 'renames'>, name: str
 
 /** Such a message has never been encrypted. */
 export const hasUnsentFiles = ({ typed }: Outgoing) => typed?.attachments?.some(isUnsent) === true
+
+/** Returns the ids under which others have a queued message, if a copy of the store has sent it. */
+export function idsOfCopies({ key, data, typed }: Outgoing, sender: string, convoId: string): string[] {
+  const raw = { sender, createdAt: '', id: key, data, typed: typed && (true as const) }
+  const id = idOf(raw, convoId)
+  return typed ? [id, sharedIdOf(raw, convoId) ?? sharedIdFor(id, sender, convoId)] : [id]
+}
 
 /** Brings the unsent messages of a conversation up to date with new names. */
 export class Renamer {
@@ -73,14 +90,16 @@ export class Renamer {
     const attachments = change.typed.attachments?.flatMap(
       id => uploadIdOf({ url: current(fileUrl(convoId, id)) }, convoId) ?? [],
     )
-    return this.replace({ ...change, typed: { ...change.typed, attachments } }, encodeContent(content))
+    return this.replace({ ...change, typed: { ...change.typed, attachments } }, content)
   }
 
   /** Gives a message other content. */
-  replace(change: Outgoing, data: Uint8Array): Outgoing {
-    const idOf = (content: Uint8Array) => contentId(content, this.self, roomUri(this.before.info.id))
-    const id = idOf(data)
-    this.#renames.push([idOf(change.data), id])
+  replace(change: Outgoing, content: Content): Outgoing {
+    const idIn = (bytes: Uint8Array) => contentId(bytes, this.self, roomUri(this.before.info.id))
+    const earlier = idIn(change.data)
+    const data = encodeContent(withDraftId(content, draftIdOf(decodeContent(change.data)) ?? earlier))
+    const id = idIn(data)
+    this.#renames.push([earlier, id])
     return { ...change, data, ...(change.messageId !== undefined && { messageId: id }) }
   }
 }

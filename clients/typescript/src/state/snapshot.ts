@@ -159,6 +159,8 @@ export interface Keys {
   postponed?: boolean
   /** The public state of the group, while the device has no keys or the epoch has proposals. */
   observed?: Uint8Array
+  /** The profile's hash in the last protected state that the device has left. A restore can make the group plain. */
+  lastProfileHash?: string
   /** The messageCount at the time when each account entered the group, for those that came after this device. */
   entered: readonly [did: string, position: number][]
   /** The accounts that were in the group when this device lost it or noticed a restore, each from a position on. */
@@ -204,6 +206,8 @@ export interface Queue {
   /** The changes that the server has lost. They are sent before the outbox. */
   redo: readonly Queued[]
   pending?: Pending
+  /** The key of a message that the server may have stored, and members may have read, before a restore lost it. */
+  maybeLost?: string
   /** The outcomes of the latest changes. */
   finished: readonly { id: string; error?: ErrorData; messageId?: string }[]
   /** The messages of post() that could not be sent, until the user retries or discards them. */
@@ -256,8 +260,12 @@ export interface Membership {
   unlisted?: string[]
   /** The successor that the device has followed. It stays when the server takes the link back. */
   successor?: string
+  /** Set if `info.replaces` only joins the two histories. The conversation then inherits nothing. */
+  historyOnly?: true
   /** The joinedAt of the membership that this device has left. */
   left?: string
+  /** The latest memberships that this device has ended without a commit. */
+  evicted?: readonly [did: string, joinedAt: string][]
   /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */
   acceptedUntil?: number
   /** Whether the account had accepted the conversation before a restore, which may have undone that. */

@@ -20,6 +20,9 @@ export const hasBasis = (snapshot: Snapshot, self: string) =>
   snapshot.vouched !== undefined ||
   snapshot.outbox[0]?.kind === 'create'
 
+/** Returns the predecessor, if the conversation takes its roster, consent and timer from there. */
+export const inheritsFrom = ({ info, historyOnly }: Snapshot) => (historyOnly ? undefined : info.replaces)
+
 /** Returns the grants of the roster, or those that it will start from. */
 export function basisOf(snapshot: Snapshot, self: string): Grant[] {
   const roster = rosterIn(snapshot, self)
@@ -48,6 +51,10 @@ export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
     ...(info.accepted && { acceptedElsewhere: true }),
   }
 }
+
+/** Reports whether the user has accepted a successor, and so the invitation that it replaces. */
+export const acceptsPredecessor = (successor: Snapshot, predecessor: string, self: string) =>
+  successor.info.replaces === predecessor && shownInfo(successor, self).accepted
 
 /** Returns the listed members who have no device in the group, and so do not get a message that is sent now. */
 export const leaflessIn = (peers: Leaf[], listed: string[], self: string) => minus(listed, [self, ...accountsOf(peers)])

@@ -46,18 +46,31 @@ export interface Watcher {
   /** Looks for these ids in the conversation and its predecessors. */
   findDeletable(ids: string[]): Promise<(Deletable | undefined)[]>
   has(id: string): Promise<boolean>
+  /** It also knows the sender of a message that is erased. */
+  senderOf(id: string): Promise<string | undefined>
 }
 
 /** What code outside the conversation's task can use. */
 export type StateView = Pick<
   State,
-  'id' | 'current' | 'stored' | 'watcher' | 'announce' | 'summarize' | 'readMessage' | 'eraseMessage' | 'history'
+  | 'id'
+  | 'current'
+  | 'stored'
+  | 'logEnd'
+  | 'watcher'
+  | 'announce'
+  | 'summarize'
+  | 'readMessage'
+  | 'eraseMessage'
+  | 'history'
 >
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
 export class State {
   readonly mailbox: Mailbox
   watcher?: Watcher
+  /** Where the log ends, according to the last page that this process has read. */
+  logEnd = 0
   /** Called before a message that this device has sent is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
   #current: Snapshot

@@ -38,7 +38,11 @@ function deletionsIn(item: Content): Deletion[] {
 }
 
 /** A reaction goes with its parent, whose author a device that lacks the parent cannot know. */
-export const isDeleted = ({ subject, parent }: Earlier, author: string, deletions: readonly Deletion[] = []) =>
+export const isDeleted = (
+  { subject, parent }: Pick<Earlier, 'subject' | 'parent'>,
+  author: string,
+  deletions: readonly Deletion[] = [],
+) =>
   deletions.some(
     ({ target, by = author }) => (target === subject && by === author) || (parent > 0 && target === parent),
   )
@@ -96,6 +100,9 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   return withTrail(before, { attempt: undefined, stored: all.filter(other => kept.includes(other)) })
 }
 
+export const addDeletions = ({ deletions = [] }: Snapshot, added: Deletion[]) =>
+  patchTrails({ deletions: [...deletions, ...added].slice(-MAX_DELETIONS) })
+
 /** Returns the patch for a message that is being stored, if it is a deletion. `self` is this device's account. */
 export function noteDeletion(before: Snapshot, item: Item, self: string): Patch {
   // The server names the admin of a plain group, and does not say who it was when the deletion was sent.
@@ -103,7 +110,7 @@ export function noteDeletion(before: Snapshot, item: Item, self: string): Patch 
   const added = deletionsIn(mayBeAdmin ? { ...item, byAdmin: true } : item)
   if (added.length === 0) return []
   return [
-    patchTrails({ deletions: [...(before.deletions ?? []), ...added].slice(-MAX_DELETIONS) }),
+    addDeletions(before, added),
     withTrail(before, { stored: trailOf(before).stored.filter(sent => !isDeleted(sent, self, added)) }),
   ]
 }

@@ -10,7 +10,8 @@ import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { Attachment } from '../model/types.js'
 import { deleteIfAllowed } from '../receive/erasures.js'
-import type { Queued } from '../state/snapshot.js'
+import { idsOfCopies } from '../state/renames.js'
+import type { Outgoing, Queued } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { otherIds } from './indexer.js'
 import type { Action } from './types.js'
@@ -31,6 +32,9 @@ function entriesOf(history: History, owner: History, sources: Source[]) {
     erasesElsewhere: sent.filter(source => !here.includes(source)).map(source => entryOf(owner, source)),
   }
 }
+
+const idsIfSent = ({ did, id }: History, change: Outgoing) =>
+  change.mayRepeatSince === undefined ? [] : idsOfCopies(change, did, id)
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
@@ -75,10 +79,12 @@ export async function plan(
       }
       return [composeMessage(author, { text: action.text, custom, files, replyTo: row.replyTo, expiresIn }, edit)]
     }
-    case 'delete':
+    case 'delete': {
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
         throw notAllowed('only the author or an admin can delete a message')
-      return [deletion(row.id, versionsOf(row)), ...(await otherIds(owner, row)).map(id => deletion(id, []))]
+      const others = change ? idsIfSent(owner, change).filter(id => id !== row.id) : await otherIds(owner, row)
+      return [deletion(row.id, versionsOf(row)), ...others.map(id => deletion(id, []))]
+    }
     case 'react': {
       if (reactionsWith(action.emoji).length > 0) return []
       const part = textPart(action.emoji, Disposition.reaction)

@@ -45,6 +45,10 @@ export class Follower {
       caughtUp: () => this.read(history, () => undefined, 1),
       findDeletable: ids => this.read(history, () => findDeletable(history, ids)),
       has: id => this.read(history, async () => (await locate(history, id)) !== undefined),
+      senderOf: async id => {
+        const { row } = (await this.read(history, () => locate(history, id))) ?? {}
+        return row && 'sender' in row ? row.sender : undefined
+      },
       written: (position, item) => {
         history.written(position, item)
       },
@@ -131,6 +135,7 @@ export class Follower {
   }
 
   async #run(): Promise<void> {
+    this.context.api.session.clock.noteSetback()
     const isReview = this.#now() >= this.#reviewAt
     if (isReview) {
       this.#reviewAt = Infinity

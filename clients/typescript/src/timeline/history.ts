@@ -444,7 +444,8 @@ export class History {
     const known = this.#notes.findLast(note => 'members' in note)?.members ?? this.rows.progress.members
     const changed = members !== before.info.members || status !== before.info.status
     this.#wasBehind = false
-    if (known && before.group && after.group && status !== 'removed' && after.seq < (this.counted?.lastSeq ?? 0)) {
+    const isBehind = after.seq < Math.max(this.counted?.lastSeq ?? 0, this.state.logEnd)
+    if (known && before.group && after.group && status !== 'removed' && isBehind) {
       this.#wasBehind = true
       if (!changed && after.group.epoch === before.group.epoch) return false
       this.#note({ members: membersOnTheWay(known, before, after) })

@@ -12,7 +12,7 @@ import {
   type Source,
 } from '../content/fold.js'
 import { legacyId } from '../content/legacy.js'
-import { idOf, MAX_EMOJI_LENGTH, meaningOf, type Meaning } from '../content/meaning.js'
+import { idOf, MAX_EMOJI_LENGTH, meaningOf, sharedIdOf, type Meaning } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
 import { adminsFor } from '../state/missed.js'
 import type { Item } from '../state/snapshot.js'
@@ -36,7 +36,7 @@ export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files' |
   files: number
   /** The files that it holds. */
   uploads: Upload[]
-  /** The id that it may have on a device where release 0.2 has stored it. */
+  /** Its shared id, or the id that it may have on a device where release 0.2 has stored it. */
   alias?: string
 }
 
@@ -52,7 +52,9 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
   const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)
-  const alias = mayBePlain && !item.typed && item.id !== undefined ? legacyId(sender, createdAt, convoId) : undefined
+  const mayBeLegacy = mayBePlain && !item.typed && item.id !== undefined
+  const isShared = item.typed && meaning.kind === 'message'
+  const alias = mayBeLegacy ? legacyId(sender, createdAt, convoId) : isShared ? sharedIdOf(item, convoId) : undefined
   // V8 is slow to add fields to an object that starts with a spread.
   return {
     id,
@@ -107,29 +109,38 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference, fact)
   }
   if (isNew) await applyAwaited(history, id, known)
-  if (isNew && fact.alias !== undefined) await addAlias(history, { id, sender, source })
+  if (isNew && fact.alias !== undefined) await addAlias(history, { id, sender, source }, fact.alias)
 }
 
-/** Returns the row of a message that the device already has, possibly from release 0.2. */
-export async function findKnown({ rows }: History, { id, alias }: Pick<Fact, 'id' | 'alias'>) {
+/** Returns the row of a message that the device already has, possibly from release 0.2 or with other uploads. */
+async function findKnown(history: History, { id, alias }: Fact) {
+  const { rows } = history
   const known = await rows.find(id)
-  const legacy = alias === undefined || (known && known.row.kind !== 'awaited') ? undefined : await rows.find(alias)
-  return legacy?.row.kind === 'message' && legacy.row.id === alias ? legacy : known
+  const other = alias === undefined || (known && known.row.kind !== 'awaited') ? undefined : await rows.find(alias)
+  if (other?.row.kind !== 'message') return known
+  // Two messages with the same time have the same alias of release 0.2.
+  return other.row.id === alias || alias !== legacyIdOf(history, other.row) ? other : known
 }
 
-/** Lets the message also be found by the id that release 0.2 has given it. */
-export async function addAlias(history: History, { id, sender, source }: Pick<MessageRow, 'id' | 'sender' | 'source'>) {
-  const alias = legacyId(sender, source.at, history.id)
+type Identity = Pick<MessageRow, 'id' | 'sender' | 'source'>
+
+const legacyIdOf = (history: History, { sender, source }: Identity) => legacyId(sender, source.at, history.id)
+
+/** Lets the message also be found by a second id, by default the one that release 0.2 has given it. */
+export async function addAlias(history: History, row: Identity, alias = legacyIdOf(history, row)): Promise<void> {
+  const { id, sender, source } = row
   const known = await history.rows.find(alias)
   if (known && known.row.kind !== 'awaited') return
   history.rows.append(HIDDEN, { kind: 'reference', id: alias, sender, source, target: id, isAlias: true })
   await applyAwaited(history, alias, known)
 }
 
-/** Returns the other id of a message, if it has one. */
-export async function otherIds({ id: convoId, rows }: History, { id, sender, source }: MessageRow): Promise<string[]> {
-  const alias = legacyId(sender, source.at, convoId)
-  return alias !== id && (await rows.find(alias))?.row.id === id ? [alias] : []
+/** Returns the other ids of a stored or an imported message. */
+export async function otherIds(history: History, row: MessageRow): Promise<string[]> {
+  const legacy = legacyIdOf(history, row)
+  const isKnown = legacy !== row.id && (await history.rows.find(legacy))?.row.id === row.id
+  const item = await history.contents.read(row.source)
+  return [isKnown ? legacy : undefined, item && sharedIdOf(item, history.id)].flatMap(id => id ?? [])
 }
 
 /** Only a setting that comes into force and changes something gets an entry. */
@@ -150,9 +161,9 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
     const { owner, row } = (await locate(history, id)) ?? {}
     const isLive = (row?.kind === 'message' || (row?.kind === 'reference' && row.isReaction === true)) && !row.erased
     const item = isLive ? await owner?.contents.read(row.source) : undefined
-    // The server can compute an alias.
-    const typed = item?.typed === true && row?.id === id
     if (isLive) {
+      // The server can compute the ids of release 0.2.
+      const typed = item?.typed === true && id !== legacyIdOf(owner ?? history, row)
       const imported = row.source.offset !== undefined
       const position = owner === history && !imported ? row.source.position : undefined
       const earlierAdmins = owner && owner !== history ? adminsOf(owner, row) : []

@@ -273,7 +273,7 @@ export class Timelines {
       throw new CatbirdError('InvalidRequest', 'only a failed message can be discarded: delete it instead')
     } else if (action.kind === 'retry') {
       if (change) tickets.push(await outbox.queue(change))
-    } else if (action.kind !== 'delete' || !change || !(await outbox.cancel(change, history.did))) {
+    } else if (action.kind !== 'delete' || !change || !(await outbox.cancel(change))) {
       const messages = await plan(history, view, message, action, this.context.api.session.clock.earliest())
       const send = (composed: Composed, i: number) =>
         this.outboxOf(history.id).queue({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })

@@ -9,7 +9,7 @@ import { encodeRoster, openBookmark, signBookmark, type Vouched } from '../prote
 import { hasStarted } from '../protection/roster.js'
 import { patchEvidence } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
-import { rosterIn } from '../state/standing.js'
+import { inheritsFrom, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 
 const MAX_DELAY_MS = 3_600_000
@@ -77,9 +77,9 @@ export class Bookmarks {
     const { current, id: convoId } = this.state
     const { bookmarked, group, info } = current
     const roster = rosterIn(current, signer.did)
-    if (!group || !info.accepted || info.unconfirmed || !hasStarted(roster)) return
+    if (!group || !info.accepted || info.replacedBy || info.unconfirmed || !hasStarted(roster)) return
     if (!api.session.features.includes('bookmarks')) return
-    const bytes = encodeRoster({ grants: roster.granted, replaces: info.replaces })
+    const bytes = encodeRoster({ grants: roster.granted, replaces: inheritsFrom(current) })
     const next = { roster: hashOf(bytes), occasion: occasionIn(current, signer.did) }
     if (bookmarked?.occasion === next.occasion) {
       if (bookmarked.roster === next.roster) return
@@ -112,7 +112,9 @@ export class Bookmarks {
 }
 
 /** Changes when a bookmark is due at once: the user has changed something, or the server may lack a usable one. */
-function occasionIn({ changedAt, group, info, loss, rosterLog }: Snapshot, self: string): string {
+function occasionIn(snapshot: Snapshot, self: string): string {
+  const { changedAt, group, loss, rosterLog } = snapshot
   const devices = group?.peers.filter(leaf => leaf.did === self).map(fingerprint)
-  return hashOf(toUtf8(JSON.stringify([changedAt, devices?.sort(), info.replaces, loss?.until, rosterLog?.rejoinedAt])))
+  const occasion = [changedAt, devices?.sort(), inheritsFrom(snapshot), loss?.until, rosterLog?.rejoinedAt]
+  return hashOf(toUtf8(JSON.stringify(occasion)))
 }

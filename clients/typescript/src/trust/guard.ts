@@ -81,8 +81,8 @@ export class Guard {
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
   async notePublic(message: Uint8Array, header?: Header): Promise<Patch> {
-    const { group, observed, rosterLog } = this.state.current
-    const from = rosterLog && (observed ?? group?.observe?.())
+    const { group, observed } = this.state.current
+    const from = observed ?? group?.observe?.()
     // After a restore, the log has commits of other epochs.
     const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
     if (!followed) return noteRequest(header)
@@ -163,7 +163,7 @@ export class Guard {
   noteChange(change: Change): { patch: Patch; asOf?: Queued['asOf'] } {
     const { group, rosterLog = NO_LOG } = this.state.current
     const isRemoval = change.kind === 'remove' && this.mayRemove(change.did)
-    const inState = () => (this.charter() ? membersIn(this.roster.state) : accountsOf(group?.peers ?? []))
+    const inState = () => (group && !this.charter() ? accountsOf(group.peers) : membersIn(this.roster.state))
     const present = change.kind === 'add' ? both(change.dids, inState()) : []
     return {
       patch: isRemoval ? this.noteRemoval([member(change.did)]) : this.starts.noteChange(change),
@@ -207,8 +207,12 @@ export class Guard {
   }
 
   async approve(shown: Unconfirmed): Promise<void> {
-    if (hasStarted(this.roster))
-      await this.state.update(this.#record({ kind: 'approve', grants: fromLists(shown) }), this.#changed())
+    const { current } = this.state
+    const events: Happening[] = [{ kind: 'approve', grants: fromLists(shown) }]
+    // The roster gains only what its state has, and no commit of a plain group changes that state.
+    const listed = current.group && !this.charter() ? both(shown.members, current.info.unconfirmed?.members ?? []) : []
+    if (listed.length > 0) events.unshift({ kind: 'commit', gained: listed.map(member), lost: [] })
+    if (hasStarted(this.roster)) await this.state.update(recorded(current, this.#self, events), this.#changed())
     this.task.wake()
   }
 

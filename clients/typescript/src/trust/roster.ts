@@ -9,6 +9,7 @@ import { patchEvidence } from '../state/patch.js'
 import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { evictAgain } from './evicted.js'
 import type { Guard } from './guard.js'
 import type { Fetched } from './memberlist.js'
 import { Stalls } from './stalls.js'
@@ -37,6 +38,8 @@ export class Roster {
   #fetchedVersion = 0
   /** The peers that were last found to be listed, so that a message does not check each of them again. */
   #allListed?: Leaf[]
+  /** The value of api.interruptions at which evictions were last repeated. */
+  #evictedAt = -1
   #absent?: { peers: Leaf[]; devices: Device[] }
   #leafless?: { peers: Leaf[]; dids: string[] }
   #blockedHereSince?: number
@@ -65,6 +68,12 @@ export class Roster {
   /** Returns the time of the account's latest addition, according to the last refresh(). */
   joinedAt(did: string): string | undefined {
     return this.#members.find(member => member.did === did)?.joinedAt
+  }
+
+  /** Like joinedAt, but from an up-to-date list. It changes nothing, so the log need not be confirmed first. */
+  async fetchJoinedAt(did: string): Promise<string | undefined> {
+    const { members } = await this.context.wait(() => this.trust.members.current())
+    return members.find(member => member.did === did)?.joinedAt
   }
 
   /** The admins according to the last refresh(). */
@@ -113,6 +122,13 @@ export class Roster {
       this.invalidate()
       await this.context.wait(({ registration }) => registration.check())
       throw new CatbirdError('Unavailable', 'the server had lost the registration of this device', { temporary: true })
+    }
+    // A server that acknowledges an eviction without storing it must not keep the device busy.
+    const { interruptions } = this.context.api
+    if (this.#evictedAt !== interruptions && (await evictAgain(this.context, this.state, members))) {
+      this.#evictedAt = interruptions
+      this.invalidate()
+      throw new CatbirdError('Unavailable', 'the server had lost the removal of a member', { temporary: true })
     }
     this.#members = members
     this.trust.noteMembers(members)

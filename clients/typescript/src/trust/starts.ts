@@ -15,7 +15,7 @@ import * as membership from '../state/membership.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import { shownProfile } from '../state/profiles.js'
 import type { Snapshot } from '../state/snapshot.js'
-import { hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
+import { hasBasis, inheritsFrom, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { recorded } from './events.js'
@@ -114,8 +114,9 @@ export class Starts {
     if (current.rosterLog?.lacksRemovals) return []
     if (hasStarted(this.#roster) && !this.#roster.provisional) return []
     // The server may have made up the link. Its predecessor's members must not get to join those of the bookmark.
-    if ((current.info.replaces ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
-    const link = replaces !== undefined && current.info.replaces === undefined && membership.replaces(replaces)
+    const linked = inheritsFrom(current)
+    if ((linked ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
+    const link = replaces !== undefined && linked === undefined && membership.replaces(replaces)
     return [link, patchEvidence({ vouched: grants })]
   }
 
@@ -165,7 +166,7 @@ export class Starts {
 
   /** Notes the predecessor. run() copies its roster again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
-    if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []
+    if (!this.isNew && inheritsFrom(this.state.current) !== before.info.id) return []
     const link = [
       membership.replaces(before.info.id),
       patchEvidence({ spareProfile: shownProfile(before, this.#self) }),
@@ -206,7 +207,7 @@ export class Starts {
   async #inherit(): Promise<void> {
     const isDue = ({ info, offer }: Snapshot) =>
       info.protected && offer?.accepted === true && offer.kind !== 'invitation' && !hasStarted(this.#roster)
-    const { replaces } = this.state.current.info
+    const replaces = inheritsFrom(this.state.current)
     if (replaces === undefined || !isDue(this.state.current)) return
     const before = await this.predecessor.settled(replaces)
     const { current } = this.state

@@ -61,10 +61,14 @@ class Verdict {
 
   /** The server may choose the next admin among the members, but not with a state from before a dismissal. */
   succeed(): void {
-    const { epoch, incumbents, removedAt } = this
+    const { epoch, removedAt } = this
     if ([...this.allowed].some(isAdmin)) this.deposed = []
-    if (!epoch || incumbents.size + this.deposed.length > 0) return
+    if (!epoch || !this.#isVacant) return
     this.#allow(epoch.grants.filter(grant => isAdmin(grant) && epoch.at >= (removedAt.get(grant) ?? 0)))
+  }
+
+  get #isVacant(): boolean {
+    return this.incumbents.size + this.deposed.length === 0
   }
 
   #join(epoch: Epoch): void {
@@ -85,7 +89,7 @@ class Verdict {
     const granted = gained.filter(grant => this.#may(epoch, isMember(grant) ? 'add' : 'nothing'))
     if (profile !== epoch.profile) {
       const mayRename = this.#may(epoch, 'profile')
-      this.usurpedProfile = mayRename ? undefined : epoch.profile.hash
+      this.usurpedProfile = mayRename || this.#isVacant ? undefined : epoch.profile.hash
       if (mayRename) this.profiles.add(epoch.profile.hash)
     }
     if (lost.includes(OWN) && this.#may(epoch, 'add') && this.#may(epoch, 'remove')) {

@@ -252,7 +252,7 @@ class Run {
   }
 
   async #deliver(epoch: Epoch): Promise<void> {
-    const { group, rosterLog } = this.#device.current
+    const { group } = this.#device.current
     const pending = this.#pending
     if (epoch === pending?.epoch) {
       const request = { message: commitOf(epoch), request: { method: 'commit' }, signedAt: pending.signedAt }
@@ -265,10 +265,8 @@ class Run {
     if (group && epoch.grants.includes(member(SELF)) && this.#chance(0.95)) {
       this.#device.update(await this.#guard.noteCommit(group, groupOf(epoch), commitOf(epoch)))
       this.#device.setGroup(groupOf(epoch))
-    } else if (rosterLog) {
-      await this.#device.observe(epoch)
     } else {
-      return
+      await this.#device.observe(epoch)
     }
     const isUpgrade = epoch.parent.plain && !epoch.plain
     if (isUpgrade && !this.#judge.knowsProtection) this.#judge.consent({ grants: epoch.grants })

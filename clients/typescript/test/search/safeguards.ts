@@ -71,7 +71,7 @@ export const SAFEGUARDS = {
   acceptingChangesNoRoster: restarts,
   predecessorChangesNoRoster: [
     ...restarts,
-    starts('if (!this.isNew && this.state.current.info.replaces !== before.info.id) return []'),
+    starts('if (!this.isNew && inheritsFrom(this.state.current) !== before.info.id) return []'),
     starts('if (hasStarted(this.#roster)) return link'),
   ],
   upgradeChangesNoRoster: [starts('if (isNeverPlain(current)) return this.#record(events, profile)')],

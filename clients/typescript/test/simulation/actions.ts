@@ -58,7 +58,9 @@ function lacksRight(
 ): () => boolean {
   const lacks = () => {
     const { admins, policy } = chat.info
-    const isOpen = action !== undefined && policy?.[action] !== 'admins' && !(policy && admins.includes(target))
+    // An upgrade that the device has yet to read makes the creator an admin, whom only an admin can remove.
+    const isGuarded = (policy !== undefined || world.protection !== 'off') && admins.includes(target)
+    const isOpen = action !== undefined && policy?.[action] !== 'admins' && !isGuarded
     const undone = world.admins.get(`${chat.id} ${account.did}`) === 'undone'
     return !isOpen && (undone || !admins.includes(account.did))
   }
@@ -134,18 +136,32 @@ const changeMembers: Action = (world, random) => {
   return setMember(world, choice, membership, Boolean(joining))
 }
 
+/** Reports whether the device has written since the account's last addition, and so has certainly read that. */
+function hasReadAddition({ ledger }: World, device: Device, convo: string, { name }: Account): boolean {
+  const added = ledger.grants.findLast(grant => grant.convo === convo && grant.added.includes(name))?.at ?? 0
+  const rollbacks = ledger.causes.flatMap(c => (c.kind === 'rollback' && c.device === device.name ? [c.at] : []))
+  const sent = ledger.stored.filter(s => s.device === device.name && s.convo === convo).map(s => s.at)
+  return [...sent, ...device.traffic.of(convo).commits].some(at => at > Math.max(added, ...rollbacks))
+}
+
 /** Adds or removes an account whose membership is certain. */
 export function setMember(world: World, { device, chat }: Choice, membership: Membership, joining: boolean) {
   const { account } = membership
   const [usual, ofInvitation] = [refusals(world, device, chat), inviteRefusals(world, [account])]
   const lacked = lacksRight(world, device, chat, joining ? 'add' : 'remove', account.did)
+  // A device that reads both an addition and a removal during its call cannot tell that they came first.
+  const mayBeBehind = joining && !hasReadAddition(world, device, chat.id, account)
+  let seemsOvertaken = false
   const isRefusal = (code: string) =>
     usual(code) ||
-    (code === 'NotAuthorized' && lacked()) ||
+    (code === 'NotAuthorized' && (lacked() || (mayBeBehind && seemsOvertaken))) ||
     // A restore may lose the addition before the removal arrives.
     (joining ? ofInvitation(code) : code === 'TargetNotMember' && world.wasRestored)
   const add = async () => {
-    await chat.add(account.did)
+    await chat.add(account.did).catch((error: unknown) => {
+      seemsOvertaken = String(error).includes('was removed in the meantime')
+      throw error
+    })
     if (world.ledger.removals.some(r => r.convo === chat.id && r.removed === account.name))
       world.count('secondInvitation')
   }

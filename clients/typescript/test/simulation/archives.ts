@@ -15,6 +15,8 @@ export interface Archive {
   /** The messages that the old device had shown before the export, and those whose deletion it had applied. */
   kept: Sent[]
   deleted: Sent[]
+  /** The texts that the old device had received or imported by the end of the export. */
+  texts: string[]
   /** The names of the files that it must have. */
   files: string[]
   /** When the last import began, and whether it has resolved. */
@@ -49,7 +51,9 @@ function exportArchive(world: World, from: Device, to: Device): Promise<unknown>
   return world.call(from, `exports its history for ${to.name}`, neverFails, async () => {
     if (!client) return
     const bytes = new Uint8Array(await new Response(exportHistory(client, code, { files: withFiles })).arrayBuffer())
-    world.archives.push({ to, code, bytes, kept, deleted, files: world.files.freed.has(from) ? [] : files })
+    const received = [...world.ledger.sent.values()].filter(sent => hasReceived(from, sent))
+    const texts = [...received.map(({ text }) => text), ...archivedTexts(world, from)]
+    world.archives.push({ to, code, bytes, kept, deleted, texts, files: world.files.freed.has(from) ? [] : files })
   })
 }
 
@@ -70,13 +74,16 @@ async function importArchive(world: World, archive: Archive): Promise<void> {
 export const hasReceived = ({ shown }: Device, { convo, id }: Sent) =>
   shown.get(convo)?.some(message => message.id === id) === true
 
+export const archivedTexts = (world: World, device: Device) =>
+  world.archives.flatMap(({ to, attempt, texts }) => (to === device && attempt ? texts : []))
+
 /** Returns the messages that each device has only from an archive. They have no gap any more. */
 export async function importedTexts(world: World): Promise<Map<Device, string[]>> {
   const imported = new Map<Device, string[]>()
   for (const to of new Set(world.archives.map(archive => archive.to))) {
     const texts: string[] = []
     for (const sent of world.ledger.sent.values())
-      if (sent.id && !hasReceived(to, sent) && (await to.chat(sent.convo)?.entry(sent.id))) texts.push(sent.text)
+      if (sent.id && !hasReceived(to, sent) && (await to.entry(sent.convo, sent.id))) texts.push(sent.text)
     imported.set(to, texts)
   }
   return imported
@@ -107,21 +114,21 @@ export async function archiveProblems(world: World): Promise<string[]> {
   return problems
 }
 
-async function duplicates({ name }: Device, chat: Conversation): Promise<string[]> {
-  const timeline = await chat.timeline({ limit: MAX_ENTRIES })
+async function duplicates(device: Device, chat: Conversation): Promise<string[]> {
+  const timeline = await device.clock.run(() => chat.timeline({ limit: MAX_ENTRIES }))
   const { entries } = timeline
   timeline.close()
   // An edit keeps the first word.
   const words = entries.flatMap(entry => (entry.kind === 'message' ? (/^<m\d+>/.exec(entry.text) ?? []) : []))
   return [words, entries.map(entry => entry.key)]
     .flatMap(list => list.filter((value, i) => list.indexOf(value) !== i))
-    .map(value => `${name} has ${value} twice in the timeline of ${chat.id}`)
+    .map(value => `${device.name} has ${value} twice in the timeline of ${chat.id}`)
 }
 
 /** No imported message comes before an older one, unless that was repeated, and so may have arrived late. */
 async function misplaced(world: World, device: Device, chat: Conversation): Promise<string[]> {
   if (world.ledger.causes.some(({ kind }) => ['restore', 'rollback', 'outage'].includes(kind))) return []
-  const timeline = await chat.timeline({ limit: MAX_ENTRIES })
+  const timeline = await device.clock.run(() => chat.timeline({ limit: MAX_ENTRIES }))
   const { entries } = timeline
   timeline.close()
   const all = [...world.ledger.sent.values()].filter(sent => sent.convo === chat.id && !sent.sentAgain)
@@ -149,6 +156,6 @@ function* deletedTexts(world: World, { to, deleted, attempt }: Archive): Generat
 async function missing({ to, kept }: Archive): Promise<string[]> {
   const problems: string[] = []
   for (const { convo, id = '', text, withdrawn } of kept)
-    if (!withdrawn && !(await to.chat(convo)?.entry(id))) problems.push(`${to.name} has not imported ${text}`)
+    if (!withdrawn && !(await to.entry(convo, id))) problems.push(`${to.name} has not imported ${text}`)
   return problems
 }

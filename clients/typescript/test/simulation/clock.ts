@@ -22,10 +22,25 @@ globalThis.setTimeout = new Proxy(realTimeout, {
 
 /** The clock of one device. Code outside run() keeps the real time. */
 export class Clock {
-  offsetMs = 0
+  #offsetMs = 0
+  #lowestOffsetMs = 0
   /** No timer fires until this resolves. */
   frozen?: Deferred
   readonly #started = realNow()
+
+  get offsetMs(): number {
+    return this.#offsetMs
+  }
+
+  set offsetMs(ms: number) {
+    this.#offsetMs = ms
+    this.#lowestOffsetMs = Math.min(this.#lowestOffsetMs, ms)
+  }
+
+  /** Whether it is ahead of an earlier setting. A device cannot tell that from sleep. */
+  get isAhead(): boolean {
+    return this.#offsetMs > this.#lowestOffsetMs
+  }
 
   now(): number {
     return this.#started + (realNow() - this.#started) * SPEED + this.offsetMs

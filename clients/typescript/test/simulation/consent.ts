@@ -47,6 +47,9 @@ export class Consent {
     if (invitee) this.#directs.set(convo, { creator: account, invitee })
     this.#extendToDirects()
     if (method === 'replaceConvo') this.#predecessors.set(newConvoId, convo)
+    // Accepting a successor accepts the invitation that it replaces, which a restore can make writable again.
+    const isContinued = [...this.#predecessors].some(([next, earlier]) => earlier === convo && this.has(account, next))
+    if (method === 'acceptConvo' && isContinued) this.give(account, convo)
     if (commit && !this.has(account, convo)) problems.push(`${name} in ${convo}: ${method} before the user accepted`)
     if (status === 200 && ['acceptConvo', 'createConvo', 'sendMessage'].includes(method))
       ledger.accepted.push({ account: account.name, convo, at: ledger.now() })

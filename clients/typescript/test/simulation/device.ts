@@ -1,4 +1,4 @@
-import { Catbird, CatbirdError, type Conversation, type Message, type Store } from '@catbird/client'
+import { Catbird, CatbirdError, type Conversation, type Message, type MessageEntry, type Store } from '@catbird/client'
 import { importClient, RELEASES, releasedUrl } from '../support/released.js'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
@@ -32,6 +32,8 @@ export class Device {
   release?: keyof typeof RELEASES
   /** The messages that the open client has yielded, by conversation. */
   shown = new Map<string, Message[]>()
+  /** The admins that this store has shown, by conversation and DID. */
+  readonly admins = new Set<string>()
   values = new Map<string, Uint8Array>()
   /** The store is full after this many writes. */
   writesLeft = Infinity
@@ -65,6 +67,11 @@ export class Device {
 
   chat(id: string, client = this.client): Conversation | undefined {
     return client?.conversations().find(c => c.id === id)
+  }
+
+  /** Reads with the device's clock. With the real one, it would seem to have slept, and hide disappearing messages. */
+  async entry(convo: string, id: string): Promise<MessageEntry | undefined> {
+    return this.clock.run(() => this.chat(convo)?.entry(id))
   }
 
   /** A conversation lists only its latest gaps. Earlier ones were events. */
@@ -108,6 +115,7 @@ export class Device {
   /** Replaces the store with its copy. The app loses track of its unfinished sends. */
   rollBack(values: Map<string, Uint8Array>): void {
     this.abandonSends()
+    this.admins.clear()
     this.values = new Map(values) // An open client keeps the earlier map.
     void this.close()
   }
@@ -163,7 +171,9 @@ export class Device {
     })
     const outcome = await sending.then(() => 'resolved', codeOf)
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
-    message.outcome = outcome === 'DeviceRemoved' && this.retired ? 'abandoned' : outcome
+    // Release 0.2 stops until its update if a restore has lost its registration.
+    const mayStop = this.retired || (this.release === '0.2' && this.world.wasRestored)
+    message.outcome = outcome === 'DeviceRemoved' && mayStop ? 'abandoned' : outcome
     message.to = this.world.ledger.now()
     const isBack = (account: Account) =>
       devices.some(device => device.account === account && (!device.retired || device.installedAt > message.from))
@@ -212,10 +222,13 @@ export class Device {
       // An invitation without a welcome is active before the device is in the group.
       const hasKeys = chat.info.status === 'active' && (chat.info.accepted || chat.info.acceptedElsewhere)
       if (hasKeys) world.groups.get(chat.id)?.memberships.get(this.account)?.joined(this)
-      for (const key of chat.info.admins.map(did => `${chat.id} ${did}`))
+      for (const key of chat.info.admins.map(did => `${chat.id} ${did}`)) {
         world.admins.set(key, world.admins.get(key) ?? 'seen')
+        if (this.client === client) this.admins.add(key)
+      }
       if (chat.info.protected) world.seenProtected.add(chat.id)
       else if (world.kind !== 'protected') world.ledger.breakable.add(chat.id)
+      this.traffic.of(chat.id).noteShown(chat.info)
       this.clock.run(() => this.user.look(chat))
       void this.#attend(chat)
     })
@@ -262,7 +275,7 @@ export class Device {
     if (shown.length < chat.info.messageCount) {
       for await (const message of chat.messages({ from: shown.length })) {
         // With a clock that is ahead, a message looks expired until the server has answered.
-        if (message.erased === 'expired' && this.clock.offsetMs > 0 && this.#mayReturn(message)) break
+        if (message.erased === 'expired' && this.clock.isAhead && this.#mayReturn(message)) break
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })

@@ -8,12 +8,12 @@ export const REASONS = {
   restore: 'the database or the store has gone back to a copy',
   accomplice: 'a hostile member has added somebody',
   deletedKey: 'the signer was reported stolen, has lost its record, or has deleted its account',
-  expiry: 'commits have expired before the device read them',
   refusedRemoval: 'the user has taken away a member or a role, and the server has not stored that',
   absence: 'members or roles were granted while the account was out of the group',
-  readdition: 'a former member has returned between a second invitation and the first commit after it',
+  readdition: 'a former member has returned between a second invitation or a rejoin, and the first commit after it',
   noBookmark: 'no device of the account has stored a bookmark',
   oldBookmark: 'a new device has found a bookmark that lacks the latest changes',
+  lateStart: 'members or roles were granted after an invitation, and the device lost its keys while it showed that',
   outage: "the signer's account is deactivated, or its PDS is down",
   lateBookmark: "the bookmark of the account's other device is still on its way",
 }
@@ -58,21 +58,23 @@ function whyDoubted(world: World, device: Device, chat: Conversation, did?: stri
   // What an unproven member or admin grants is unproven too, so every earlier grant can be the reason.
   const last = name === undefined ? Infinity : (all.findLast(grant => grant.added.includes(name))?.at ?? Infinity)
   const grants = all.filter(grant => grant.at <= last)
+  // An invitation whose signer is rejected proves nobody, not even those who were members before it.
+  const invitations = all.filter(grant => grant.added.includes(device.account.name) && grant.at > device.installedAt)
 
-  if (grants.some(grant => ledger.hasLostKey(grant.device))) return 'deletedKey'
+  if ([...grants, ...invitations].some(grant => ledger.hasLostKey(grant.device))) return 'deletedKey'
   if (convos.some(convo => ledger.hasErasedFounder(convo))) return 'deletedKey'
-  if (ledger.causes.some(cause => cause.kind === 'expiry' && convos.includes(cause.convo))) return 'expiry'
   if (ledger.removals.some(r => r.device === device.name && convos.includes(r.convo) && !r.done))
     return 'refusedRemoval'
   const unseen = grants.map(grant => whyUnseen(world, device, grant, name === undefined))
   if (unseen.includes('absence')) return 'absence'
-  if (unseen.includes('readdition')) return 'readdition'
+  if (unseen.includes('readdition') || grants.some(grant => isLockedByRejoin(world, device, grant))) return 'readdition'
   if (convos.some(convo => device.traffic.of(convo).mayLack(did))) {
     // A bookmark adds nothing once the device has encrypted something.
     const canLearn = !device.traffic.of(chat.id).hasEncrypted && hasWitness(world, device, chat)
     if (canLearn) return 'lateBookmark'
     return convos.some(convo => device.traffic.of(convo).bookmark?.length) ? 'oldBookmark' : 'noBookmark'
   }
+  if (grants.some(grant => isBeforeLateStart(device, grant, all))) return 'lateStart'
   const signers = [device, ...world.devices.filter(({ name }) => grants.some(grant => grant.device === name))]
   const wasDown = ({ account }: Device) => ledger.causes.some(c => c.kind === 'outage' && c.account === account.name)
   return signers.some(wasDown) ? 'outage' : undefined
@@ -89,6 +91,20 @@ function whyUnseen({ ledger }: World, device: Device, grant: Grant, isRole: bool
     if (!device.traffic.of(convo).commits.some(time => back.at < time && time < at)) return 'readdition'
   }
   return undefined
+}
+
+/** A device reads the removals that it has missed after its external commit, which locks them until its next one. */
+function isLockedByRejoin({ ledger }: World, { traffic }: Device, { convo, added, at }: Grant): boolean {
+  const { commits, rejoins } = traffic.of(convo)
+  const last = commits.findLast(time => time < at)
+  if (last === undefined || !rejoins.includes(last)) return false
+  return ledger.removals.some(r => r.convo === convo && r.from < last && added.some(name => name === r.removed))
+}
+
+/** A roster starts in the state of the latest join, so the commits between the invitation and that join prove nothing. */
+function isBeforeLateStart({ account, traffic }: Device, { convo, at }: Grant, all: Grant[]): boolean {
+  const invitation = all.find(grant => grant.convo === convo && grant.added.includes(account.name))
+  return invitation !== undefined && invitation.at < at && at < traffic.of(convo).joinedAsInviteeAt
 }
 
 /** Reports whether another device of the account is there to sign a bookmark. */

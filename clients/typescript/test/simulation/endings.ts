@@ -2,6 +2,7 @@
 // last, on the stores that the faults have left.
 import type { Conversation } from '@catbird/client'
 import type { Account } from './account.js'
+import { inRealTime } from './clock.js'
 import { codeOf, type Device } from './device.js'
 import { Guest } from './guest.js'
 import type { Random } from './random.js'
@@ -50,7 +51,12 @@ export function* succession(world: World, random: Random): Steps {
   const heir = random.pick(accounts.filter(account => account !== absent))
   if (!absent || !heir || world.guests.has('founder')) return
   const founder = new Guest(world, 'founder')
-  const invite = async () => (await founder.invite(absent)).add(heir.did)
+  const invite = async () => {
+    const created = await founder.invite(absent)
+    for (const { name } of [absent, heir])
+      world.ledger.grants.push({ device: 'founder', convo: created.id, added: [name], at: world.ledger.now() })
+    await created.add(heir.did)
+  }
   yield* founder.attempt(`invites ${absent.name}, and then ${heir.name}`, invite)
   const { chat } = founder
   const hasAccepted = ({ name }: Account) => world.ledger.accepted.some(a => a.account === name && a.convo === chat?.id)
@@ -68,6 +74,25 @@ export function* succession(world: World, random: Random): Steps {
   const devices = world.devices.filter(({ account }) => account === absent)
   if (chat) yield* whileAbsent(world, random, devices, founder.attempt(erases ? 'deletes its account' : 'leaves', go))
   yield founder.client?.close()
+}
+
+/** A restore can bring back a guest as the creator of a plain group. The upgrade that it has lost waits for that guest. */
+export async function recallCreators(world: World, until: Until): Promise<void> {
+  for (const guest of world.wasRestored ? world.guests.values() : []) {
+    const { account, chat } = guest
+    if (!chat || !world.seenProtected.has(chat.id) || world.ledger.hasErasedFounder(chat.id)) continue
+    const isAwaited = async () => {
+      type Listed = { conversations: { id: string; protected?: boolean }[] }
+      const { conversations } = await world.cluster.call<Listed>(account.did, 'getConvos', {})
+      return conversations.some(view => view.id === chat.id && !view.protected)
+    }
+    if (!(await isAwaited())) continue
+    world.note(`the ${account.name} opens its app again`)
+    await guest.client?.close()
+    const client = await inRealTime(() => guest.open())
+    const problems = async () => unless(!(await isAwaited()), `the ${account.name} keeps ${chat.id} plain`)
+    await until(problems).finally(() => client.close())
+  }
 }
 
 /** Ends a direct conversation by a block or by deleting an account, and then makes a device forget what has ended. */

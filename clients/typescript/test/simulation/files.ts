@@ -104,7 +104,7 @@ export async function fileProblems(world: World): Promise<string[]> {
     if (!sent.draft?.files || sent.id === undefined) continue
     for (const device of world.remaining) {
       const chat = device.chat(sent.convo)
-      const entry = await chat?.entry(sent.id)
+      const entry = await device.entry(sent.convo, sent.id)
       if (chat && entry && !entry.deleted) problems.push(...(await checkKept(world, device, chat, sent, entry)))
       else problems.push(...checkGone(world, device, sent))
     }

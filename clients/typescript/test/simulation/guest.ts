@@ -10,6 +10,7 @@ export class Guest {
   readonly account: Account
   client?: Catbird
   chat?: Conversation
+  readonly #store = memoryStore()
 
   constructor(
     private readonly world: World,
@@ -20,13 +21,16 @@ export class Guest {
     world.guests.set(name, this)
   }
 
-  async invite({ did: member }: Account): Promise<Conversation> {
+  async open(): Promise<Catbird> {
     const { cluster, protection, everybody } = this.world
     const { did } = this.account
     const [service, token, identity] = [cluster.url, () => cluster.token(did), this.account.identity(everybody)]
-    const options = { service, did, deviceId: 'guest', token, identity, protection, store: memoryStore() }
-    this.client = await Catbird.open(options)
-    return (this.chat = await this.client.create({ name: 'Climbing', members: [member] }))
+    const options = { service, did, deviceId: 'guest', token, identity, protection, store: this.#store }
+    return (this.client = await Catbird.open(options))
+  }
+
+  async invite({ did: member }: Account): Promise<Conversation> {
+    return (this.chat = await (await this.open()).create({ name: 'Climbing', members: [member] }))
   }
 
   async erase(convo: string): Promise<void> {

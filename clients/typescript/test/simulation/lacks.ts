@@ -130,8 +130,7 @@ function* profileProblems(world: World, device: Device, { id, info }: Conversati
   const isOfGuest = [...world.guests.values()].some(({ chat }) => chat?.id === id)
   if (info.direct || world.hostile || isProfileLost(world, id) || isOfGuest) return
   if (info.profileMissing) yield `${device.name} in ${id} lacks the profile`
-  const chain = [id]
-  for (let at = info.replaces; at && !chain.includes(at); at = device.chat(at)?.info.replaces) chain.push(at)
+  const chain = world.consent.lineage(id) // A member who was added to a successor does not know its predecessors.
   // These repeat changes in any order. A replacement can cross a change, too.
   const isOrdered = !hasHappened(world, 'restore', 'rollback') && chain.length === 1
   for (const field of ['name', 'description', 'picture'] as const) {
@@ -152,7 +151,8 @@ async function silentLosses(world: World, device: Device, chat: Conversation): P
   const problems: string[] = []
   for (const { convo, from, outcome, withdrawn, id, text } of world.ledger.sent.values()) {
     if (convo !== chat.id || from < period.from || outcome !== 'resolved' || withdrawn || id === undefined) continue
-    if (!(await chat.entry(id))) problems.push(`${device.name} in ${chat.id} lacks ${text}, and shows no gap`)
+    if (!(await device.entry(chat.id, id)))
+      problems.push(`${device.name} in ${chat.id} lacks ${text}, and shows no gap`)
   }
   return problems
 }
@@ -169,6 +169,6 @@ async function notSentAgain(world: World, { sent, sender, next }: Missed): Promi
   const isDisturbed = hasHappened(world, 'restore', 'rollback', 'expiry') || sender.retired || next.retired
   if (!chat || isDisturbed || sent.withdrawn || next.gaps(sent.convo).some(gap => gap.reason !== 'newDevice')) return []
   if (chat.info.toSendAgain) await sendAgain(world, sender, chat)
-  const entry = await next.chat(sent.convo)?.entry(sent.id ?? '')
+  const entry = await next.entry(sent.convo, sent.id ?? '')
   return entry ? [] : [`${sender.name} was not offered to send ${sent.text} again, or ${next.name} has not got it`]
 }

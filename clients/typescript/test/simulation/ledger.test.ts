@@ -3,7 +3,12 @@ import { describe, test } from 'node:test'
 import { Ledger, type Cause, type Gap, type View } from './ledger.js'
 
 /** Alice sends a, b and c at seq 1, 2 and 3. Returns the problems if Bob shows `texts`. */
-function check(texts: string, gaps: Gap[] = [], causes: Cause[] = [], edit?: (ledger: Ledger) => void): string {
+function check(
+  texts: string,
+  gaps: Gap[] = [],
+  causes: Cause[] = [],
+  edit?: (ledger: Ledger, bob: View) => void,
+): string {
   const ledger = new Ledger()
   const convo = 'chat'
   ledger.causes.push(...causes)
@@ -13,12 +18,13 @@ function check(texts: string, gaps: Gap[] = [], causes: Cause[] = [], edit?: (le
     const [from, to, seqs] = [10 * i + 10, 10 * i + 11, new Set([i + 1])]
     ledger.sent.set(text, { text, convo, device: 'alice', account: 'alice', from, to, seqs, outcome: 'resolved' })
   }
-  edit?.(ledger)
   const view = (name: string, texts: string, gaps: Gap[]): View => {
     const messages = [...texts].map(text => ({ text, seq: 'abc'.indexOf(text) + 1 }))
     return { device: name, account: name, convo, known: true, member: true, messages, gaps }
   }
-  return ledger.check([view('alice', 'abc', []), view('bob', texts, gaps)]).join('\n')
+  const bob = view('bob', texts, gaps)
+  edit?.(ledger, bob)
+  return ledger.check([view('alice', 'abc', []), bob]).join('\n')
 }
 
 const gap = (reason: string, fromSeq: number, toSeq: number) => [{ reason, fromSeq, toSeq }]
@@ -43,6 +49,14 @@ describe('the ledger of the simulation', () => {
     const restore: Cause[] = [{ kind: 'restore', from: 25, to: 35 }]
     assert.equal(check('ab', gap('restored', 3, 3), restore), '')
     assert.match(check('a', gap('restored', 2, 3), restore), /^bob in chat: lacks b[^\n]*$/)
+  })
+
+  test('lets a repeated message come late if an archive has closed its gap', () => {
+    const restore: Cause[] = [{ kind: 'restore', from: 15, to: 35 }]
+    const archived = (text: string) => (_: Ledger, bob: View) => (bob.archived = [text])
+    assert.equal(check('acb', [], restore, archived('b')), '')
+    assert.match(check('acb', [], restore, archived('c')), /shows b out of order/)
+    assert.match(check('bca', [], restore, archived('a')), /shows a out of order/)
   })
 
   test('rejects a withheld message, whatever has happened', () => {

@@ -64,7 +64,8 @@ export type Cause =
   | { kind: 'absence' | 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
   | { kind: 'fullStore'; device: string }
   | { kind: 'outage'; account: string }
-  | { kind: 'replace' | 'unfinishedDeletion' | 'erasedFounder'; convo: string }
+  | { kind: 'replace' | 'erasedFounder'; convo: string }
+  | { kind: 'unfinishedDeletion'; convo: string; device: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
 
 /** What one device has of one conversation at the end. */
@@ -74,10 +75,14 @@ export interface View extends Holder {
   known: boolean
   /** Whether the server lists the account as a member. */
   member: boolean
+  /** Whether it is replaced, and the server lists the account in it and in all its successors. */
+  continued?: boolean
   messages: { text: string; seq: number }[]
   gaps: Gap[]
   /** The texts that it has only from an archive. */
   imported?: string[]
+  /** The texts in the archives that it has imported. An archive closes their gaps. */
+  archived?: string[]
 }
 
 const overlaps = (a: Span, b: Span) => a.from <= b.to && b.from <= a.to
@@ -140,9 +145,7 @@ export class Ledger {
   }
 
   #checkOutcome(m: Sent): string[] {
-    const acceptable: Record<string, boolean> = {
-      resolved: true,
-      abandoned: true,
+    const refusals = {
       NotMember: !this.#periodOf(m, m.account)?.member,
       ConvoNotFound: !this.#periodOf(m, m.account)?.member,
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
@@ -150,8 +153,16 @@ export class Ledger {
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
       NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
       GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
+    }
+    const acceptable: Record<string, boolean> = {
+      ...refusals,
+      resolved: true,
+      abandoned: true,
       StoreFull: m.draft?.files !== undefined && this.#befell('fullStore', m.device),
-      OutcomeUnknown: this.#causes('expiry').some(c => c.convo === m.convo) || this.#befell('rollback', m.device),
+      OutcomeUnknown:
+        this.#causes('expiry').some(c => c.convo === m.convo) ||
+        this.#befell('rollback', m.device) ||
+        (this.#isLost(m) && Object.values(refusals).includes(true)),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
   }
@@ -197,7 +208,9 @@ export class Ledger {
   /** The repetition of a lost message also reaches devices that could not read the original. */
   #isSecondChance(m: Sent, view: View): boolean {
     const wasUnreadable =
-      !this.#isOwed(m, view) || view.gaps.some(g => g.reason !== 'restored' && this.#covers(g, m, view))
+      !this.#isOwed(m, view) ||
+      view.gaps.some(g => g.reason !== 'restored' && this.#covers(g, m, view)) ||
+      view.archived?.includes(m.text) === true
     return this.#mayBeRepeated(m) && wasUnreadable
   }
 
@@ -233,7 +246,8 @@ export class Ledger {
   #isOwed(m: Sent, view: View): boolean {
     if (m.device === view.device) return true
     const period = this.#periodOf(m, view.account)
-    if (!period?.member || !this.#wasAccepted(period)) return false
+    // Accepting a successor accepts the invitation that it replaces.
+    if (!period?.member || !((view.continued && period.to === Infinity) || this.#wasAccepted(period))) return false
     if ((period.devices.get(view.device) ?? Infinity) < m.from) return true
     return view.messages.some(({ text }) => {
       const earlier = this.sent.get(text)
@@ -298,11 +312,15 @@ export class Ledger {
       case 'unverified':
         return outage(sender?.account)
       case 'withheld':
-        // The server is honest. But it deletes a message first, and the device may end before it tells the members.
-        return !sender && this.#causes('unfinishedDeletion').some(c => c.convo === view.convo)
+        return !sender && this.#causes('unfinishedDeletion').some(c => c.convo === view.convo && this.#isUnprovable(c))
       default:
         return gap.reason === 'restored' && restored
     }
+  }
+
+  /** The server deletes a message first. If the device never tells the members, its notice does, with a genuine key. */
+  #isUnprovable({ device }: { device: string }): boolean {
+    return this.hasLostKey(device) && (this.gone.some(d => d.device === device) || this.#befell('rollback', device))
   }
 
   /** Reports whether a restore may have lost the message, or its repetition after an earlier restore. */

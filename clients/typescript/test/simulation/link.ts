@@ -55,11 +55,12 @@ export class Link {
       response = await fetch(url, init)
       body = Buffer.from(await response.arrayBuffer())
     } finally {
+      const isFile = !url.pathname.startsWith('/xrpc/') // Its ciphertext can begin like JSON.
       this.onResponse({
         method,
         input,
         status: body === undefined ? 0 : response!.status,
-        output: body?.toString() ?? '',
+        output: isFile ? '' : (body?.toString() ?? ''),
       })
     }
     if (this.#offline || (this.lossy && this.random.chance(init?.method === 'POST' ? 0.7 : 0.2))) {

@@ -49,7 +49,7 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
   const usual = refusals(world, device, chat)
   const asMessage = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
   // A clock that is ahead hides the messages under a timer until the server has answered.
-  const mayBeHidden = () => device.clock.offsetMs > 0 && world.withdrawals.settings.length > 0
+  const mayBeHidden = () => device.clock.isAhead && world.withdrawals.settings.length > 0
   const isRefusal = (outcome: string) =>
     usual(outcome) ||
     (outcome === 'MessageNotFound' && (sent.withdrawn === true || mayBeHidden())) ||
@@ -57,7 +57,8 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
     world.ledger.allows({ ...asMessage, to: world.ledger.now(), text: kind, outcome, seqs: new Set() })
   return world.call(device, `calls ${kind} for ${sent.text} in ${chat.id}`, isRefusal, async () => {
     await call(message.id).catch((error: unknown) => {
-      if (kind === 'delete' && device.retired) world.ledger.causes.push({ kind: 'unfinishedDeletion', convo: chat.id })
+      if (kind === 'delete')
+        world.ledger.causes.push({ kind: 'unfinishedDeletion', convo: chat.id, device: device.name })
       throw error
     })
     amendment.resolved = true

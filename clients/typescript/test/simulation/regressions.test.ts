@@ -323,7 +323,7 @@ test('a device that has missed an upgrade and a departure can add the member aga
   assert.equal((await texts(await joined(bob, id), 'queued')).at(-1), 'queued')
 })
 
-test('a device asks for the profile again once it has approved the member who answered', async t => {
+test('a device asks for the profile again once it has approved the member who answered, and after a lost race', async t => {
   const after = (method: string) => {
     const called = new Deferred()
     const watching: typeof fetch = async (url, init) => {
@@ -342,14 +342,43 @@ test('a device asks for the profile again once it has approved the member who an
   const carolChat = await joined(carol, id)
   await bob.close()
 
-  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const rivals: (() => Promise<unknown>)[] = []
+  const losing: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'commit') await rivals.pop()?.()
+    return fetch(url, init)
+  }
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: losing })
   const chat = await reaches(phone, id, 'active')
   await answer.called
   await carolChat.send('after the answer')
   await until(phone, 'change', () => chat.info.held + chat.info.messageCount > 0)
   assert.deepEqual([chat.info.name, chat.info.unconfirmed?.members], ['', [carol.did]])
+  rivals.push(() => carolChat.updateKeys())
   await chat.approve()
   assert.equal(await until(phone, 'change', () => chat.info.name || undefined), carolChat.info.name)
+})
+
+test('a device that knew no admin when the profile changed takes it from any member', async t => {
+  const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
+  await carol.close()
+  const { id } = await alice.create({ name: 'Climbing', members: [bob.did, carol.did] })
+  const bobChat = await joined(bob, id)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const phoneChat = await reaches(phone, id, 'active')
+  await phoneChat.setProfile({ description: 'On Tuesdays' })
+  await until(bob, 'change', () => bobChat.info.description)
+  await alice.close()
+  await phone.removeDevice(alice.deviceId) // Carol's invitation now proves nothing.
+  await phoneChat.send('renamed')
+  await Promise.all([phone.close(), bob.close()])
+
+  const back = await open(t, carol.options)
+  const chat = await joined(back, id)
+  await until(back, 'change', () => chat.info.unconfirmed && chat.info.held + chat.info.messageCount > 0)
+  await chat.approve()
+  assert.deepEqual([chat.info.description, chat.info.profileMissing], ['', true])
+  await open(t, bob.options)
+  assert.equal(await until(back, 'change', () => chat.info.description), 'On Tuesdays')
 })
 
 for (const obstacle of ['a pending message', 'a slow lookup']) {

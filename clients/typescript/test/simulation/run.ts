@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
 import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
 import { disagreements } from './agreement.js'
-import { archiveProblems, importedTexts, moveHistory } from './archives.js'
+import { archivedTexts, archiveProblems, importedTexts, moveHistory } from './archives.js'
 import { doubts } from './doubts.js'
-import { endConversations } from './endings.js'
+import { endConversations, recallCreators } from './endings.js'
 import { faults, type End } from './faults.js'
 import { fileProblems } from './files.js'
 import type { Hostile } from './hostile.js'
@@ -35,6 +35,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
     await populate(world)
     await play(world, steps, untold)
     await finishCalls(world)
+    await recallCreators(world, problems => until(world, problems))
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
     await endConversations(world, problems => until(world, problems))
@@ -259,6 +260,11 @@ async function sendEverywhere(world: World, fresh: boolean): Promise<void> {
   await until(world, () => unfinished(world))
 }
 
+function isContinued(listed: Listed[], convo: string): boolean {
+  const next = listed.find(({ id }) => id === listed.find(c => c.id === convo)?.replacedBy)
+  return next !== undefined && (!next.replacedBy || isContinued(listed, next.id))
+}
+
 async function collectViews(world: World): Promise<View[]> {
   const listed = await listConversations(world)
   const ids = new Set([...world.ledger.sent.values()].map(m => m.convo))
@@ -270,6 +276,7 @@ async function collectViews(world: World): Promise<View[]> {
       account: device.account.name,
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
+      continued: isContinued(listed.get(device.account.name)!, convo),
       messages: (device.shown.get(convo) ?? []).filter(
         m =>
           m.sender !== world.hostile?.mallory.did &&
@@ -279,6 +286,7 @@ async function collectViews(world: World): Promise<View[]> {
       ),
       gaps: device.gaps(convo),
       imported: imported.get(device),
+      archived: archivedTexts(world, device),
     })),
   )
 }

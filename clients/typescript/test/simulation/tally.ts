@@ -8,7 +8,7 @@ export interface Tally {
 }
 
 /** These reasons have nothing to do with the events. */
-const APART: Reason[] = ['restore', 'accomplice', 'deletedKey', 'expiry']
+const APART: Reason[] = ['restore', 'accomplice', 'deletedKey']
 
 const countIn = (list: string[], item: string) => list.filter(other => other === item).length
 

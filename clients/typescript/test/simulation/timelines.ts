@@ -32,7 +32,7 @@ async function entriesOf(world: World, { id, convo }: Sent): Promise<Shown[]> {
   const shown: Shown[] = []
   for (const device of world.remaining) {
     const chat = device.chat(convo)
-    const entry = id === undefined ? undefined : await chat?.entry(id)
+    const entry = id === undefined ? undefined : await device.entry(convo, id)
     if (chat && entry) shown.push({ device, chat, entry })
   }
   return shown
@@ -107,8 +107,13 @@ function* checkStores(world: World, sent: Sent, shown: Shown[]): Generator<strin
       ? shown.flatMap(view => (view.entry.deleted ? [view.device] : []))
       : world.remaining
   for (const { name, values } of mustLack) {
-    for (const [key, value] of values)
+    // A store that was rolled back may not know that the message was sent. If it fails now, the user decides.
+    const mayHaveFailed =
+      name === sent.device && world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name)
+    for (const [key, value] of values) {
+      if (mayHaveFailed && key.includes('/f.')) continue
       if (Buffer.from(value).includes(sent.text)) yield `${name} still has ${sent.text} in the record ${key}`
+    }
   }
 }
 

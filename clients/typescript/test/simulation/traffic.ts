@@ -1,4 +1,5 @@
 // What a device's requests reveal of its conversations.
+import type { ConversationInfo } from '@catbird/client'
 import type { Exchange } from './link.js'
 
 interface Output {
@@ -21,6 +22,19 @@ class Facts {
   entry?: 'welcome' | 'groupInfo'
   /** The roster in the first answer to getBookmark. It is empty if there was none. */
   bookmark?: Buffer
+  /** Whether the device shows an invitation, or has had no keys since it did. */
+  isInvitee = false
+  /** When it has last fetched a GroupInfo in that state, or another welcome before it has ever left that state. */
+  joinedAsInviteeAt = 0
+  hasLeftInvitation = false
+  /** When the server has stored its external commits. */
+  readonly rejoins: number[] = []
+  isRejoining = false
+
+  noteShown({ accepted, status }: Pick<ConversationInfo, 'accepted' | 'status'>): void {
+    this.isInvitee = !accepted || (this.isInvitee && status !== 'active')
+    this.hasLeftInvitation ||= accepted && status === 'active'
+  }
 
   /** Reports whether the device has come without a welcome, and its bookmark lacks the member, or may lack a role. */
   mayLack(did?: string): boolean {
@@ -49,8 +63,13 @@ export class Traffic {
     if (['sendMessage', 'addMembers'].includes(method)) facts.hasEncrypted = true
     if (status !== 200) return
     if (commit) facts.commits.push(at)
+    if (commit && facts.isRejoining) facts.rejoins.push(at)
+    if (commit || method === 'getGroupInfo') facts.isRejoining = !commit
+    const isLater = method === 'getWelcome' && Number(query.afterSeq) > 0
+    if (isLater && !facts.hasLeftInvitation) facts.joinedAsInviteeAt = at
     if (method === 'getWelcome' || method === 'createConvo') facts.entry ??= 'welcome'
     if (method === 'getGroupInfo') facts.entry ??= 'groupInfo'
+    if (method === 'getGroupInfo' && facts.isInvitee) facts.joinedAsInviteeAt = at
     if (method === 'getMembers') {
       const { members = [], partial, removed = [] } = found
       const isUnchanged = (did: string) => partial && !removed.includes(did) && members.every(m => m.did !== did)

@@ -161,6 +161,7 @@ function* oversleeping(world: World, random: Random): Steps {
   const { device, chat } = choice
   if (!chat.info.timer) yield* timer(world, random, choice)
   if (device.retired || device.chat(chat.id) !== chat || !chat.info.timer) return
+  const { offsetMs } = device.clock
   const sending = device.send(chat.id, false, {})
   const sent = [...world.ledger.sent.values()].at(-1)
   yield sending
@@ -172,7 +173,9 @@ function* oversleeping(world: World, random: Random): Steps {
     if (!device.link.offline) return
     device.clock.offsetMs += SLEEP_MS // Timers and performance.now() stand still during sleep.
     const entry = await device.chat(chat.id)?.entry(id)
-    if (entry?.expiresAt && !entry.deleted && device.link.offline)
+    // No device can notice a sleep if its clock is set back at the same time.
+    const isSetBack = device.clock.offsetMs < offsetMs + SLEEP_MS
+    if (entry?.expiresAt && !entry.deleted && device.link.offline && !isSetBack)
       world.problems.push(`${device.name} wakes with ${sent.text}`)
   }
   yield world.call(device, 'sleeps for two days', () => false, wake).finally(() => (device.link.offline = false))
@@ -219,7 +222,13 @@ async function hasWitness(world: World, { by, target }: Amendment): Promise<bool
   const hasLostRole = by.account.name !== target.account && world.admins.get(`${convo} ${by.account.did}`) === 'undone'
   if (hasLostRole || world.groups.get(convo)?.replaced) return false
   const devices = world.remaining.filter(d => !wasRolledBack(world, d.name) && isMemberSince(world, d, target))
-  return (await Promise.all(devices.map(d => d.chat(convo)?.entry(id)))).some(entry => entry?.deleted)
+  return (await Promise.all(devices.map(d => d.entry(convo, id)))).some(entry => entry?.deleted)
+}
+
+/** A device has no proof of a role that began and ended while its account was out of a protected group. */
+function hasMissedRole(world: World, device: Device, { by, target }: Amendment): boolean {
+  if (by.account.name === target.account || !device.chat(target.convo)?.info.protected) return false
+  return !isMemberSince(world, device, target) && !device.admins.has(`${target.convo} ${by.account.did}`)
 }
 
 /** No device of a member has a deleted text, whatever it has missed or imported. */
@@ -234,7 +243,8 @@ async function undeleted(world: World): Promise<string[]> {
     // A device that has never verified the key cannot tell its signature from a thief's.
     if (kind !== 'delete' || !resolved || world.ledger.hasLostKey(by.name)) continue
     const stayed = world.remaining.filter(device => isMemberSince(world, device, target))
-    if (isLasting(world, amendment)) await check(target)
+    const able = world.remaining.filter(device => !hasMissedRole(world, device, amendment))
+    if (isLasting(world, amendment)) await check(target, able)
     else if (await hasWitness(world, amendment)) await check(target, stayed)
   }
   const { regret } = world.withdrawals
@@ -276,7 +286,7 @@ async function lifetimeProblems(world: World, sent: Sent, seconds = Infinity): P
   if (sent.id === undefined || sent.withdrawn || !(sent.fresh === true || sent.draft)) return []
   const problems: string[] = []
   for (const device of world.remaining) {
-    const entry = await device.chat(sent.convo)?.entry(sent.id)
+    const entry = await device.entry(sent.convo, sent.id)
     const lifetime = entry?.expiresAt ? (Date.parse(entry.expiresAt) - Date.parse(entry.at)) / 1000 : Infinity
     const isExact = sent.fresh === true || !mayHaveTimer(world, sent.convo)
     if (entry && (isExact ? lifetime !== seconds : lifetime > seconds))

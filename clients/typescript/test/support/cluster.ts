@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { DevServer } from './dev.js'
 import { Deferred } from '../../src/base/async.js'
 
@@ -91,9 +92,9 @@ export class Cluster extends DevServer {
       const response = await fetch(url, { method: isQuery ? 'GET' : 'POST', headers, body })
       const text = await response.text()
       if (response.ok) return JSON.parse(text)
-      // A device of the account may have signed out between the token and the request.
-      if (text.includes('"ExpiredToken"') && renewals++ < 3) continue
-      if (response.status <= 500) throw new Error(`${method}: ${text}`)
+      // A sign-out or an erasure may have revoked the tokens of this second.
+      if (text.includes('"ExpiredToken"') && renewals++ < 3) await sleep(1000 - (Date.now() % 1000))
+      else if (response.status <= 500) throw new Error(`${method}: ${text}`)
     }
   }
 }

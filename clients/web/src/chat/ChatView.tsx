@@ -102,7 +102,7 @@ export function ChatView({ chat, onBack }: Props) {
       {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
       <Timeline chat={chat} viewport={viewport} />
       <Activity chat={chat} />
-      {writable && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
+      {isOpen(info) && !alone && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
       {writable && <DeliveryBar chat={chat} />}
       {!writable && <UnsentBar chat={chat} />}
       {writable ? (

@@ -1,5 +1,6 @@
 import { CatbirdError, type Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { cannotInvite } from '../errors.js'
 import { resolveAll } from '../resolve.js'
 import { navigate, routeOf } from '../route.js'
 import { Face, Who } from '../people/Person.js'
@@ -200,9 +201,7 @@ function AddForm({ chat }: { chat: Conversation }) {
       setAccounts([])
     } catch (error) {
       const lacking = error instanceof CatbirdError ? (error.dids ?? []).flatMap(did => names.get(did) ?? []) : []
-      toast(
-        lacking.length > 0 ? `${formatList(lacking)} cannot be invited. Ask them to sign in to this app first.` : error,
-      )
+      toast(lacking.length > 0 ? cannotInvite(formatList(lacking)) : error)
     }
   }
   return (

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { resolveAll } from '../resolve.js'
 import { openDirect } from '../chat/block.js'
+import { cannotInvite } from '../errors.js'
 import { useAction } from '../hooks.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession } from '../session.js'
@@ -29,7 +30,7 @@ function NewConversation({ title, label, accounts, start, children }: Props) {
     const chat = await start([...names.keys()].filter(did => did !== me.did)).catch((cause: unknown) => {
       if (!(cause instanceof CatbirdError) || !cause.dids?.length) throw cause
       const missing = list.format(cause.dids.map(did => names.get(did) ?? did))
-      throw new Error(`There is no device to invite for ${missing}. Ask them to sign in to Catbird first.`, { cause })
+      throw new Error(cannotInvite(missing), { cause })
     })
     if (!chat || signal.aborted) return
     hide()

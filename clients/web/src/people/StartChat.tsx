@@ -1,5 +1,6 @@
 import { CatbirdError } from '@catbird/client'
 import { openDirect } from '../chat/block.js'
+import { cannotInvite } from '../errors.js'
 import { useAction } from '../hooks.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession } from '../session.js'
@@ -19,9 +20,7 @@ export function StartChat({ account, onBack }: { account: string; onBack: () => 
     const [did = ''] = (await resolveAll(me, [account])).keys()
     const chat = await openDirect(me, did).catch((cause: unknown) => {
       if (!(cause instanceof CatbirdError) || !cause.dids?.length) throw cause
-      throw new Error(`There is no device to invite for ${nameOf(did)}. Ask them to sign in to Catbird first.`, {
-        cause,
-      })
+      throw new Error(cannotInvite(nameOf(did)), { cause })
     })
     if (chat && !signal.aborted) navigate(routeOf(chat.id))
   }

@@ -20,6 +20,10 @@ export function generateKeyPackage(suite: mls.CiphersuiteImpl, signer: Signer, n
   )
 }
 
+/** Returns the second in which generateKeyPackage has made the package, in milliseconds. */
+export const keyPackageCreatedAt = (message: Uint8Array) =>
+  1000 * Number(unpack(message, 'mls_key_package').keyPackage.leafNode.lifetime.notBefore + DAY_SECONDS)
+
 /** Adds the packages to a copy of the tree one by one, as a commit would, and returns the reason of each failure. */
 export async function checkKeyPackages(
   suite: mls.CiphersuiteImpl,

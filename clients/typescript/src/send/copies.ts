@@ -1,0 +1,38 @@
+import { shortId } from '../protection/link.js'
+import type { Notices } from '../receive/notices.js'
+import { idsOfCopies } from '../state/renames.js'
+import type { Outgoing, Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import { isDeleted } from '../state/trail.js'
+
+const mayBeSent = (change: Queued): change is Outgoing => change.kind === 'send' && change.mayRepeatSince !== undefined
+
+/** Recognizes a queued message that a copy of this device's store has sent, and that was deleted since. */
+export class Copies {
+  /** Whether a notice names the message, by the key of its change. */
+  #noticed = new Map<string, boolean>()
+
+  constructor(
+    private readonly state: State,
+    private readonly notices: Notices,
+  ) {}
+
+  async wasDeleted(change: Queued): Promise<boolean> {
+    if (!mayBeSent(change)) return false
+    const { current, self } = this.state
+    if (this.#idsOf(change).some(id => isDeleted({ subject: shortId(id), parent: 0 }, self, current.deletions)))
+      return true
+    if (!this.#noticed.has(change.key)) await this.#readNotices(current.outbox.filter(mayBeSent))
+    return this.#noticed.get(change.key) === true
+  }
+
+  async #readNotices(changes: Outgoing[]): Promise<void> {
+    const messages = changes.flatMap(change => this.#idsOf(change).map(id => [id, { typed: !!change.typed }] as const))
+    const deleted = await this.notices.findDeleted(new Map(messages))
+    this.#noticed = new Map(changes.map(change => [change.key, this.#idsOf(change).some(id => deleted.includes(id))]))
+  }
+
+  #idsOf(change: Outgoing): string[] {
+    return idsOfCopies(change, this.state.self, this.state.id)
+  }
+}

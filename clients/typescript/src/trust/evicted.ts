@@ -1,0 +1,32 @@
+import type { Member } from '../api/api.js'
+import { ignore, toError } from '../base/errors.js'
+import * as membership from '../state/membership.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+
+/**
+ * Repeats this device's evictions of the memberships that the server lists again, and reports whether there were any.
+ * An eviction has no entry in the log, so only the list shows that a restore has lost it.
+ */
+export async function evictAgain(context: TaskContext, state: State, members: Member[]): Promise<boolean> {
+  let hasEvicted = false
+  for (const [did, joinedAt] of state.current.evicted ?? []) {
+    const member = members.find(listed => listed.did === did)
+    if (!member) continue
+    if (member.joinedAt > joinedAt) {
+      await state.update(membership.evicted(state.current, did, undefined))
+      continue
+    }
+    try {
+      await context.api.call('leaveConvo', { convoId: state.id, targetDid: did }).catch(ignore('TargetNotMember'))
+      hasEvicted = true
+    } catch (cause) {
+      const error = toError(cause)
+      if (error.temporary) throw error
+      if (error.code === 'NotAccepted') continue // The restore has also lost this account's consent.
+      await state.update(membership.evicted(state.current, did, undefined))
+      context.report(error, state.id)
+    }
+  }
+  return hasEvicted
+}
