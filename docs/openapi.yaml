@@ -4716,6 +4716,9 @@ components:
                 convoId:
                   description: The MLS group id in lower-case hexadecimal.
                   type: string
+                membersOnly:
+                  description: Only members, their roles or their devices have changed, so getMembers is enough.
+                  type: boolean
               required:
                 - $type
                 - convoId

@@ -34,6 +34,9 @@ type Event struct {
 	Convo      string
 	Epoch, Seq int64
 
+	// MembersOnly is set for a Convo event that stands for one change of members or devices, and nothing else.
+	MembersOnly bool
+
 	Row     *conversation.Row // for Message; has no ciphertext if Large is set
 	Large   bool              // the ciphertext has more than MaxCiphertext bytes
 	Sender  string            // for Ephemeral

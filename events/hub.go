@@ -347,7 +347,7 @@ func (h *Hub) deliverEarly(c *convo) {
 func (h *Hub) deliver(c *convo, n *notification) {
 	c.advance(n.Rev, n.Seq, n.Epoch)
 	if len(n.Members) > 0 || n.Updated {
-		h.send(c, n, Event{Kind: Convo, Convo: c.id})
+		h.send(c, n, Event{Kind: Convo, Convo: c.id, MembersOnly: !n.Updated || n.Devices})
 	}
 	for i := range n.Rows {
 		h.send(c, n, n.Rows[i].event(c.id))

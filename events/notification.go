@@ -24,6 +24,7 @@ type notification struct {
 	Rows    []row    `cbor:"5,keyasint,omitempty"`
 	Members []member `cbor:"6,keyasint,omitempty"`  // members who joined or left
 	Updated bool     `cbor:"13,keyasint,omitempty"` // devices or other properties have changed
+	Devices bool     `cbor:"18,keyasint,omitempty"` // with Updated: only devices have changed
 	// The epoch and seq before the write.
 	BaseEpoch int64 `cbor:"15,keyasint,omitempty"`
 	BaseSeq   int64 `cbor:"16,keyasint,omitempty"`

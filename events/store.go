@@ -157,7 +157,7 @@ func (s *Store) publishDevices(change persistence.DeviceChange, err error) (pers
 	}
 	s.endSessions(change.DeletedTokens)
 	for _, c := range change.Convos {
-		s.hub.publisher.add(notification{Convo: c.Convo, Rev: c.Rev, Updated: true})
+		s.hub.publisher.add(notification{Convo: c.Convo, Rev: c.Rev, Updated: true, Devices: true})
 	}
 	return change, nil
 }

@@ -263,7 +263,12 @@ type (
 		LastSeq int64     `json:"lastSeq"`
 		Epoch   int64     `json:"epoch"`
 	}
-	convoEvent struct { // also for welcomes, bookmarks and preferences
+	convoEvent struct {
+		Type        eventType `json:"$type"`
+		ConvoID     string    `json:"convoId"`
+		MembersOnly bool      `json:"membersOnly,omitempty"`
+	}
+	accountEvent struct { // for welcomes, bookmarks and preferences
 		Type    eventType `json:"$type"`
 		ConvoID string    `json:"convoId"`
 	}
@@ -316,8 +321,10 @@ func eventPayload(e events.Event) any {
 		return messageEvent{name, e.Convo, viewEventMessage(e)}
 	case events.Changed:
 		return changedEvent{name, e.Convo, e.Seq, e.Epoch}
-	case events.Convo, events.Welcome, events.Bookmark, events.Preferences:
-		return convoEvent{name, e.Convo}
+	case events.Convo:
+		return convoEvent{name, e.Convo, e.MembersOnly}
+	case events.Welcome, events.Bookmark, events.Preferences:
+		return accountEvent{name, e.Convo}
 	case events.Read:
 		return readEvent{name, e.Convo, e.Seq}
 	case events.Ephemeral:

@@ -40,6 +40,7 @@ type Event struct {
 	Payload     Bytes       `json:"payload"`
 	AfterMs     int64       `json:"afterMs"`
 	HeartbeatMs int64       `json:"heartbeatMs"`
+	MembersOnly bool        `json:"membersOnly"`
 }
 
 // EventEntry is a [Message] in an event. Ciphertext is nil if it exceeds 64 KiB; fetch it with

@@ -148,7 +148,7 @@ async function group(t: TestContext, options: Partial<Options>) {
 }
 
 for (const release of ['0.4', '0.3']) {
-  test(`a change of members costs an online device one request to a node of ${release}`, async t => {
+  test(`a change of members costs an online device one request, with getMembers of ${release}`, async t => {
     // Such a node ignores `since`, and sends no cursor.
     const wire = recorder(async (url, init) => {
       const response = await fetch(url, init)

@@ -129,6 +129,49 @@ const scenarios: Record<string, Scenario> = {
     await expectDeleted(undefined, '(deleted)')
   },
 
+  async *'it is passed on while the reader learns of a removal'(t) {
+    const { alice, bob, carol, aliceChat, bobChat, daveChat, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    await daveChat.remove(alice.did)
+    await reaches(alice, aliceChat.id, 'removed')
+    yield
+    await aliceChat.delete(target)
+    await seenBy(bobChat)
+    yield
+    const network = new Network()
+    network.before = method => {
+      if (method === 'getMembers') throw new TypeError('the connection was reset')
+    }
+    const back = await open(t, { ...carol.options, fetch: network.fetch })
+    await back.loadInbox()
+    await reopenUntil(t, bob, 'putNotice')
+    network.before = () => undefined
+    await expectDeleted(back, '(deleted)')
+  },
+
+  async *'the witness has read the notice before the list that announces it'(t) {
+    const { alice, bob, aliceChat, daveChat, id, write, seenBy, expectDeleted } = await group(t)
+    const target = await write()
+    await daveChat.remove(alice.did)
+    await reaches(alice, id, 'removed')
+    const restore = await backUp(bob)
+    await bob.close()
+    const network = new Network()
+    const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: network.fetch })
+    const chat = await joined(phone, id)
+    await chat.updateKeys()
+    yield
+    const listing = network.hold('getConvos')
+    await aliceChat.delete(target)
+    await restore(phone)
+    await seenBy(chat)
+    await phone.close()
+    listing.release()
+    yield
+    await open(t, phone.options)
+    await expectDeleted(undefined, '(deleted)')
+  },
+
   async *'only the author has seen it, who was removed before'(t) {
     const { alice, bob, dave, aliceChat, daveChat, id, write, seenBy, expectDeleted } = await group(t)
     const target = await write()

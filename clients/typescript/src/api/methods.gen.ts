@@ -1060,6 +1060,8 @@ export interface Events {
   convo: {
     /** The MLS group id in lower-case hexadecimal. */
     convoId: string
+    /** Only members, their roles or their devices have changed, so getMembers is enough. */
+    membersOnly?: boolean
   }
   /** You were added. Call getWelcome. */
   welcome: {

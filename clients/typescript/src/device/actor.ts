@@ -103,8 +103,8 @@ export class Actor {
   }
 
   /** The server has announced a change of the members or of other properties. */
-  noteChanged(): void {
-    this.#worker.noteChanged()
+  noteChanged(membersOnly: boolean): void {
+    this.#worker.noteChanged(membersOnly)
   }
 
   /** The devices of the members may have changed. The next change fetches them. */

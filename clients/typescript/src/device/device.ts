@@ -486,7 +486,7 @@ export class Device implements Operations, Backend {
       case 'changed':
         return actor.noteEntry(event.lastSeq)
       case 'convo':
-        return actor.noteChanged()
+        return actor.noteChanged(event.membersOnly === true)
       case 'welcome':
         actor.checkMembers()
         return this.#listing.refetch(actor.id)

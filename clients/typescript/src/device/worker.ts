@@ -92,8 +92,8 @@ export class Worker {
   readonly #uploads: Uploads
   readonly #copies: Copies
   #checkMembers = false
-  /** The events that getMembers has yet to explain. */
-  #events = 0
+  /** Whether an event has left it to getMembers to show if the entry of getConvos has changed. */
+  #checkListing = false
   #checkReplacement = false
   #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #delayed = 0
@@ -160,9 +160,9 @@ export class Worker {
   }
 
   /** The members or other properties have changed. Usually it is the members, and then one request is enough. */
-  noteChanged(): void {
+  noteChanged(membersOnly: boolean): void {
     this.checkMembers()
-    if (isEstablished(this.state.current, this.context.signer.did)) this.#events++
+    if (membersOnly && isEstablished(this.state.current, this.context.signer.did)) this.#checkListing = true
     else this.host.refetch(this.state.id)
   }
 
@@ -172,7 +172,7 @@ export class Worker {
     const { view, asOf } = entry
     this.#checkReplacement ||= state.current.info.replacedBy !== undefined && view.replacedBy === undefined
     await this.invitation.observe(entry, preview)
-    await this.#notices.observe(view)
+    await this.#notices.observe(view, asOf.time)
     this.log.observe(view, asOf.interruptions)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
@@ -208,8 +208,8 @@ export class Worker {
   /** Takes the next step for an invitation to a protected conversation. */
   async #runLocked(): Promise<void> {
     const { state } = this
-    if (this.#events > 0) this.host.refetch(state.id)
-    this.#events = 0
+    if (this.#checkListing) this.host.refetch(state.id)
+    this.#checkListing = false
     if (this.#checkReplacement) await this.#undoLostReplacement()
     const change = this.outbox.first
     const notMember = ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced')
@@ -384,17 +384,17 @@ export class Worker {
   async #refreshMembers(): Promise<void> {
     const { context, state } = this
     this.#checkMembers = false
-    let unexplained = this.#events
-    this.#events = 0
+    let mustList = this.#checkListing
+    this.#checkListing = false
     try {
       // A restore must be noticed first: the earlier list shows which lost additions to repeat.
       if (!state.current.group || !this.log.isCurrent) await this.log.confirm()
-      if (await this.roster.update()) unexplained--
+      if (await this.roster.update()) mustList = false
     } catch (error) {
       this.#checkMembers ||= toError(error).temporary
       throw error
     } finally {
-      if (unexplained > 0) this.host.refetch(state.id)
+      if (mustList) this.host.refetch(state.id)
     }
     const { left, redo } = state.current
     if (!left || redo.some(change => change.kind === 'leave')) return

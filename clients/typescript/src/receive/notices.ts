@@ -14,6 +14,7 @@ import { holeFor } from '../state/heard.js'
 import { listedIn } from '../state/info.js'
 import {
   adminsFor,
+  doubtLateDeletion,
   mayHaveHistory,
   mayHaveMissed,
   noteLateDeletion,
@@ -50,6 +51,8 @@ export class Notices {
   #holeAt?: number
   /** Whether the server lacks the current timer, as in a successor or after a restore. */
   #mustPublish = false
+  /** When a notice last deleted a message. An entry of getConvos that was requested earlier may not show that notice. */
+  #appliedAt = -Infinity
   /** A review that could not finish, and until when it rests. */
   #postponed?: { missed: Missed; held: number; until: number; failures: number }
 
@@ -62,11 +65,13 @@ export class Notices {
     private readonly timersOf: (convoId: string) => readonly Timer[] | undefined,
   ) {}
 
-  async observe({ timerAt, lateDeletionAt }: ConvoView): Promise<void> {
+  async observe({ timerAt, lateDeletionAt }: ConvoView, requestedAt: number): Promise<void> {
     const { current } = this.state
     if (timerAt !== current.timersAt || (current.timers && !timerAt)) this.#listed = { timerAt }
-    if (lateDeletionAt !== current.lateDeletionAt)
-      await this.state.update(noteLateDeletion(current, this.context.signer.did, lateDeletionAt))
+    if (lateDeletionAt === current.lateDeletionAt) return
+    const { did } = this.context.signer
+    const isOutdated = requestedAt <= this.#appliedAt
+    await this.state.update(isOutdated ? mayHaveMissed(current, did) : noteLateDeletion(current, did, lateDeletionAt))
   }
 
   /** Carries out the deletion of an own message by its notice alone, when no message can be sent. Reports whether it did. */
@@ -301,7 +306,8 @@ export class Notices {
     const { state } = this
     const item: Item = { ...fields, seq: state.current.seq, typed: true, late: true, fromNotice: true }
     await this.holds.noteStored(item)
-    await state.update(await state.writeMessage(item))
+    this.#appliedAt = performance.now()
+    await state.update(await state.writeMessage(item), doubtLateDeletion())
   }
 
   async *#pages(kind: Notice['kind']): AsyncGenerator<Listed[], void> {

@@ -42,6 +42,9 @@ export const noteImport = (before: Snapshot, self: string): Patch =>
 export const noteLateDeletion = (before: Snapshot, self: string, lateDeletionAt?: string): Patch =>
   patchNoted({ missed: missedIn(before, self), lateDeletionAt })
 
+/** The next entry of getConvos causes a review, also if a restore has brought back the last `lateDeletionAt`. */
+export const doubtLateDeletion = (): Patch => patchNoted({ lateDeletionAt: '' })
+
 export const noteStamped = ({ stamped = [] }: Snapshot, position: number): Patch =>
   patchNoted({ stamped: [...stamped, position].slice(-MAX_STAMPED) })
 

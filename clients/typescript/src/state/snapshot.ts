@@ -185,7 +185,7 @@ export interface Noted {
   timers?: readonly Timer[]
   /** The `timerAt` of getConvos when the device last read the timers. */
   timersAt?: string
-  /** The last `lateDeletionAt` of getConvos. */
+  /** The last `lateDeletionAt` of getConvos, or '' if the device has applied a notice since. */
   lateDeletionAt?: string
   /** Set while the device may lack a deletion or a timer. */
   missed?: Missed

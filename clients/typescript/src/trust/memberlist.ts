@@ -1,7 +1,6 @@
 import type { Context } from '../account/context.js'
 import type { Member } from '../api/api.js'
 import type { Output } from '../api/http.js'
-import { listedIn } from '../state/info.js'
 import type { KnownMembers } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 
@@ -10,12 +9,7 @@ export interface Fetched extends KnownMembers {
   epoch: number
   /** The value of `version` when it was requested. */
   version: number
-  /** Whether it shows a change that has happened while the device was connected, which has caused an event. */
-  hasNews: boolean
 }
-
-const didsIn = (members: Member[]) => members.map(member => member.did).join()
-const devicesIn = (members: Member[]) => JSON.stringify(members.map(({ did, devices }) => [did, devices]))
 
 /** Applies a response to the list whose cursor was sent. See docs/api.md. */
 function merge(known: Member[], { members, partial, removed = [], admins = [] }: Output<'getMembers'>): Member[] {
@@ -35,7 +29,7 @@ function merge(known: Member[], { members, partial, removed = [], admins = [] }:
 export class MemberList {
   /** Increases whenever the server's list may have changed. */
   version = 1
-  #last?: Fetched & { interruptions: number }
+  #last?: Fetched
   #running?: { version: number; result: Promise<Fetched> }
 
   constructor(
@@ -60,16 +54,11 @@ export class MemberList {
   async #fetch(attempts?: number): Promise<Fetched> {
     const { api } = this.context
     const { id: convoId, current } = this.state
-    const [{ version }, { interruptions }, last] = [this, api, this.#last]
-    const known = last ?? current.knownMembers
+    const { version } = this
+    const known = this.#last ?? current.knownMembers
     const response = await api.background(convoId).call('getMembers', { convoId, since: known?.cursor }, attempts)
     const members = merge(known?.members ?? [], response)
-    // A reconnection compares only the accounts, so other differences may be from the time before.
-    const hasNews =
-      last?.interruptions === interruptions
-        ? devicesIn(members) !== devicesIn(last.members)
-        : didsIn(members) !== listedIn(current).join()
-    const fetched = { members, cursor: response.cursor, epoch: response.epoch, version, hasNews, interruptions }
+    const fetched = { members, cursor: response.cursor, epoch: response.epoch, version }
     if (version >= (this.#last?.version ?? 0)) this.#last = fetched
     return fetched
   }

@@ -103,12 +103,12 @@ export class Roster {
     return this.#adopt(await this.context.wait(() => this.trust.members.fetch()))
   }
 
-  /** Like refresh, but shares the request since invalidate(). Reports whether the list has a change that explains an event. */
+  /** Like refresh, but shares the request since invalidate(). Reports whether the creator and the consent still hold. */
   async update(): Promise<boolean> {
     const fetched = await this.context.wait(() => this.trust.members.current())
     await this.#adopt(fetched)
     const { creator } = this.state.current
-    return fetched.hasNews && this.admins.some(did => did === creator) && this.#self?.accepted === true
+    return this.admins.some(did => did === creator) && this.#self?.accepted === true
   }
 
   get #self(): Member | undefined {
