@@ -71,6 +71,10 @@ export class Mailbox {
     this.#closed = reason
   }
 
+  get isClosed(): boolean {
+    return this.#closed !== undefined
+  }
+
   async #takeTurn(): Promise<void> {
     this.#endTurn()
     this.#turn = this.turns?.take()

@@ -207,6 +207,7 @@ export class State {
 
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */
   announce(snapshot = this.current): void {
+    if (this.mailbox.isClosed) return // The app would show a forgotten conversation again.
     const info = shownInfo(snapshot, this.context.signer.did)
     if (info.members.length > 0) this.context.emit({ kind: 'info', info: withArchived({ ...info, ...this.#summary }) })
   }

@@ -77,10 +77,12 @@ const free: Action = (world, random) => {
 
 export const fileActions = [postFile, postFile, uploadFile, download, free]
 
-/** Returns the files that an archive of the device must have now. */
+/** Returns the files that a backup of the device must have now. It has no disappearing messages. */
 export const keptBy = (world: World, device: Device): string[] =>
   [...device.shown.values()]
-    .flatMap(messages => messages.flatMap(({ typed }) => (typed?.kind === 'message' ? typed.files : [])))
+    .flatMap(messages =>
+      messages.flatMap(({ typed }) => (typed?.kind === 'message' && !typed.expiresAt ? typed.files : [])),
+    )
     .flatMap(file => (piecesOf(device, file).length > 0 && !world.files.freed.has(device) ? [file.name] : []))
 
 function piecesOf({ values }: Device, { sha256 }: Attachment): string[] {

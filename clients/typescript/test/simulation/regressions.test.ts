@@ -496,3 +496,13 @@ test('a message that only a clock ahead has hidden can be deleted, also offline'
   await deleted
   await showsMessages(bobChat, '(deleted)')
 })
+
+test('a conversation stays forgotten if its preview changes meanwhile', async t => {
+  const { bob, aliceChat, bobChat } = await pair(t)
+  const id = await aliceChat.post({ text: 'soon gone', expiresIn: 3600 })
+  await showsMessages(bobChat, 'soon gone')
+  await bobChat.leave()
+  shiftClock(t, 7_200_000)
+  await Promise.all([bobChat.entry(id).catch(() => undefined), bobChat.forget()])
+  assert.equal(bob.conversations().length, 0)
+})
