@@ -46,7 +46,7 @@ const EXCEPTIONS: Record<string, string[] | undefined> = {
   'base/binary.ts': ['new Blob', '.arrayBuffer'],
   'client/forward.ts': ['OffscreenCanvas'],
   'device/election.ts': ['navigator.locks'],
-  'device/tabs.ts': ['navigator.locks', 'BroadcastChannel', 'document', 'document.hidden'],
+  'device/tabs.ts': ['navigator.locks', 'BroadcastChannel', 'document'],
   'files/exchange.ts': ['.stream'], // for a response without a body, which Expo's fetch never returns
   'files/files.ts': ['new Blob'],
 }

@@ -136,3 +136,26 @@ test('one tab at a time reads the stream of new messages, and the next one conti
   await tabs[0]!.evaluate(() => me.close())
   await tabs[1]!.waitForFunction('seen.join() === "two"')
 })
+
+test('two visible tabs that are too busy to answer while they start agree on a leader', long, async t => {
+  const { did, blank } = await browserOf(t)
+  const pages = [await blank(), await blank()]
+  const start = async (did: string) => {
+    const [plain, identity] = [client.indexedDBStore(did), { verify: () => Promise.resolve(true) }]
+    let turns = 0
+    return new Promise<string>((resolve, reject) => {
+      async function open() {
+        if (++turns > 4) resolve('keeps taking over')
+        const opened = await plain.open()
+        for (const until = performance.now() + 3500; performance.now() < until;);
+        return opened
+      }
+      const store = { ...plain, open }
+      client.Catbird.open({ service: location.origin, did, deviceId: 'web', token, store, identity })
+        .then(async me => (await me.create()).post('note'))
+        .then(() => 'sent')
+        .then(resolve, reject)
+    })
+  }
+  assert.deepEqual(await Promise.all(pages.map(page => page.evaluate(start, did))), ['sent', 'sent'])
+})

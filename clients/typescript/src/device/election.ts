@@ -30,13 +30,15 @@ export class Election {
     if (this.#leading) this.#turn.abort()
   }
 
-  /** Takes the lock, unless its holder has a release whose writes the store cannot stop. */
-  async takeOver(): Promise<void> {
+  /** Takes the lock, unless its holder has a release whose writes the store cannot stop. Reports if it does. */
+  async takeOver(): Promise<boolean> {
     const turn = this.#turn
     const { held = [] } = await navigator.locks.query()
     const leader = held.find(({ name }) => name === this.name)?.clientId
     const isFenced = held.some(({ name, clientId }) => name === this.#marker && clientId === leader)
-    if (isFenced && !this.#leading) turn.abort(TAKE_OVER)
+    if (!isFenced || this.#leading) return false
+    turn.abort(TAKE_OVER)
+    return true
   }
 
   stop(): void {

@@ -13,7 +13,8 @@ const ANNOUNCE_TIMEOUT_MS = 300_000
 const RELEASE_TIMEOUT_MS = 5000
 const PING_INTERVAL_MS = 500
 // Counting them instead of the time keeps a tab that was frozen itself from blaming the leader.
-const MAX_UNANSWERED_PINGS = 4
+const MIN_UNANSWERED_PINGS = 4
+const MAX_UNANSWERED_PINGS = 128
 
 type Call = {
   kind: 'call'
@@ -78,6 +79,13 @@ export class SharedDevice implements Backend {
   #turn?: Turn
   #term = 0
   #unanswered = 0
+  /**
+   * How many pings may stay unanswered. It doubles with each takeover, or tabs that are only slow would interrupt each
+   * other's start forever. It starts over when the user switches tabs, which is when a browser freezes one.
+   */
+  #patience = MIN_UNANSWERED_PINGS
+  readonly #resetPatience = () => (this.#patience = MIN_UNANSWERED_PINGS)
+  readonly #page = typeof document === 'undefined' ? undefined : document
   /** Whether any tab has opened the device for this one. */
   #wasOpen = false
 
@@ -95,6 +103,7 @@ export class SharedDevice implements Backend {
       if (!this.#closed) this.#receive({ kind: 'event', event: { kind: 'failed', error: toData(error) } })
     })
     if (preempts) this.#pings = setInterval(() => this.#checkLeader(), PING_INTERVAL_MS)
+    this.#page?.addEventListener('visibilitychange', this.#resetPatience)
   }
 
   async call<M extends keyof Operations>(method: M, ...args: Parameters<Operations[M]>): Promise<Result<M>> {
@@ -125,6 +134,7 @@ export class SharedDevice implements Backend {
   #stop(reason: CatbirdError): void {
     this.#closed ??= reason
     clearInterval(this.#pings)
+    this.#page?.removeEventListener('visibilitychange', this.#resetPatience)
     this.#election.stop()
     this.#channel.close()
     for (const { result } of this.#calls.values()) result.reject(reason)
@@ -132,14 +142,16 @@ export class SharedDevice implements Backend {
 
   /** A tab that nobody looks at, and that waits for nothing, leaves a frozen leader alone. */
   #checkLeader(): void {
-    const isIdle = typeof document !== 'undefined' && document.hidden && this.#calls.size === 0
+    const isIdle = this.#page?.hidden === true && this.#calls.size === 0
     if (isIdle || this.#leading) {
       this.#unanswered = 0
-    } else if (this.#unanswered++ < MAX_UNANSWERED_PINGS) {
+    } else if (this.#unanswered++ < this.#patience) {
       this.#request({ kind: 'ping' })
     } else {
       this.#unanswered = 0
-      void this.#election.takeOver()
+      void this.#election.takeOver().then(taken => {
+        if (taken) this.#patience = Math.min(2 * this.#patience, MAX_UNANSWERED_PINGS)
+      })
     }
   }
 
