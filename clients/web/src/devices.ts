@@ -43,6 +43,8 @@ export interface OwnDevices {
   all: DeviceInfo[]
   /** The devices that may still exist, other than this one. */
   others: DeviceInfo[]
+  /** Those of `others` that were registered before this one. */
+  older: DeviceInfo[]
   /** Earlier devices of this browser. */
   lost: DeviceInfo[]
 }
@@ -55,7 +57,9 @@ export async function loadDevices(me: Catbird, account: Account): Promise<OwnDev
   const all = noteDevices(await me.listDevices())
   const rest = all.filter(({ deviceId }) => deviceId !== me.deviceId)
   const others = othersAmong(rest, account)
-  return { all, others, lost: rest.filter(device => !others.includes(device)) }
+  const since = Date.parse(all.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
+  const older = others.filter(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
+  return { all, others, older, lost: rest.filter(device => !others.includes(device)) }
 }
 
 /** Makes every `useDevices` load the list again. */

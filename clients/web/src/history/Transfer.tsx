@@ -7,7 +7,7 @@ import {
 } from '@catbird/client/archive'
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { devicesChanged, loadDevices } from '../devices.js'
+import { devicesChanged, loadDevices, useDevices } from '../devices.js'
 import { countOf, deviceName } from '../format.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { setPreference } from '../preferences.js'
@@ -97,6 +97,7 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
 export function ReceiveHistory() {
   const { me } = useSession()
   const { account, hide } = useShell()
+  const listed = useDevices().value?.others
   const { value, error } = useLoaded(async () => {
     const { others } = await loadDevices(me, account)
     // A confirmed transfer needs no other device once its archive is uploaded.
@@ -104,7 +105,7 @@ export function ReceiveHistory() {
       return { request: await requestHistory(me), others }
     devicesChanged()
     throw new Error('Your account has no other device. Restore a backup instead.')
-  }, [me])
+  }, [me, listed?.length === 0])
   const title = 'Get your history'
   if (error)
     return (
@@ -114,7 +115,7 @@ export function ReceiveHistory() {
     )
   if (!value) return null
   const { request, others } = value
-  const names = others.map(({ deviceId }) => deviceName(deviceId)).join(' or ')
+  const names = (listed?.length ? listed : others).map(({ deviceId }) => deviceName(deviceId)).join(' or ')
   return (
     <Transfer
       title={title}

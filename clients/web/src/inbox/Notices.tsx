@@ -26,7 +26,7 @@ export function Notices() {
     <div class="notices" role="status">
       <Offline />
       <NewDevices devices={devices?.all} />
-      <HistoryRequests />
+      <HistoryRequests others={devices?.others} />
       <HistoryOffer devices={devices} />
       <LostDevices lost={devices?.lost} />
       <Eviction />
@@ -103,15 +103,19 @@ function NewDevices({ devices = [] }: { devices?: DeviceInfo[] }) {
   )
 }
 
-function HistoryRequests() {
+function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   const { me } = useSession()
   const { show } = useShell()
   const [requests, setRequests] = useState<HistoryRequest[]>([])
   useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
+  useEffect(() => {
+    if (requests.length > 0) devicesChanged() // The requester may be new.
+  }, [requests])
   return (
     <>
       {requests
         .filter(({ status }) => status !== 'sent')
+        .filter(request => others.some(({ deviceId }) => deviceId === request.deviceId))
         .map(request => (
           <Notice
             key={request.id}
@@ -136,10 +140,7 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   const { account, show } = useShell()
   const offered = usePreference(account, 'historyOffered')
   const { value: unfinished } = useLoaded(async () => (await ownHistoryRequest(me))?.confirmed, [me, offered])
-  const since = Date.parse(devices?.all.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
-  const [source] = (devices?.others ?? [])
-    .filter(({ registeredAt }) => registeredAt && Date.parse(registeredAt) < since)
-    .sort((a, b) => (b.lastSeenAt ?? '').localeCompare(a.lastSeenAt ?? ''))
+  const [source] = [...(devices?.older ?? [])].sort((a, b) => (b.lastSeenAt ?? '').localeCompare(a.lastSeenAt ?? ''))
   // It is a question, because a device that has lost its data stays listed.
   const offer = unfinished
     ? 'The transfer of your history is not finished.'

@@ -3,14 +3,23 @@ import type { Conversation, InvitationPreview, UnverifiedMessage } from '@catbir
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { count, formatMoment } from '../chat/format.js'
 import { plain } from '../chat/text.js'
+import { useDevices } from '../devices.js'
 import { describe } from '../errors.js'
 import { shortTime } from '../format.js'
 import { useEvents } from '../hooks.js'
 import { useSession } from '../session.js'
 import { Icon } from '../ui/index.js'
 
-const UNREADABLE =
-  'This device cannot show their messages. If you signed in here after they wrote, read them on another device.'
+/** Only a device that is older than this one can have keys that this one lacks. */
+function Unreadable() {
+  const older = useDevices().value?.older ?? []
+  return (
+    <>
+      This device cannot show their messages. If you signed in here after they wrote,{' '}
+      {older.length > 0 && 'read them on another device, or '}accept and ask them to send the messages again.
+    </>
+  )
+}
 
 /** Follows the preview while the page is visible. */
 function usePreview(chat: Conversation) {
@@ -49,7 +58,7 @@ export function Preview({ chat }: { chat: Conversation }) {
       <p class="chat-notice">{error ?? (me.online ? 'Looking for messages…' : 'Go online to read their messages.')}</p>
     )
   if (preview.messages.length === 0)
-    return <p class="chat-notice">{preview.more ? UNREADABLE : 'There is no message to show yet.'}</p>
+    return <p class="chat-notice">{preview.more ? <Unreadable /> : 'There is no message to show yet.'}</p>
   return (
     <section class="unverified" aria-label="Not yet verified">
       <p class="chat-notice">
