@@ -1,4 +1,4 @@
-// A message that is deleted before it was sent.
+// Messages that are not sent yet when the user deletes them, or signs out.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
@@ -75,4 +75,31 @@ test('a message that arrives although its request has failed is deleted', async 
   await posted
   for (const chat of [aliceChat, bobChat]) await showsMessages(chat, '(deleted)')
   assert.deepEqual([gapsOf(aliceChat), gapsOf(bobChat)], [[], []])
+})
+
+test('a sign-out sends the outbox, also before the client has connected', async t => {
+  const network = new Network()
+  const { alice, aliceChat, bobChat } = await pair(t, { fetch: network.fetch })
+  await aliceChat.post('first')
+  network.cut()
+  await new Promise<void>(onStored => void aliceChat.post('last words', { onStored }).catch(() => undefined))
+  await alice.close()
+  network.mend()
+  const again = await open(t, alice.options)
+  await again.signOut()
+  await showsMessages(bobChat, 'first', 'last words')
+})
+
+test('the client counts the messages and edits that a sign-out would erase', async t => {
+  const network = new Network()
+  const { alice, aliceChat } = await pair(t, { fetch: network.fetch })
+  const first = await aliceChat.post('first')
+  network.cut()
+  const calls = [aliceChat.react(first, '👍'), aliceChat.post('second')]
+  await new Promise<void>(onStored => calls.push(aliceChat.edit(first, 'edited', { onStored })))
+  await unsentId(aliceChat, 'second')
+  assert.equal(await alice.countUnsent(), 2)
+  network.mend()
+  await Promise.all(calls)
+  assert.equal(await alice.countUnsent(), 0)
 })

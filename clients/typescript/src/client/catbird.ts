@@ -381,6 +381,12 @@ export class Catbird {
     await this.#backend.close()
   }
 
+  /** Counts the messages, edits and deletions that are pending or have failed. Warn of them before signOut(). */
+  async countUnsent(): Promise<number> {
+    await this.#staging()
+    return this.#backend.call('countUnsent')
+  }
+
   /**
    * Removes this device, retires its key, closes the client in all tabs, and wipes the store. It also works on a
    * closed client. Offline, it still wipes the store, and the device stays listed until another one removes it.
@@ -403,8 +409,11 @@ export class Catbird {
     await this.#staging()
     // The app has shown these as done, and nobody could repeat them.
     if (!this.#closed) await this.#backend.call('sendDeletions').catch(() => undefined)
-    const finishing = this.#online && this.#backend.call('windUp').catch(() => undefined)
-    if (finishing) await within(WIND_UP_TIMEOUT_MS, finishing, () => undefined)
+    const finish = async () => {
+      // Requests can succeed while the client is still connecting.
+      if (this.#online || (await this.#backend.call('countUnsent')) > 0) await this.#backend.call('windUp')
+    }
+    if (!this.#closed) await within(WIND_UP_TIMEOUT_MS, finish()).catch(() => undefined)
   }
 
   #stop(reason: CatbirdError): void {

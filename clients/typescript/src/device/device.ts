@@ -14,6 +14,7 @@ import type { FileRef } from '../files/ref.js'
 import type { PushRegistration } from '../model/push.js'
 import type { ArchivedConversation, Change, DeviceEvent, Options, Unconfirmed } from '../model/types.js'
 import { readPreview } from '../receive/preview.js'
+import { countUnsent } from '../state/unsent.js'
 import { Records } from '../store/store.js'
 import { scanStarts } from '../timeline/search.js'
 import { Timelines } from '../timeline/timelines.js'
@@ -245,6 +246,11 @@ export class Device implements Operations, Backend {
 
   async skipSendAgain(convoId: string) {
     for (const id of this.#timelines.withPredecessors(convoId)) await this.#actors.get(id).skipSendAgain()
+  }
+
+  async countUnsent() {
+    await this.context.lifetime.saved()
+    return this.#actors.all().reduce((sum, { state }) => sum + countUnsent(state.current), 0)
   }
 
   async windUp() {

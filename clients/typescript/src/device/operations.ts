@@ -25,6 +25,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   person(did: string): Promise<Person>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string): Promise<void>
+  countUnsent(): Promise<number>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */
   windUp(): Promise<void>
   /** Waits for the queued deletions, for as long as they make progress. */
