@@ -23,7 +23,7 @@ export interface Account {
 export async function eraseLocalData({ did, storeName }: Account): Promise<void> {
   await removeRecipient(storeName).catch(console.warn)
   setBadge(0)
-  forgetDrafts(did)
+  await forgetDrafts(did).catch(console.warn)
   for (const key of Object.keys(localStorage)) if (key.startsWith(`${storeName}/`)) localStorage.removeItem(key)
   await indexedDBStore(storeName)
     .wipe?.()

@@ -95,11 +95,12 @@ test('the installed app', async t => {
     assert.equal(await offer.count(), 0)
   })
 
-  await t.test('updates when it is hidden, but not while a draft has a file', async () => {
+  await t.test('updates when it is hidden, but not while a draft has a quote', async () => {
     await box(page).fill('Half a thought')
     await page
       .locator('.composer [type=file]')
       .setInputFiles({ name: 'list.txt', mimeType: 'text/plain', buffer: Buffer.from('rope') })
+    await choose(page, 'Buy chalk', 'Reply')
     await upload('main.js', 2)
     await setWindow(page, 'focused')
     await offer.waitFor()
@@ -107,9 +108,11 @@ test('the installed app', async t => {
     await setWindow(page, 'hidden')
     await press(page, 'Update')
     await button(dialog(page, 'Update now?'), 'Cancel').click()
-    await button(page, 'Remove list.txt').click()
+    await button(page, 'Cancel the reply').click()
+    await page.waitForFunction(() => dispatchEvent(new Event('beforeunload', { cancelable: true })))
     await setWindow(page, 'hidden').catch(() => undefined) // The page reloads at once.
     await runs(2)
+    await button(page, 'Remove list.txt').click()
     assert.equal(await box(page).inputValue(), 'Half a thought')
     assert.equal(await offer.count(), 0)
   })

@@ -5,7 +5,8 @@ import { formatSize } from './format.js'
 import { usePreviewUrl } from './Frame.js'
 import { plain } from './text.js'
 
-function statusOf({ file, kind, prepared, asFile, isUnreadable }: Attached): string {
+function statusOf({ file, kind, prepared, asFile, isUnreadable, isSending }: Attached): string {
+  if (isSending) return 'Sending…'
   if (isUnreadable) return 'Cannot be read'
   if (asFile || kind === 'video') return `${formatSize(file.size)}, with metadata`
   if (kind === 'other') return formatSize(file.size)
@@ -29,6 +30,7 @@ export function AttachedFile({ draft, attached }: { draft: Draft; attached: Atta
             <input
               type="checkbox"
               checked={attached.asFile}
+              disabled={attached.isSending}
               onChange={({ currentTarget }) => {
                 draft.sendAsFile(attached, currentTarget.checked)
               }}
@@ -41,6 +43,7 @@ export function AttachedFile({ draft, attached }: { draft: Draft; attached: Atta
         type="button"
         class="icon-button"
         aria-label={`Remove ${name}`}
+        disabled={attached.isSending}
         onClick={() => {
           draft.detach(attached)
         }}

@@ -7,6 +7,7 @@ import { navigate, routeOf } from '../route.js'
 import { useInfo, useRefresh, useSession } from '../session.js'
 import { openDirect } from './block.js'
 import { draftOf } from './draft.js'
+import { joinLines } from './field.js'
 import { useAction } from './hooks.js'
 import { Name } from './Name.js'
 import { isDeserted } from './rights.js'
@@ -91,12 +92,12 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
   const draft = draftOf(chat, useSession().me)
   const refresh = useRefresh()
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
-  if (draft.text.trim() === '') return null
+  if (draft.text.trim() === '' && draft.files.length === 0) return null
   const text = (
     <>
       <small>Not sent</small>
       <p class="unsent" dir="auto">
-        {draft.text}
+        {joinLines(draft.text, ...draft.files.map(({ file }) => file.name))}
       </p>
     </>
   )
@@ -105,7 +106,7 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
       <button
         onClick={() => {
           if (draft.editing) draft.cancel()
-          else draft.write('')
+          else draft.discard()
         }}
       >
         Discard

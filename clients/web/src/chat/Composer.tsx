@@ -25,7 +25,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
-  const { text, editing, replyTo, files: attached } = draft
+  const { text, editing, replyTo, shownFiles: attached } = draft
   const { timer } = chat.info
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
@@ -83,7 +83,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         </p>
       )}
       {attached.length > 0 && !editing && (
-        <ul class="uploads" aria-label="Attachments">
+        <ul class="uploads" aria-label="Attachments" tabIndex={draft.files.length === 0 ? 0 : undefined}>
           {attached.map(file => (
             <AttachedFile key={file} draft={draft} attached={file} />
           ))}

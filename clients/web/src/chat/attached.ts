@@ -25,11 +25,14 @@ export class Attached {
   kind: ReturnType<typeof kindOf>
   /** Whether the user has chosen to send a picture unchanged. */
   asFile = false
+  /** Whether the user has sent it, and the client has not stored its message yet. */
+  isSending = false
   prepared?: PreparedFile
   #failed = false
   readonly #ready: Promise<void>
 
   constructor(
+    readonly id: string,
     readonly file: File,
     onChange: () => void,
   ) {

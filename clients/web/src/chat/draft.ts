@@ -1,8 +1,10 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
 import { toast } from '../ui/index.js'
-import { Attached } from './attached.js'
+import type { Attached } from './attached.js'
+import { Attachments, FILES_CHANNEL } from './attachments.js'
 import { Field, joinLines } from './field.js'
+import { deleteFilesUnder, draftsWithFiles } from './filestore.js'
 import { mayEdit } from './newcomers.js'
 
 const MAX_FILES = 32
@@ -23,16 +25,30 @@ function load(key: string): Record<string, unknown> {
 
 // Another tab has changed a draft. A tab that kept its own copy would overwrite that, or send it again.
 addEventListener('storage', ({ key }) => shared.get(key ?? '')?.reload())
+new BroadcastChannel(FILES_CHANNEL).onmessage = ({ data }: MessageEvent<string>) => shared.get(data)?.reloadFiles()
 
-/** Deletes the account's unsent texts from this browser. */
-export function forgetDrafts(did: string): void {
-  for (const key of Object.keys(localStorage)) if (key.startsWith(prefixOf(did))) localStorage.removeItem(key)
+addEventListener('beforeunload', event => {
+  if ([...shared.values()].some(draft => !draft.isSaved)) event.preventDefault()
+})
+
+/** Counts the conversations in which the account has a draft. */
+export async function countDrafts(did: string): Promise<number> {
+  const texts = Object.keys(localStorage).filter(key => key.startsWith(prefixOf(did)))
+  return new Set([...texts, ...(await draftsWithFiles(prefixOf(did)))]).size
 }
 
-/** Deletes the unsent text of a conversation that the device has forgotten. */
+/** Deletes the account's drafts from this browser. */
+export async function forgetDrafts(did: string): Promise<void> {
+  for (const key of Object.keys(localStorage)) if (key.startsWith(prefixOf(did))) localStorage.removeItem(key)
+  for (const key of shared.keys()) if (key.startsWith(prefixOf(did))) shared.delete(key)
+  await deleteFilesUnder(prefixOf(did))
+}
+
+/** Deletes the draft of a conversation that the device has forgotten. */
 export function forgetDraft(chat: Conversation, did: string): void {
   localStorage.removeItem(prefixOf(did) + chat.id)
   shared.delete(prefixOf(did) + chat.id)
+  deleteFilesUnder(`${prefixOf(did)}${chat.id}/`).catch(console.warn)
 }
 
 /** Reports whether a reload would lose a part of a draft. */
@@ -42,7 +58,7 @@ export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: { entry: MessageEntry; text: string; submitted?: boolean }
-  files: Attached[] = []
+  readonly #files: Attachments
   /** The messages that the client is about to store. */
   #posting = 0
   #isUnsaved = false
@@ -58,6 +74,9 @@ export class Draft {
     did: string,
   ) {
     this.#key = prefixOf(did) + chat.id
+    this.#files = new Attachments(this.#key, () => {
+      this.#changed()
+    })
     shared.set(this.#key, this)
     this.reload()
     this.#resumeEdit().catch(() => undefined)
@@ -74,6 +93,10 @@ export class Draft {
     this.#changed()
   }
 
+  reloadFiles(): Promise<void> {
+    return this.#files.reload()
+  }
+
   async #resumeEdit(): Promise<void> {
     const { editedId, editedText } = load(this.#key)
     if (typeof editedId !== 'string' || typeof editedText !== 'string') return
@@ -87,11 +110,11 @@ export class Draft {
 
   /** Takes over the draft of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
+    void this.#files.inherit(earlier.#files)
     const { unsent } = earlier.#field
     const editing = earlier.editing?.submitted ? undefined : earlier.editing
-    if (unsent === '' && earlier.files.length === 0 && !editing && !earlier.replyTo) return
+    if (unsent === '' && !editing && !earlier.replyTo) return
     this.#field.text = joinLines(unsent, this.#field.text)
-    this.files = [...earlier.files, ...this.files]
     this.replyTo ??= earlier.replyTo
     if (editing) {
       this.#interruptEdit()
@@ -99,7 +122,6 @@ export class Draft {
       earlier.editing = undefined
     }
     earlier.#field.text = ''
-    earlier.files = []
     earlier.replyTo = undefined
     earlier.#save()
     this.#save()
@@ -107,6 +129,16 @@ export class Draft {
 
   get text(): string {
     return this.editing?.text ?? this.#field.text
+  }
+
+  /** The files of the next message. */
+  get files(): Attached[] {
+    return this.#files.unsent
+  }
+
+  /** Also has the files of messages that the client is about to store. */
+  get shownFiles(): Attached[] {
+    return this.#files.all
   }
 
   get isEmpty(): boolean {
@@ -121,8 +153,13 @@ export class Draft {
     return this.editing ? undefined : this.files.find(file => file.isUnreadable)
   }
 
+  /** Whether the browser has stored the text and the files. */
+  get isSaved(): boolean {
+    return this.#files.isSaved && !this.#isUnsaved
+  }
+
   get isFragile(): boolean {
-    return this.files.length > 0 || this.replyTo !== undefined || this.#posting > 0 || this.#isUnsaved
+    return this.replyTo !== undefined || this.#posting > 0 || !this.isSaved
   }
 
   subscribe(listener: () => void): () => void {
@@ -183,24 +220,24 @@ export class Draft {
     this.#save()
   }
 
+  discard(): void {
+    this.#files.remove(this.files)
+    this.write('')
+  }
+
   attach(files: File[]): void {
-    const room = MAX_FILES - this.files.length
+    const room = Math.max(0, MAX_FILES - this.files.length)
     if (files.length > room) toast(`A message can have at most ${String(MAX_FILES)} files.`)
-    const onChange = () => {
-      this.#changed()
-    }
-    this.files = [...this.files, ...files.slice(0, room).map(file => new Attached(file, onChange))]
-    this.#changed()
+    for (const file of files.slice(0, room)) this.#files.add(file)
   }
 
   sendAsFile(file: Attached, chosen: boolean): void {
     file.asFile = chosen
-    this.#changed()
+    this.#files.save(file)
   }
 
   detach(file: Attached): void {
-    this.files = this.files.filter(other => other !== file)
-    this.#changed()
+    this.#files.remove([file])
   }
 
   /** Sends the message or the edit. It returns false if the draft is not ready. */
@@ -245,11 +282,12 @@ export class Draft {
       progress.stored = true
       this.#posting--
       settle(true)
+      this.#files.remove(files)
       this.#save()
     }
     this.#posting++
     this.replyTo = undefined
-    this.files = []
+    for (const file of files) file.isSending = true
     this.#changed()
     try {
       // A text must not overtake pictures that are still being prepared.
@@ -261,7 +299,7 @@ export class Draft {
       toast(error)
       this.#posting--
       this.replyTo ??= replyTo
-      this.files = [...files, ...this.files]
+      for (const file of files) file.isSending = false
       settle(false)
       this.#save()
     }

@@ -159,7 +159,7 @@ function AccountItems() {
     const backUp = () => {
       show(<CreateBackup />)
     }
-    if (await confirmSignOut(others, me.online, backUp)) signOut()
+    if (await confirmSignOut(others, me, backUp)) signOut()
   }
   return (
     <>

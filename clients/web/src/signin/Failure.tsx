@@ -14,7 +14,7 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text?: string]>> = {
   TooManyDevices: ['You have too many devices', 'Remove one that you no longer use, to make room for this one.'],
   DeviceRemoved: [
     'This device was removed',
-    'It no longer receives messages. You can erase it and start again as a new device. If you did not remove it, change the password of your account.',
+    'It no longer receives messages. You can erase it, with any unsent messages, and start again as a new device. If you did not remove it, change the password of your account.',
   ],
   AccountBanned: [
     'Your account is banned',

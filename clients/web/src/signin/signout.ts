@@ -1,21 +1,44 @@
-import type { DeviceInfo } from '@catbird/client'
+import type { Catbird, DeviceInfo } from '@catbird/client'
+import { countDrafts } from '../chat/draft.js'
 import { formatList } from '../chat/format.js'
-import { deviceName } from '../format.js'
+import { countOf, deviceName } from '../format.js'
 import { confirm } from '../ui/index.js'
 
-/** How long the question waits for the list of devices. */
+/** How long the question waits for the list of devices, and for the count of unsent messages. */
 const PATIENCE_MS = 3000
 
 const LAST = 'Until you sign in again, no message reaches you. Without a backup, your messages are lost for good.'
 
-/** `others` are the account's other devices. Without a connection, signing out cannot remove this one at the server. */
+const MAYBE_UNSENT = 'You would lose any unsent messages and drafts. '
+
+/** Returns undefined if the answer fails or is late. */
+function within<T>(ms: number, answer: Promise<T>): Promise<T | undefined> {
+  return Promise.race([answer.catch(() => undefined), new Promise<undefined>(resolve => setTimeout(resolve, ms))])
+}
+
+async function describeUnsent(me: Catbird): Promise<string> {
+  const [messages, drafts] = await Promise.all([me.countUnsent(), countDrafts(me.did)])
+  const parts = [
+    messages > 0 ? countOf(messages, 'unsent message') : [],
+    drafts > 0 ? countOf(drafts, 'draft') : [],
+  ].flat()
+  if (parts.length === 0) return ''
+  const chance = messages > 0 ? 'Waiting messages get one last, short try. ' : ''
+  return `You would lose ${parts.join(' and ')}. ${chance}`
+}
+
+/** `others` are the account's other devices. `me` is the client, if it is running. */
 export async function confirmSignOut(
   others: Promise<DeviceInfo[]>,
-  online = navigator.onLine,
+  me?: Catbird,
   backUp?: () => void,
 ): Promise<boolean> {
-  const late = new Promise<undefined>(resolve => setTimeout(resolve, online ? PATIENCE_MS : 0))
-  const names = (await Promise.race([others.catch(() => undefined), late]))?.map(({ deviceId }) => deviceName(deviceId))
+  const online = me?.online ?? navigator.onLine
+  const [devices, unsent = MAYBE_UNSENT] = await Promise.all([
+    within(online ? PATIENCE_MS : 0, others),
+    me && within(PATIENCE_MS, describeUnsent(me)),
+  ])
+  const names = devices?.map(({ deviceId }) => deviceName(deviceId))
   const consequence = !names
     ? 'If this is your only device, no message reaches you until you sign in again, and only a backup keeps your messages.'
     : names.length === 0
@@ -24,7 +47,7 @@ export async function confirmSignOut(
   return confirm({
     title: names?.length === 0 ? 'Sign out of your only device?' : 'Sign out?',
     text:
-      `This erases all messages and keys from this browser. ${consequence}` +
+      `${unsent}Signing out erases all messages and keys from this browser. ${consequence}` +
       (online ? '' : ' You are offline, so this device stays on your account until you sign in again and remove it.'),
     action: 'Sign out and erase',
     instead: backUp && ['Back up first', backUp],
