@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { memoryStore } from '@catbird/client'
 import { toUtf8 } from '../src/base/bytes.js'
-import { backUp } from './support/backups.js'
+import { backUp, transfer } from './support/backups.js'
 import { cluster, gapsOf, joined, newDid, open, pair, reaches, until, type Client } from './support/clients.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { describeEntry, shows, showsMessages } from './support/timeline.js'
@@ -158,6 +158,30 @@ test('a message that an archive leaves out because it will disappear stays a gap
   const chat = await joined(phone, id)
   await restore(phone)
   await shows(await chat.timeline(), 'one', '[missing]', 'three')
+})
+
+test('a transfer brings disappearing messages with their times, and a later backup still leaves them out', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.post('lasting')
+  await aliceChat.setTimer(3600)
+  await aliceChat.edit(await aliceChat.post('tmied'), 'timed')
+  await aliceChat.send('raw')
+  const all = ['lasting', 'timed (edited)', 'raw']
+  const timesIn = async (chat: typeof bobChat) =>
+    (await showsMessages(chat, ...all)).entries.flatMap(entry => (entry.kind === 'message' && entry.expiresAt) || [])
+  const times = await timesIn(bobChat)
+  assert.equal(times.length, 2)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await transfer(bob, phone)
+  assert.deepEqual([await timesIn(chat), chat.info.gaps], [times, []])
+
+  const restore = await backUp(phone)
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  const restored = await joined(tablet, id)
+  await restore(tablet)
+  await showsMessages(restored, 'lasting')
+  assert.equal(restored.info.gaps.length, 1)
 })
 
 test('a backup that is restored before the device has joined leaves no gap', async t => {

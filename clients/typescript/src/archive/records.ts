@@ -83,6 +83,8 @@ function toMessage(value: unknown): Archived {
     byAdmin: flag(fields.byAdmin),
     missedBy: optional(fields.missedBy, dids => list(dids, short)),
     stamped: optional(fields.stamped, toStamped),
+    firstSent: optional(fields.firstSent, count),
+    keptFor: optional(fields.keptFor, count),
   }
 }
 

@@ -138,7 +138,7 @@ class OtherRequest implements HistoryRequest {
 }
 
 async function uploadNext(me: Catbird, container: Container, upload: Upload, options: HistoryOptions): Promise<Upload> {
-  let position = upload.position ?? (await startWriting(me, { ...options, files: upload.files }))
+  let position = upload.position ?? (await startWriting(me, { ...options, files: upload.files }, true))
   const end = position.size + Math.min(Math.max(position.size / 16, MIN_PART_SIZE), MAX_PART_SIZE)
   const chunks: Uint8Array[] = []
   while (!position.ended && position.size < end) {

@@ -20,6 +20,8 @@ export interface WritePosition {
   cursor?: string
   /** Set if the archive includes files. */
   filesLeft?: FilesLeft
+  /** Set if it includes disappearing messages. A backup does not, because its file would outlast them. */
+  disappearing?: boolean
   /** The number of frames, messages and uncompressed bytes so far. */
   frames: number
   messages: number
@@ -33,8 +35,12 @@ const NO_PAGE: ArchivedPage = { messages: [], total: 0 }
 const sizeOf = (messages: Archived[]) => messages.reduce((sum, m) => sum + m.data.length + MESSAGE_OVERHEAD, 0)
 
 /** Returns the position before the header. */
-export async function startWriting(me: Catbird, { signal, files }: ExportOptions): Promise<WritePosition> {
-  const position: WritePosition = { convoIds: [], frames: 0, messages: 0, size: 0, total: 0 }
+export async function startWriting(
+  me: Catbird,
+  { signal, files }: ExportOptions,
+  disappearing = false,
+): Promise<WritePosition> {
+  const position: WritePosition = { convoIds: [], disappearing, frames: 0, messages: 0, size: 0, total: 0 }
   if (files) position.filesLeft = { files: [], index: 0 }
   for (const { id } of me.conversations()) {
     signal?.throwIfAborted()
@@ -77,7 +83,7 @@ async function nextRecords(
   if (id === undefined) return { records: [{ kind: 'end' }], position: { ...from, ended: true } }
 
   const info = me.conversations().find(chat => chat.id === id)?.info
-  const { messages, cursor, closing } = info ? await readPages(me, id, from.cursor) : NO_PAGE
+  const { messages, cursor, closing } = info ? await readPages(me, id, from) : NO_PAGE
   const parts = split(messages)
   // A conversation without messages can still have a profile, and a last page can be empty.
   const isWorthAFrame = closing && (from.cursor !== undefined || (closing.profile && info?.accepted))
@@ -98,11 +104,11 @@ async function nextRecords(
 }
 
 /** Reads pages until they fill a frame. */
-async function readPages(me: Catbird, convoId: string, cursor?: string) {
+async function readPages(me: Catbird, convoId: string, { cursor, disappearing }: WritePosition) {
   const messages: Archived[] = []
   let page: ArchivedPage
   do {
-    page = await me.link.call('exportMessages', convoId, cursor)
+    page = await me.link.call('exportMessages', convoId, cursor, disappearing)
     messages.push(...page.messages)
     cursor = page.cursor
   } while (cursor !== undefined && messages.length < FRAME_MESSAGES && sizeOf(messages) < FRAME_BYTES)

@@ -202,8 +202,8 @@ export class Device implements Operations, Backend {
     await this.#people.prune()
   }
 
-  exportMessages(convoId: string, cursor?: string) {
-    return this.#timelines.export(convoId, cursor)
+  exportMessages(convoId: string, cursor?: string, disappearing?: boolean) {
+    return this.#timelines.export(convoId, cursor, disappearing)
   }
 
   async importMessages(conversation: ArchivedConversation, messages: Archived[]) {

@@ -16,14 +16,21 @@ function merged(ranges: readonly Covered[]): Covered[] {
   return all.slice(-MAX_RANGES)
 }
 
+const without = (ranges: Covered[], hole: Covered): Covered[] => [
+  ...before(ranges, hole.fromSeq),
+  ...ranges
+    .filter(range => range.toSeq > hole.toSeq)
+    .map(range => ({ ...range, fromSeq: Math.max(range.fromSeq, hole.toSeq + 1) })),
+]
+
 /**
- * Returns the parts of the log that the device has read without a gap, other than `leftOut`, or imported.
+ * Returns the parts of the log that the device has read without a gap or imported, other than `leftOut`.
  * `clearedTo` ends what it has erased.
  */
 export function coverageOf(snapshot: Snapshot, clearedTo?: number, leftOut: Covered[] = []): Covered[] {
   const { info, seq, anchor, holds, heard, imported = [] } = snapshot
   const holes = [...info.gaps, ...(heard?.waiting ?? []), ...leftOut].sort((a, b) => a.fromSeq - b.fromSeq)
-  const ranges = clearedTo === undefined ? [...imported] : []
+  const ranges = clearedTo === undefined ? leftOut.reduce(without, [...imported]) : []
   // Held messages can be anywhere, and so can the gaps that the list has dropped.
   if (holds.length > 0 || seq === 0) return ranges
   let fromSeq = Math.max((clearedTo ?? -1) + 1, info.gaps.length < MAX_GAPS ? 0 : (info.gaps[0]?.fromSeq ?? 0))

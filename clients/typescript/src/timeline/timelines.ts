@@ -167,9 +167,9 @@ export class Timelines {
     await this.follower.read(history, () => undefined)
   }
 
-  export(convoId: string, cursor?: string): Promise<ArchivedPage> {
+  export(convoId: string, cursor?: string, disappearing?: boolean): Promise<ArchivedPage> {
     const history = this.#history(convoId)
-    return this.follower.read(history, () => exportPage(history, cursor))
+    return this.follower.read(history, () => exportPage(history, cursor, disappearing))
   }
 
   async import(convoId: string, messages: Archived[]): Promise<void> {

@@ -1,7 +1,7 @@
 // Moves the messages of a conversation out of the store and into it, for archives.
 import { CatbirdError } from '../base/errors.js'
 import { withType } from '../content/legacy.js'
-import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import { hasExpired, idOf, meaningOf, sentAt } from '../content/meaning.js'
 import type { Covered } from '../model/types.js'
 import { coverageOf } from '../state/coverage.js'
 import { shownProfile } from '../state/profiles.js'
@@ -25,6 +25,8 @@ const archived = ({
   byAdmin,
   missedBy,
   stamped,
+  firstSent,
+  keptFor,
 }: Archived): Archived => ({
   ...{ seq, createdAt, sender, deviceId, data },
   ...(id !== undefined && { id }),
@@ -32,21 +34,24 @@ const archived = ({
   ...(byAdmin && { byAdmin }),
   ...(missedBy && { missedBy }),
   ...(stamped && { stamped }),
+  ...(firstSent !== undefined && { firstSent }),
+  ...(keptFor !== undefined && { keptFor }),
 })
 
-async function isLasting(history: History, item: Item): Promise<boolean> {
-  if (item.erased || !item.typed) return !item.erased && item.keptFor === undefined
+/** Makes a reference disappear with its message, which may be gone by the time of the import. */
+async function withLifetime(history: History, item: Item): Promise<Item> {
+  if (!item.typed) return item
   const { expiresAt, target } = meaningOf(item)
-  if (expiresAt !== undefined) return false
-  const row = target === undefined ? undefined : (await locate(history, target))?.row
-  return row?.kind !== 'message' || row.expiresAt === undefined
+  const row = target === undefined || expiresAt !== undefined ? undefined : (await locate(history, target))?.row
+  if (row?.kind !== 'message' || row.expiresAt === undefined) return item
+  return { ...item, keptFor: Math.max(1, Math.ceil((row.expiresAt - sentAt(item)) / 1000)) }
 }
 
 /**
  * The cursor holds the next page of imported messages, the next position, and the first and last seq of the messages
  * that were left out and have yet to disappear.
  */
-export async function exportPage(history: History, cursor = '0.0.0.0'): Promise<ArchivedPage> {
+export async function exportPage(history: History, cursor = '0.0.0.0', disappearing = false): Promise<ArchivedPage> {
   if (!/^\d{1,15}(\.\d{1,15}){3}$/.test(cursor))
     throw new CatbirdError('InvalidRequest', 'the cursor is not from an export')
   const { imports, cleared, position: end } = history.rows.progress
@@ -62,8 +67,10 @@ export async function exportPage(history: History, cursor = '0.0.0.0'): Promise<
     for (const item of items) {
       seen++
       bytes += item.data.length
-      if (await isLasting(history, item)) messages.push(archived(item))
-      else if (!item.erased) [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]
+      if (item.erased) continue
+      const message = archived(await withLifetime(history, item))
+      if (disappearing || meaningOf(message, 0).expiresAt === undefined) messages.push(message)
+      else [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]
     }
   }
   const total = imports.messages + end - start
@@ -100,7 +107,7 @@ export async function importPage(history: History, messages: Archived[], now: nu
   const pages: { items: Item[]; bytes: number }[] = []
   for (const [messageId, message] of byId) {
     const known = await rows.find(messageId)
-    if ((known && known.row.kind !== 'awaited') || (message.typed && hasExpired(meaningOf(message), now))) continue
+    if ((known && known.row.kind !== 'awaited') || hasExpired(meaningOf(message, 0), now)) continue
     let page = pages.at(-1)
     if (!page || page.items.length >= IMPORT_PAGE.messages || page.bytes + message.data.length > IMPORT_PAGE.bytes)
       pages.push((page = { items: [], bytes: 0 }))

@@ -88,6 +88,10 @@ export interface Archived {
   byAdmin?: true
   missedBy?: string[]
   stamped?: Stamped
+  /** For a repetition, the createdAt of the original in milliseconds. */
+  firstSent?: number
+  /** The seconds after which it disappears at the latest. */
+  keptFor?: number
 }
 
 export interface ArchivedPage {
@@ -187,8 +191,8 @@ export interface TimelineOperations {
   scan(scan: Scan): Promise<ScanStep>
   reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>
   clearHistory(convoId: string): Promise<void>
-  /** Returns a page of messages, oldest first, without erased and disappearing ones. */
-  exportMessages(convoId: string, cursor?: string): Promise<ArchivedPage>
+  /** Returns a page of messages, oldest first, without erased ones, and by default without disappearing ones. */
+  exportMessages(convoId: string, cursor?: string, disappearing?: boolean): Promise<ArchivedPage>
   /** Adds the messages that the device lacks. It creates a `removed` conversation if the device lacks that too. */
   importMessages(conversation: ArchivedConversation, messages: Archived[]): Promise<void>
 }
