@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { cluster, copyableStore, joined, open, pair, storedTexts, texts } from './support/clients.js'
+import { cluster, copyableStore, gapsOf, joined, open, pair, storedTexts, texts, until } from './support/clients.js'
 import { Network } from './support/network.js'
 import { messagesIn, recordsWith, showsMessages, when } from './support/timeline.js'
 
@@ -92,5 +92,35 @@ for (const deleter of ['the author', 'an admin']) {
     await showsMessages(bobChat, '(deleted)', 'sent', 'last')
     for (const side of [restored, carolChat]) await showsMessages(side, '(deleted)', 'last')
     assert.deepEqual([recordsWith(copy, 'regretted'), recordsWith(store, 'regretted')], [[], []])
+  })
+}
+
+for (const ending of ['was removed', 'has left']) {
+  test(`a restored store is not owed what was sent after its account ${ending}`, async t => {
+    const store = copyableStore()
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store })
+    await aliceChat.appoint(bob.did)
+    await bobChat.post('before')
+    await texts(aliceChat, 'before')
+    await alice.close()
+    const copy = store.copy()
+    const original = await open(t, alice.options)
+    const chat = original.conversation(id)
+    await chat.setPolicy({ profile: 'members' }) // The copy cannot process this commit.
+    await (ending === 'has left' ? chat.leave() : bobChat.remove(alice.did))
+    await until(original, 'change', () => chat.info.status === 'removed')
+    await until(bob, 'change', () => !bobChat.info.members.includes(alice.did))
+    await bobChat.post('meanwhile')
+    await bobChat.add(alice.did)
+    await until(original, 'change', () => chat.info.status === 'active')
+    await chat.accept()
+    await chat.updateKeys()
+    await original.close()
+
+    const restored = (await open(t, { ...alice.options, store: copy })).conversation(id)
+    await restored.updateKeys()
+    await bobChat.post('after')
+    await texts(restored, 'after')
+    assert.deepEqual(gapsOf(restored), [])
   })
 }

@@ -17,11 +17,15 @@ const REPORT_TAG = 8
 const SEALED_LINK = 9
 const SENT_AGAIN = 10
 const STAMPED = 11
+const JOINS = 12
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
 const LOSS_BYTES = 24
 const MAX_FIELD_BYTES = 255
+const SHORT_KEY_BYTES = 8
+const JOIN_BYTES = SHORT_KEY_BYTES + 4
+export const MAX_JOINS = Math.floor(MAX_FIELD_BYTES / JOIN_BYTES)
 
 /** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
@@ -33,6 +37,12 @@ export interface Loss {
   /** The createdAt of the last one, in milliseconds. */
   until: number
 }
+
+/** A device that was in the group in `epoch`, but not in the epoch before. */
+export type Join = { key: string; epoch: number }
+
+export const shortKey = ({ signatureKey }: { signatureKey: Uint8Array }) =>
+  toHex(signatureKey.subarray(0, SHORT_KEY_BYTES))
 
 export interface Header {
   isProposal: boolean
@@ -50,6 +60,8 @@ export interface Header {
   senderIndex?: number
   sealedProfile?: Uint8Array
   sealedLink?: Uint8Array
+  /** The devices that have joined since a message that the link names. */
+  joins?: Join[]
   /** The notice of a deletion, with its stamp. */
   stamped?: Uint8Array
   /** What the sender of a commit needs from other members. */
@@ -74,6 +86,9 @@ export const encodeSentAgain = () => Uint8Array.of(SENT_AGAIN, 0)
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
 export const encodeLink = (sealed: Uint8Array) => Uint8Array.of(SEALED_LINK, sealed.length, ...sealed)
+
+export const encodeJoins = (joins: Join[]) =>
+  encodePieces(JOINS, concat(joins.map(({ key, epoch }) => fromHex(key + epoch.toString(16).padStart(8, '0')))))
 
 export const encodeNotice = (stamped: Uint8Array) => encodePieces(STAMPED, stamped)
 
@@ -128,6 +143,12 @@ export function parseHeader(message: Uint8Array): Header | undefined {
   }
 }
 
+function parseJoins(value: Uint8Array): Join[] {
+  const reader = new Reader(value)
+  const length = Math.floor(value.length / JOIN_BYTES)
+  return Array.from({ length }, () => ({ key: toHex(reader.bytes(SHORT_KEY_BYTES)), epoch: reader.integer(4) }))
+}
+
 function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
   const pieces: Uint8Array[] = []
@@ -139,6 +160,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
     if (type === SEALED_LINK) fields.sealedLink ??= value
+    if (type === JOINS) fields.joins ??= parseJoins(value)
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === STAMPED) stamped.push(value)
     if (type === ASKS) fields.asks = value[0]

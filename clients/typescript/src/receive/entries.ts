@@ -24,7 +24,7 @@ import { isNeverPlain, leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
-import { noteSent } from '../state/trail.js'
+import { noteJoins, noteSent } from '../state/trail.js'
 import { isAuthentic } from '../state/typed.js'
 import type { Guard } from '../trust/guard.js'
 import type { Holds } from '../trust/holds.js'
@@ -114,6 +114,7 @@ export class Entries {
       patch.push(enterEpoch(state.current, group, mark), noteLeaves(state.current, group, context.signer.did), evidence)
       if (!before || pending.request.method === 'createConvo' || parseHeader(pending.message)?.isExternalCommit)
         patch.push(entered(state.current, group.epoch, pending.message))
+      else patch.push(noteJoins(state.current, group))
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
       if (pending.rotates) patch.push(afterRotation(state.current))
@@ -197,6 +198,7 @@ export class Entries {
       await this.#noteCommit(entry, header),
       await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
+      noteJoins(this.state.current, result.group),
       noteLeaves(this.state.current, result.group, this.context.signer.did),
     ]
   }

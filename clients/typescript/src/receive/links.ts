@@ -1,14 +1,14 @@
 import { equal } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
 import type { Leaf } from '../mls/engine.js'
-import type { Header } from '../mls/header.js'
+import { shortKey, type Header } from '../mls/header.js'
 import { openLink, shortId } from '../protection/link.js'
 import { noteHeard } from '../state/heard.js'
 import type { Patch } from '../state/patch.js'
 import type { Mark } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import { skipNumbers } from '../state/trail.js'
+import { precedes, skipNumbers } from '../state/trail.js'
 
 /** Returns the patch for the link of a message that the device has just decrypted, in its current epoch. */
 export async function followLink(
@@ -24,6 +24,8 @@ export async function followLink(
   const link = await openLink(group, header.sealedLink)
   if (!link) return []
   if (equal(from.signatureKey, signer.signatureKey)) return skipNumbers(state.current, link.number + 1)
+  const join = header.joins?.findLast(({ key }) => key === shortKey(signer))
+  if (join) link.earlier = link.earlier.filter(sent => !precedes(sent, join))
   const isRepetition = header.firstSent !== undefined
   const { kind, target = '' } = meaningOf({ data, createdAt, typed: header.reportTag && true }, 0)
   const edited = kind === 'edit' ? shortId(target) : undefined

@@ -9,6 +9,7 @@ import { reportTag } from '../content/mimi.js'
 import { uploadsIn } from '../files/ref.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
 import {
+  encodeJoins,
   encodeLink,
   encodeLoss,
   encodeMessageId,
@@ -40,7 +41,7 @@ import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { expiryOnServer } from '../state/timers.js'
-import { linkFor } from '../state/trail.js'
+import { joinsFor, linkFor } from '../state/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
@@ -383,6 +384,7 @@ export class Requests {
         again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
         encodeProtection({ confirms: this.parts.guard.confirms }),
         link ? encodeLink(await sealLink(group, link)) : [],
+        link ? encodeJoins(joinsFor(this.state.current, link)) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
         stamped ? encodeNotice(encodeStamped(stamped)) : [],
       ]),

@@ -1,14 +1,14 @@
 // Finds the messages that the server has withheld: a later one names them, and nothing else explains their absence.
 // Only what members have signed decides that. Tombstones and the status of the conversation only delay the report.
-import { toHex } from '../base/bytes.js'
 import { MAX_EDITS } from '../content/fold.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { replacesLeaf } from '../mls/external.js'
+import { shortKey } from '../mls/header.js'
 import type { Earlier, Link } from '../protection/link.js'
 import { gapId } from './gaps.js'
 import { patchMessages, patchTrails, type Patch } from './patch.js'
 import type { Snapshot } from './snapshot.js'
-import { hasDisappeared, isDeleted, skipNumbers } from './trail.js'
+import { hasDisappeared, isDeleted, resumeTrail } from './trail.js'
 
 const MAX_SENDERS = 200
 const MAX_RANGES = 8
@@ -83,7 +83,7 @@ function including(ranges: Range[], numbers: number[]): Range[] {
 export function entered(before: Snapshot, epoch: number, commit?: Uint8Array): Patch {
   const stayed = commit && replacesLeaf(commit) ? before.heard : undefined
   const heard = { senders: [], waiting: [], ...stayed, since: Math.min(epoch, stayed?.since ?? epoch) }
-  return [patchTrails({ heard }), skipNumbers(before, Date.now())]
+  return [patchTrails({ heard }), resumeTrail(before)]
 }
 
 /** The device has processed the commit that removes it, and is owed nothing until it enters again. */
@@ -93,7 +93,7 @@ export const forgetSenders = () => patchTrails({ heard: undefined })
 export function noteHeard(before: Snapshot, arrival: Arrival, now: number): Patch {
   const { from, link, seq, epoch, isRepetition, edited } = arrival
   const { since, senders, waiting } = before.heard ?? { since: epoch + 1, senders: [], waiting: [] }
-  const key = toHex(from.signatureKey.subarray(0, 8))
+  const key = shortKey(from)
   const last = senders.find(sender => sender.key === key)
   const { first = isRepetition ? undefined : link.number, known = [], seq: lastSeq = 0 } = last ?? {}
   const isOwed = (sent: Earlier) => sent.number > (first ?? Infinity) || sent.epoch >= Math.max(since, 1)

@@ -1,5 +1,7 @@
 // The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
 import { idOf, meaningOf } from '../content/meaning.js'
+import type { Group } from '../mls/engine.js'
+import { MAX_JOINS, shortKey, type Join } from '../mls/header.js'
 import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/link.js'
 import { patchTrails, type Patch } from './patch.js'
 import type { Item, Queued, Snapshot } from './snapshot.js'
@@ -24,6 +26,8 @@ export interface Trail {
   attempt?: { key: string; number: number; epoch: number }
   /** The messages that the server has stored, oldest first, with the keys of their changes. */
   stored: readonly (Earlier & { key: string })[]
+  /** The latest devices that this one has seen joining since it has entered the group itself. */
+  joins?: readonly Join[]
 }
 
 /** `by` is missing if an admin has sent the deletion. */
@@ -122,3 +126,22 @@ export const skipNumbers = (before: Snapshot, next: number) =>
 /** A restore has lost epochs. Their numbers are used again, and no longer say who could read a message. */
 export const forgetEpochs = (before: Snapshot) =>
   withTrail(before, { stored: trailOf(before).stored.map(sent => ({ ...sent, epoch: 0 })) })
+
+/** Returns the patch for a commit that continues the device's group. */
+export function noteJoins(before: Snapshot, { peers, epoch }: Group): Patch {
+  const { group, trail } = before
+  if (!group || !trail?.stored.length) return []
+  const known = new Set(group.peers.map(shortKey))
+  const added = peers.map(shortKey).flatMap(key => (known.has(key) ? [] : [{ key, epoch }]))
+  return added.length > 0 ? withTrail(before, { joins: [...(trail.joins ?? []), ...added].slice(-MAX_JOINS) }) : []
+}
+
+export const precedes = (sent: Earlier, join: Join) => sent.epoch > 0 && sent.epoch < join.epoch
+
+/** A device whose store is restored from a copy has no other proof that it was out of the group. */
+export const joinsFor = ({ trail }: Snapshot, { earlier }: Link) =>
+  trail?.joins?.filter(join => earlier.some(sent => precedes(sent, join))) ?? []
+
+/** Like skipNumbers, for a device that enters the group. Its earlier group may have been lost, or made up. */
+export const resumeTrail = (before: Snapshot) =>
+  withTrail(before, { next: Math.max(trailOf(before).next, Date.now()), joins: undefined })
