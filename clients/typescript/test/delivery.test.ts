@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { backUp } from './support/backups.js'
+import { backUp, transfer } from './support/backups.js'
 import {
   cluster,
   copyableStore,
@@ -251,4 +251,64 @@ test('messages that release 0.3 has stored are offered again after the upgrade',
   await offers(alice, alice.conversation(before.id), 2)
   await alice.conversation(before.id).sendAgain()
   await showsMessages(chat, 'one', 'two')
+})
+
+test('an edit that nobody can read has no tick, and is sent again with its message', async t => {
+  const { alice, bob, aliceChat, id } = await directPair(t)
+  const question = messagesIn(await aliceChat.timeline())[0]?.id ?? ''
+  await bob.signOut()
+  await until(alice, 'change', () => aliceChat.info.unreachable)
+  await aliceChat.edit(question, 'better question')
+  assert.deepEqual((await aliceChat.entry(question))?.missedBy, [bob.did])
+  const { chat } = await signIn(t, bob, id)
+  await offers(alice, aliceChat, 1)
+  await aliceChat.sendAgain()
+  await showsMessages(chat, 'better question (edited)')
+  assert.equal((await aliceChat.entry(question))?.missedBy, undefined)
+  await offers(alice, aliceChat)
+})
+
+for (const returns of ['before the export', 'before the import', 'after the import']) {
+  test(`the offer moves to the sender's new phone, if the other account returns ${returns}`, async t => {
+    const { alice, bob, aliceChat, id } = await directPair(t)
+    await bob.signOut()
+    await until(alice, 'change', () => aliceChat.info.unreachable)
+    const first = await aliceChat.post('frist')
+    await aliceChat.edit(first, 'first')
+    await aliceChat.send('raw')
+    let back = returns === 'before the export' ? await signIn(t, bob, id) : undefined
+    if (back) await offers(alice, aliceChat, 2)
+    const restore = await backUp(alice)
+    if (returns === 'before the import') back = await signIn(t, bob, id)
+    const { client, chat } = await signIn(t, alice, id)
+    await alice.close()
+    await restore(client)
+    back ??= await signIn(t, bob, id)
+    await offers(client, chat, 2)
+    await chat.sendAgain()
+    await showsMessages(back.chat, 'first (edited)', 'raw')
+    await restore(client)
+    assert.equal((await chat.entry(first))?.missedBy, undefined)
+    await offers(client, chat)
+
+    await chat.delete(first)
+    await showsMessages(back.chat, '(deleted)', 'raw')
+    type Log = { deleted: unknown[] }
+    const log = await cluster.call<Log>(bob.did, 'getMessages', { convoId: id, sinceSeq: 0, deleted: true })
+    assert.equal(log.deleted.length, 4, 'the server deletes both copies of both versions')
+  })
+}
+
+test('a new phone makes no offer by itself, and ends its offer once the old one has sent the messages', async t => {
+  const { alice, bob, aliceChat, id } = await directPair(t)
+  await bob.close()
+  const unanswered = await aliceChat.post('unanswered')
+  const { client, chat } = await signIn(t, alice, id)
+  await transfer(alice, client)
+  assert(await chat.entry(unanswered))
+  assert.equal(chat.info.toSendAgain, undefined)
+  await signIn(t, bob, id)
+  await Promise.all([offers(client, chat, 1), offers(alice, aliceChat, 1)])
+  await aliceChat.sendAgain()
+  await offers(client, chat)
 })

@@ -3,11 +3,11 @@ import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, Deferred, Task } from '../base/async.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
-import type { ArchivedConversation, Covered, Unconfirmed } from '../model/types.js'
+import type { ArchivedConversation, ArchivedOffer, Covered, Unconfirmed } from '../model/types.js'
 import { encodeProfile, withHash } from '../protection/profile.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import { noteImported } from '../state/coverage.js'
-import { forgetLacked } from '../state/delivery.js'
+import { forgetLacked, importOffer } from '../state/delivery.js'
 import { importStamps, noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
@@ -229,6 +229,15 @@ export class Actor {
   /** Keeps the stamps of an archive's deletions, to pass them on after a restore. */
   keepStamps(messages: Archived[]): Promise<void> {
     return this.#ensure(current => importStamps(current, messages))
+  }
+
+  /** Takes over what the exporting device would offer to send again. */
+  async importOffer(offer: ArchivedOffer): Promise<void> {
+    const { delivery, info } = this.state.current
+    const position = (delivery?.unanswered ?? info.messageCount) - 1
+    const last = position < 0 ? undefined : await this.state.readMessage(position)
+    const isAnswered = last !== undefined && Date.parse(last.createdAt) > offer.asOf
+    await this.#ensure(current => importOffer(current, offer, isAnswered))
   }
 
   skipSendAgain(): Promise<void> {

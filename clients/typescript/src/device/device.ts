@@ -214,6 +214,7 @@ export class Device implements Operations, Backend {
     await this.#timelines.import(conversation.id, messages)
     const actor = this.#actors.get(conversation.id)
     await actor.keepStamps(messages)
+    if (conversation.offer) await actor.importOffer(conversation.offer)
     await actor.noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
     for (const heir of this.#timelines.withSuccessors(conversation.id).map(id => this.#actors.get(id))) {
       if (heir !== actor) await heir.adoptProfileOf(actor)

@@ -316,6 +316,19 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   covers?: Covered[]
   /** What it lacks, and why. */
   gaps?: Omit<Gap, 'position'>[]
+  offer?: ArchivedOffer
+}
+
+/** The account's messages and edits that the other account of a direct conversation may lack, by their ids. */
+export interface ArchivedOffer {
+  /** Those since the other account's last message. */
+  unanswered: string[]
+  /** Those that were unanswered when a new device of that account joined. */
+  lacked: string[]
+  /** The starts of the signature keys that the other account had in the group. */
+  devices?: string[]
+  /** The time of the last entry that the exporting device had read. */
+  asOf: number
 }
 
 /** A setting of the timer for disappearing messages. That with the highest `order` wins. */

@@ -122,7 +122,8 @@ export class Entries {
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
     // sendAgain() stays in the outbox for its next message.
-    if (pending.position !== undefined) return state.update(patch, await state.noteSentAgain(pending.position))
+    if (pending.position !== undefined)
+      return state.update(patch, await state.noteSentAgain(pending.position, pending.offset))
     const change = this.outbox.find(pending.completes)
     await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }

@@ -1,14 +1,16 @@
 // Chooses the messages that sendAgain() sends, one at a time.
-import { hasExpired, meaningOf } from '../content/meaning.js'
-import { lackedIn } from '../state/delivery.js'
+import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import { lackedIn, positionsIn } from '../state/delivery.js'
+import { offeredIn } from '../state/offered.js'
 import type { Item } from '../state/snapshot.js'
-import type { State } from '../state/state.js'
+import type { Location, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 
-/** Reports whether a stored message is one of the account's that still has something to show. */
-export function isWorthSending(state: State, item: Item, position: number, self: string): boolean {
+/** Reports whether a message is one of the account's that still has something to show. */
+export function isWorthSending(state: State, item: Item, self: string): boolean {
   const meaning = meaningOf(item, 0)
-  const isDoomed = state.current.outbox.some(c => c.kind === 'send' && c.typed?.erases?.includes(position))
+  const subject = meaning.target ?? idOf(item, state.id)
+  const isDoomed = state.current.outbox.some(c => c.kind === 'send' && c.typed?.deletes === subject)
   const isOwn = item.sender === self && item.id !== undefined
   const isGone = item.erased !== undefined || isDoomed || hasExpired(meaning, state.now())
   return isOwn && !isGone && (meaning.kind === 'message' || meaning.kind === 'edit')
@@ -20,15 +22,17 @@ async function isDeletedAtServer({ api }: TaskContext, convoId: string, { seq, c
   return page.deleted?.some(entry => entry.seq === seq && entry.createdAt === createdAt) === true
 }
 
-/** Returns the position of the next message before `end` that the other account lacks. */
-export async function nextToSendAgain(context: TaskContext, state: State, end: number): Promise<number | undefined> {
-  await context.wait(async () => state.watcher?.caughtUp()) // The log may have had a deletion.
-  for (const [start, stop] of lackedIn(state.current)) {
-    for (let position = start; position < Math.min(stop, end); position++) {
-      const item = await state.readMessage(position)
-      if (!isWorthSending(state, item, position, context.signer.did)) continue
-      if (!(await isDeletedAtServer(context, state.id, item))) return position
-    }
+/** Returns the next message that the other account lacks: an imported one, or else one before the position `end`. */
+export async function nextToSendAgain(context: TaskContext, state: State, end: number): Promise<Location | undefined> {
+  // This also applies the deletions that the log has had.
+  const named = (await context.wait(async () => state.watcher?.findOwn(offeredIn(state.current).lacked))) ?? []
+  const all: Location[] = [...named, ...positionsIn(lackedIn(state.current)).map(position => ({ position }))]
+  const imported = all.filter(({ offset }) => offset !== undefined)
+  const stored = all.filter(({ position, offset }) => offset === undefined && position < end)
+  for (const location of [...imported, ...stored.sort((a, b) => a.position - b.position)]) {
+    const item = await state.readAt(location)
+    if (!item || !isWorthSending(state, item, context.signer.did)) continue
+    if (!(await isDeletedAtServer(context, state.id, item))) return location
   }
   return undefined
 }

@@ -38,7 +38,7 @@ import { lacksProfile, profileHashIn } from '../state/profiles.js'
 import { isRotationDue } from '../state/rotation.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
-import type { State } from '../state/state.js'
+import type { Location, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { expiryOnServer } from '../state/timers.js'
 import { joinsFor, linkFor } from '../state/trail.js'
@@ -338,16 +338,16 @@ export class Requests {
   /** Prepares the next message, or finishes the change. Devices that have the message recognize it by its id. */
   async #sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
     const { context, state } = this
-    const position = await nextToSendAgain(context, state, change.end)
-    if (position === undefined) {
+    const location = await nextToSendAgain(context, state, change.end)
+    if (!location) {
       await this.parts.outbox.finish(change, settleLacked(state.current, change.end))
       return
     }
     if (!group.peers.some(leaf => leaf.did === state.current.info.directWith))
       throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
-    const item = await state.readMessage(position)
+    const item = await state.readAt(location)
     // A request may have run in the meantime.
-    if (!isWorthSending(state, item, position, context.signer.did) || this.parts.guard.objection('message')) return
+    if (!item || !isWorthSending(state, item, context.signer.did) || this.parts.guard.objection('message')) return
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
@@ -356,7 +356,7 @@ export class Requests {
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
     const sending = item.typed && { attachments, silent: kind === 'edit', expiresIn }
     await this.#encrypt(group, change, item.data, sending, expiresIn, {
-      position,
+      ...location,
       header: concat([id, encodeSentAgain()]),
     })
   }
@@ -367,7 +367,7 @@ export class Requests {
     data: Uint8Array,
     sending?: Sending,
     expiresIn?: number,
-    again?: { position: number; header: Uint8Array },
+    again?: Location & { header: Uint8Array },
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
     const { stamps } = this.parts
@@ -394,7 +394,7 @@ export class Requests {
     const missed = this.parts.roster.leafless(group)
     const partly = minus(accountsOf(this.parts.roster.absent(group)), [this.context.signer.did, ...missed])
     const pending: Pending = {
-      ...{ request, message, completes: key, position: again?.position },
+      ...{ request, message, completes: key, position: again?.position, offset: again?.offset },
       ...(missed.length > 0 && { missedBy: missed }),
       ...(partly.length > 0 && { partlyMissedBy: partly }),
     }

@@ -16,7 +16,7 @@ import * as membership from '../state/membership.js'
 import type { Outbox } from '../state/outbox.js'
 import * as queue from '../state/queue.js'
 import type { Mark, Pending } from '../state/snapshot.js'
-import type { State } from '../state/state.js'
+import type { Location, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone } from '../state/tombstones.js'
 import { ensureEvicted } from './evictions.js'
@@ -97,7 +97,7 @@ export class Submitter {
     }
   }
 
-  async #send({ request, message, completes, position }: Pending): Promise<Outcome> {
+  async #send({ request, message, completes, position, offset }: Pending): Promise<Outcome> {
     const { api, signer } = this.context
     if (request.method !== 'send' && request.method !== 'sendMessage') {
       await ensureEvicted(this.context, this.state.id, this.outbox.find(completes))
@@ -109,15 +109,16 @@ export class Submitter {
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const sending = request.method === 'send' ? request.sending : undefined
     const change = this.outbox.find(completes)
+    const again = position === undefined ? undefined : { position, offset }
     const { seq, receivedAt: createdAt } = await (sending
-      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change.position : position)
+      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change : again)
       : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }
   }
 
-  /** `repeated` is the position of a message that is sent again. */
-  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: number) {
+  /** `repeated` is a message that is sent again. */
+  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: Location) {
     const { api } = this.context
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
     // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
@@ -135,7 +136,8 @@ export class Submitter {
       return await send(has('attachments') ? attachments : [])
     } catch (error) {
       if (!hasCode(error, 'UploadNotFound') || repeated === undefined) throw error
-      const files = uploadsIn(meaningOf(await this.state.readMessage(repeated), 0).files, this.state.id)
+      const item = await this.state.readAt(repeated)
+      const files = item ? uploadsIn(meaningOf(item, 0).files, this.state.id) : []
       return send(await this.context.wait(({ uploader }) => uploader.renew(files)))
     }
   }

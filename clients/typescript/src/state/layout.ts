@@ -38,6 +38,7 @@ const LARGE = [
   'unlisted',
   'observed',
   'profile',
+  'offered',
 ] as const
 const GROUP = 'g.'
 const CHANGE = 'c.'

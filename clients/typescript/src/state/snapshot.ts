@@ -12,6 +12,7 @@ import type { RosterLog } from '../protection/rosterlog.js'
 import type { Heard, Hole } from './heard.js'
 import type { Rename } from './renames.js'
 import type { Missed, Stamp } from './missed.js'
+import type { Offered } from './offered.js'
 import type { Timer } from './timers.js'
 import type { Deletion, Trail } from './trail.js'
 
@@ -63,8 +64,9 @@ export interface Pending {
   /** For a message, the members who cannot read it. */
   missedBy?: string[]
   partlyMissedBy?: string[]
-  /** For sendAgain(), the position of the message. */
+  /** For sendAgain(), the position of the message, or the page and the offset of an imported one. */
   position?: number
+  offset?: number
 }
 
 /** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
@@ -291,6 +293,7 @@ export interface Messages {
   /** The parts of the log that archives have filled. */
   imported?: readonly Covered[]
   delivery?: Delivery
+  offered?: Offered
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */

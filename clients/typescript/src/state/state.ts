@@ -1,5 +1,6 @@
 import type { Context } from '../account/context.js'
 import { CatbirdError } from '../base/errors.js'
+import type { Source } from '../content/fold.js'
 import { withType } from '../content/legacy.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Group } from '../mls/engine.js'
@@ -15,6 +16,7 @@ import { decodeGroup, fromParts, toParts, WHOLE_GROUP } from './layout.js'
 import { Mailbox } from './mailbox.js'
 import { Messages } from './messages.js'
 import { formerAdminsAfter, missedAfter, noteStamped } from './missed.js'
+import { lackedExcept } from './offered.js'
 import { fieldsOf, patchMessages, type Fields, type Patch } from './patch.js'
 import { shownProfile } from './profiles.js'
 import { readRemnant, revive, type Remnant } from './remnant.js'
@@ -36,6 +38,9 @@ export type Deletable = {
   earlierAdmins?: string[]
 }
 
+/** Where a stored or an imported message is. */
+export type Location = Pick<Source, 'position' | 'offset'>
+
 /** Follows what a State writes. */
 export interface Watcher {
   /** A message is about to be written. It counts only once a snapshot includes it. */
@@ -45,6 +50,11 @@ export interface Watcher {
   caughtUp(): Promise<void>
   /** Looks for these ids in the conversation and its predecessors. */
   findDeletable(ids: string[]): Promise<(Deletable | undefined)[]>
+  /** Finds those of the account's messages that may be sent again, oldest first. */
+  findOwn(ids: string[]): Promise<Location[]>
+  readImported(location: Location): Promise<Item | undefined>
+  /** Removes the `missedBy` of an imported message, and returns its id. */
+  noteDelivered(location: Location): Promise<string | undefined>
   has(id: string): Promise<boolean>
   /** It also knows the sender of a message that is erased. */
   senderOf(id: string): Promise<string | undefined>
@@ -251,6 +261,12 @@ export class State {
     return this.#withType(await this.#messages.read(position))
   }
 
+  /** Only a step can call it. An imported message is gone once the history is cleared. */
+  async readAt(location: Location): Promise<Item | undefined> {
+    if (location.offset === undefined) return this.readMessage(location.position)
+    return this.watcher && this.mailbox.wait(this.watcher.readImported(location))
+  }
+
   /** Release 0.2 has only plain groups, whose creator can delete the messages of others. */
   #withType(stored: Item): Item {
     const item = withType(stored, this.id)
@@ -269,11 +285,15 @@ export class State {
   }
 
   /** Notes that the other account of a direct conversation has got a message after all. The caller stores the patch. */
-  async noteSentAgain(position: number): Promise<Patch> {
+  async noteSentAgain(position: number, offset?: number): Promise<Patch> {
     this.mailbox.checkWriter()
+    if (offset !== undefined) {
+      const id = this.watcher && (await this.mailbox.wait(this.watcher.noteDelivered({ position, offset })))
+      return settleLacked(this.current, 0, lackedExcept(this.current, id ?? ''))
+    }
     const { missedBy, partlyMissedBy, ...message } = await this.readMessage(position)
     if (missedBy ?? partlyMissedBy) await this.#messages.replace(position, message)
-    return settleLacked(this.current, position + 1)
+    return settleLacked(this.current, position + 1, lackedExcept(this.current, idOf(message, this.id)))
   }
 
   #erased(message: Item, erased: Item['erased']): Item {

@@ -8,7 +8,7 @@ import { meaningOf } from '../content/meaning.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
-import type { Attachment } from '../model/types.js'
+import type { Attachment, LogEntry } from '../model/types.js'
 import { deleteIfAllowed } from '../receive/erasures.js'
 import { idsOfCopies } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'
@@ -24,13 +24,16 @@ export const notFound = (id: string) => new CatbirdError('MessageNotFound', `thi
 const entryOf = (owner: History, { convoId = owner.id, seq, at }: Source) => ({ convoId, seq, createdAt: at })
 
 /** Says where the server has these versions of a message of `owner`, for a deletion in `history`. */
-function entriesOf(history: History, owner: History, sources: Source[]) {
+async function entriesOf(history: History, owner: History, sources: Source[]) {
   const sent = sources.filter(source => source.queued === undefined)
   const here = sent.filter(source => owner.holderOf(source) === history && source.offset === undefined)
-  return {
-    erases: here.map(source => source.position),
-    erasesElsewhere: sent.filter(source => !here.includes(source)).map(source => entryOf(owner, source)),
+  const erasesElsewhere: LogEntry[] = []
+  for (const source of sent.filter(source => !here.includes(source))) {
+    const entry = entryOf(owner, source)
+    const marks = (await owner.holderOf(source)?.contents.marksOf(source)) ?? [entry]
+    erasesElsewhere.push(...marks.map(mark => ({ ...entry, ...mark })))
   }
+  return { erases: here.map(source => source.position), erasesElsewhere }
 }
 
 const idsIfSent = ({ did, id }: History, change: Outgoing) =>
@@ -62,8 +65,8 @@ export async function plan(
     (row.reactions ?? []).filter(
       other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
     )
-  const deletion = (replaces: string, sources: Source[], inReplyTo?: string) =>
-    composeDeletion(author, { replaces, inReplyTo }, entriesOf(history, owner, sources))
+  const deletion = async (replaces: string, sources: Source[], inReplyTo?: string) =>
+    composeDeletion(author, { replaces, inReplyTo }, await entriesOf(history, owner, sources))
 
   switch (action.kind) {
     case 'edit': {
@@ -83,7 +86,7 @@ export async function plan(
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
         throw notAllowed('only the author or an admin can delete a message')
       const others = change ? idsIfSent(owner, change).filter(id => id !== row.id) : await otherIds(owner, row)
-      return [deletion(row.id, versionsOf(row)), ...others.map(id => deletion(id, []))]
+      return Promise.all([deletion(row.id, versionsOf(row)), ...others.map(id => deletion(id, []))])
     }
     case 'react': {
       if (reactionsWith(action.emoji).length > 0) return []
@@ -91,7 +94,7 @@ export async function plan(
       return [compose(author, { inReplyTo: row.id, part }, { silent: true, expiresIn })]
     }
     case 'unreact':
-      return reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id))
+      return Promise.all(reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id)))
     default:
       return []
   }

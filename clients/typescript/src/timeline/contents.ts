@@ -1,7 +1,9 @@
 import type { Source } from '../content/fold.js'
 import { withType } from '../content/legacy.js'
-import type { Item } from '../state/snapshot.js'
-import type { StateView } from '../state/state.js'
+import { idOf } from '../content/meaning.js'
+import { marksOf } from '../receive/erasures.js'
+import type { Item, Mark } from '../state/snapshot.js'
+import type { Location, StateView } from '../state/state.js'
 import type { Records } from '../store/store.js'
 
 export type Erasure = NonNullable<Item['erased']>
@@ -20,12 +22,26 @@ export class Contents {
     return offset === undefined ? this.state.readMessage(position) : (await this.imported(position))[offset]
   }
 
+  /** Returns the entries of the log that have the message or a repetition of it. */
+  async marksOf(location: Location): Promise<Mark[] | undefined> {
+    const item = await this.read(location)
+    return item && marksOf(this.records, this.state.id, item)
+  }
+
   async erase({ position, offset }: Source, why: Erasure): Promise<void> {
     if (offset === undefined) return this.state.eraseMessage(position, why)
     const items = await this.imported(position)
     const item = items[offset]
     if (!item || item.erased) return
     await this.writeImported(position, items.with(offset, { ...item, data: new Uint8Array(), erased: why }))
+  }
+
+  /** Removes the `missedBy` of an imported message, and returns its id. */
+  async noteDelivered({ position, offset = 0 }: Location): Promise<string | undefined> {
+    const items = await this.imported(position)
+    const item = items[offset]
+    if (item?.missedBy) await this.writeImported(position, items.with(offset, { ...item, missedBy: undefined }))
+    return item && idOf(item, this.state.id)
   }
 
   imported(page: number): Promise<Item[]> {

@@ -3,7 +3,7 @@ import { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
-import { countToSendAgain } from './lacked.js'
+import { countToSendAgain, ownNamed } from './lacked.js'
 import { findDeletable, locate } from './indexer.js'
 import { Cache } from './rows.js'
 import { lastMessageOf } from './view.js'
@@ -44,6 +44,9 @@ export class Follower {
     state.watcher = {
       caughtUp: () => this.read(history, () => undefined, 1),
       findDeletable: ids => this.read(history, () => findDeletable(history, ids)),
+      findOwn: ids => this.read(history, async () => (await ownNamed(history, ids)).map(row => row.source), 1),
+      readImported: location => this.read(history, () => history.contents.read(location), 1),
+      noteDelivered: location => this.read(history, () => history.contents.noteDelivered(location), 1),
       has: id => this.read(history, async () => (await locate(history, id)) !== undefined),
       senderOf: async id => {
         const { row } = (await this.read(history, () => locate(history, id))) ?? {}

@@ -191,6 +191,7 @@ export class History {
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
       snapshot.delivery !== before.delivery ||
+      snapshot.offered !== before.offered ||
       (info.direct && info.replaces !== undefined && snapshot.group?.epoch !== before.group?.epoch) ||
       (['messageCount', 'gaps', 'replaces', 'replacedBy', 'unreachable', 'status'] as const).some(
         name => info[name] !== before.info[name],

@@ -8,6 +8,7 @@ import { shownProfile } from '../state/profiles.js'
 import type { Item } from '../state/snapshot.js'
 import type { History } from './history.js'
 import { locate } from './indexer.js'
+import { exportOffer } from './lacked.js'
 import type { Archived, ArchivedPage } from './types.js'
 
 const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
@@ -80,7 +81,7 @@ export async function exportPage(history: History, cursor = '0.0.0.0', disappear
   const profile = shownProfile(state.current, did)
   const gaps = cleared ? snapshot.info.gaps.filter(gap => gap.position > start) : snapshot.info.gaps
   const covers = coverageOf(snapshot, clearedTo, toSeq > 0 ? [{ fromSeq, toSeq }] : [])
-  const closing = { covers, gaps, ...(profile?.hash && { profile: profile.bytes }) }
+  const closing = { covers, gaps, offer: await exportOffer(history), ...(profile?.hash && { profile: profile.bytes }) }
   return { messages, total, closing }
 }
 

@@ -101,7 +101,7 @@ export interface ArchivedPage {
   /** An upper bound for the number of messages in all pages. */
   total: number
   /** On the last page, what an archive says about the conversation after its messages. */
-  closing?: Pick<ArchivedConversation, 'profile' | 'covers' | 'gaps'>
+  closing?: Pick<ArchivedConversation, 'profile' | 'covers' | 'gaps' | 'offer'>
 }
 
 /** The place of a row. It is void once the history has been cleared, which starts a new generation. */

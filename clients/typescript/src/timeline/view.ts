@@ -109,7 +109,7 @@ export class View {
   async entryOf(message: Message): Promise<MessageEntry> {
     const { owner, row, change } = message
     const { kind, text, files, forwarded, custom } = await this.contentOf(message)
-    const sent = row.sender === owner.did && !change && !row.erased && (await owner.contents.read(row.source))
+    const sent = row.sender === owner.did && !change && !row.erased && (await missesOf(message))
     const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
@@ -123,8 +123,7 @@ export class View {
       own: row.sender === owner.did,
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
-      ...(sent && sent.missedBy && { missedBy: [...sent.missedBy] }),
-      ...(sent && sent.partlyMissedBy && { partlyMissedBy: [...sent.partlyMissedBy] }),
+      ...sent,
       text,
       files,
       ...(custom && { custom }),
@@ -182,6 +181,7 @@ export class View {
       content(quoted?.row),
       reactions,
       row.readBy?.length,
+      row.copies?.length,
       change?.key,
       change?.error,
       row.sender === owner.did && owner.state.current.delivery?.sentAgain,
@@ -228,6 +228,17 @@ export class View {
   #walk(start: Place, step: 1 | -1) {
     return walk(this.#chain, start, step)
   }
+}
+
+/** Returns who cannot read a message as it is now. That takes both its first version and its latest one. */
+async function missesOf({ owner, row }: Message): Promise<Pick<MessageEntry, 'missedBy' | 'partlyMissedBy'>> {
+  const edit = row.edits?.findLast(source => source.queued === undefined)
+  const first = await owner.contents.read(row.copies?.at(-1) ?? row.source)
+  const versions = [first, edit && (await owner.holderOf(edit)?.contents.read(edit))]
+  const all = (field: 'missedBy' | 'partlyMissedBy') => [...new Set(versions.flatMap(item => item?.[field] ?? []))]
+  const missedBy = all('missedBy')
+  const partlyMissedBy = all('partlyMissedBy').filter(did => !missedBy.includes(did))
+  return { ...(missedBy.length > 0 && { missedBy }), ...(partlyMissedBy.length > 0 && { partlyMissedBy }) }
 }
 
 /** Yields the rows that are shown, across imports and predecessors. */
