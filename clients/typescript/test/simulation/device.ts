@@ -173,7 +173,9 @@ export class Device {
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
     // Release 0.2 stops until its update if a restore has lost its registration.
     const mayStop = this.retired || (this.release === '0.2' && this.world.wasRestored)
-    message.outcome = outcome === 'DeviceRemoved' && mayStop ? 'abandoned' : outcome
+    // It also does not wait for a PDS that is down.
+    const givesUp = this.release === '0.2' && outcome === 'IdentityUnavailable'
+    message.outcome = givesUp || (outcome === 'DeviceRemoved' && mayStop) ? 'abandoned' : outcome
     message.to = this.world.ledger.now()
     const isBack = (account: Account) =>
       devices.some(device => device.account === account && (!device.retired || device.installedAt > message.from))
