@@ -176,6 +176,16 @@ describe('a dropped message is a gap', () => {
     assert.deepEqual([alice.errors, bob.errors], [[], []])
   })
 
+  test('if another device has joined since', async t => {
+    const { liar, alice, aliceChat, latest, read } = await away(t)
+    await aliceChat.send('dropped')
+    const seq = await latest()
+    await aliceChat.add((await liar.open(t)).did)
+    await aliceChat.send('later')
+    const { back, chat } = await read(outsidePeriods(seq))
+    await assertWithheld(back, chat, alice.did)
+  })
+
   test('if it is an edit, or has yet to disappear', async t => {
     for (const kind of ['edit', 'disappearing']) {
       const { alice, aliceChat, latest, read } = await away(t)
