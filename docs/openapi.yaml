@@ -3049,6 +3049,10 @@ paths:
                 sender:
                   description: 'With stamp: the DID for which you pass on a deletion that the server has lost.'
                   type: string
+                sentAt:
+                  description: 'For a deletion: the createdAt of the deleted message. Members who have left since then get the notice too.'
+                  format: date-time
+                  type: string
                 stamp:
                   description: The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none.
                   oneOf:
@@ -4826,7 +4830,7 @@ components:
                 - $type
                 - convoId
               type: object
-            - description: You changed your preferences for a conversation, such as `muted`. Call getConvos. Sent with `preferences=true`.
+            - description: You changed your preferences for a conversation, such as `muted`, or blocked the other account of a direct one. Call getConvos or getBlocks. Sent with `preferences=true`.
               properties:
                 $type:
                   enum:

@@ -16,7 +16,7 @@ type Notices interface {
 	// PutNotice stores a notice that [NoticeSender.Admit] admits, unless its sender has stored the same before.
 	// A new late one raises the conversation's revision, and returns it. Otherwise rev is 0.
 	PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n Notice) (rev int64, err error)
-	// Notices returns notices by ID. A former member gets those from before it left.
+	// Notices returns notices by ID. A former member gets those that were stored, or have a SentAt, before it left.
 	Notices(ctx context.Context, q NoticesQuery) ([]Notice, error)
 	// NoticeTimes returns the times of the conversations that have a timer or a late deletion.
 	NoticeTimes(ctx context.Context, convos []string) (map[string]NoticeTimes, error)
@@ -60,8 +60,8 @@ type Notice struct {
 	CreatedAt time.Time // set by the store
 	// PassedOnBy is the caller, if it stores a lost deletion again for Sender. Reads leave it empty.
 	PassedOnBy string
-	// StampedAt is when such a deletion was first stored. Those who have left since then get it too.
-	StampedAt time.Time
+	// SentAt is the time of the deleted message, or zero. Those who have left since then may have that message.
+	SentAt time.Time
 }
 
 // Caller returns who must be a member or a former member to store the notice.

@@ -12,6 +12,7 @@ type putNoticeInput struct {
 	ConvoID string     `json:"convoId" xrpc:"required"`
 	Kind    string     `json:"kind" xrpc:"required"`
 	Notice  xrpc.Bytes `json:"notice" xrpc:"required"`
+	SentAt  *xrpc.Time `json:"sentAt"`
 	Sender  string     `json:"sender"`
 	Stamp   xrpc.Bytes `json:"stamp"`
 }
@@ -36,11 +37,11 @@ func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput
 	case in.Sender != "" || len(in.Stamp) > 0:
 		return putNoticeOutput{Stamp: in.Stamp}, rt.passOnNotice(r, convo, in)
 	}
-	return rt.putOwnNotice(r, convo, kind, in.Notice)
+	return rt.putOwnNotice(r, convo, kind, in)
 }
 
 // putOwnNotice stores a notice of the caller. Like a commit, it can use the reserve of the quota of bytes.
-func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.NoticeKind, data []byte) (out putNoticeOutput, err error) {
+func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.NoticeKind, in *putNoticeInput) (out putNoticeOutput, err error) {
 	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
 		return out, err
 	}
@@ -48,9 +49,12 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	if err != nil && conversation.CodeOf(err) != conversation.NotMember { // a former member may still delete
 		return out, err
 	}
-	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: data, CreatedAt: rt.now()}
+	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice, CreatedAt: rt.now()}
 	out.Stamp = []byte{}
 	if kind == conversation.NoticeDeletion {
+		if in.SentAt != nil {
+			n.SentAt = in.SentAt.Time
+		}
 		stamper, err := rt.stamperOf(r, convo)
 		if err != nil {
 			return out, err
@@ -58,7 +62,7 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 		out.Stamp = stamper.stamp(n)
 	}
 	_, err = rt.config.Store.PutNotice(r.ctx, convo, kind, n)
-	rt.countWrite(r, len(data), err)
+	rt.countWrite(r, len(in.Notice), err)
 	return out, err
 }
 

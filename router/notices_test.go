@@ -18,6 +18,21 @@ type restoredStore struct {
 
 func (s restoredStore) StampKey(ctx context.Context) ([]byte, error) { return s.from.StampKey(ctx) }
 
+func TestAStampKeepsTheTimeOfTheMessage(t *testing.T) {
+	t.Parallel()
+	s, now := stamper{[]byte("key"), group}, time.Now().Truncate(time.Millisecond)
+	for sentAt, want := range map[time.Time]time.Time{{}: now, now.AddDate(-2, 0, 0): now.AddDate(-2, 0, 0)} {
+		stamp := s.stamp(persistence.Notice{Sender: alice, CreatedAt: now, SentAt: sentAt})
+		if got, err := s.check(stamp, persistence.Notice{Sender: alice}, now); err != nil || !got.SentAt.Equal(want) {
+			t.Errorf("got %v, %v, want %v", got.SentAt, err, want)
+		}
+		stamp[stampSentAt]++
+		if _, err := s.check(stamp, persistence.Notice{Sender: alice}, now); err == nil {
+			t.Error("a stamp with another time is valid")
+		}
+	}
+}
+
 func TestOnlyAStampPassesOnADeletion(t *testing.T) {
 	t.Parallel()
 	lost, now := newEnv(t, nil), time.Now()

@@ -11,9 +11,11 @@ import (
 	"catbird/persistence"
 )
 
-// A stamp has the time of its notice in Unix seconds, a byte that is 1 for an admin, and the MAC.
+// A stamp has the time of its notice in Unix seconds, that of the deleted message in milliseconds,
+// a byte that is 1 for an admin, and the MAC.
 const (
-	stampAdminAt = 8
+	stampSentAt  = 8
+	stampAdminAt = stampSentAt + 8
 	stampMACAt   = stampAdminAt + 1
 	stampMACSize = 16
 )
@@ -33,20 +35,25 @@ func (rt *Router) stamperOf(r *request, convo string) (stamper, error) {
 }
 
 func (s stamper) stamp(n persistence.Notice) []byte {
-	head := append(binary.BigEndian.AppendUint64(nil, uint64(n.CreatedAt.Unix())), 0)
+	sentAt := n.SentAt
+	if sentAt.IsZero() {
+		sentAt = n.CreatedAt
+	}
+	head := binary.BigEndian.AppendUint64(nil, uint64(n.CreatedAt.Unix()))
+	head = append(binary.BigEndian.AppendUint64(head, uint64(sentAt.UnixMilli())), 0)
 	if n.Admin {
 		head[stampAdminAt] = 1
 	}
 	return append(head, s.mac(head, n)...)
 }
 
-// check verifies the stamp for the sender and data of n, and returns n with the stamp's role and time.
+// check verifies the stamp for the sender and data of n, and returns n with the stamp's role and SentAt.
 func (s stamper) check(stamp []byte, n persistence.Notice, now time.Time) (persistence.Notice, error) {
 	if len(stamp) < stampMACAt || !hmac.Equal(stamp[stampMACAt:], s.mac(stamp[:stampMACAt], n)) {
 		return n, errBadStamp
 	}
-	n.Admin, n.StampedAt = stamp[stampAdminAt] == 1, time.Unix(int64(binary.BigEndian.Uint64(stamp)), 0)
-	if now.Sub(n.StampedAt) > conversation.DeletionNoticeLife {
+	n.Admin, n.SentAt = stamp[stampAdminAt] == 1, time.UnixMilli(int64(binary.BigEndian.Uint64(stamp[stampSentAt:])))
+	if now.Sub(time.Unix(int64(binary.BigEndian.Uint64(stamp)), 0)) > conversation.DeletionNoticeLife {
 		return n, errBadStamp
 	}
 	return n, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -18,11 +19,10 @@ FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did =
 
 	insertNoticeSQL = `
 WITH stored AS (
-	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
+	INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on, sent_at)
 	SELECT c.id, @kind::text, @id::text, @sender::text, @account::text, @admin::boolean,
-		least(CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
-			(SELECT min(catbird_left_seq) FROM members WHERE @passed_on::boolean AND convo_id = c.id AND left_at >= @stamped_at::timestamptz)),
-		@data::bytea, clock_timestamp(), @late::boolean, @passed_on::boolean
+		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
+		@data::bytea, clock_timestamp(), @late::boolean, @passed_on::boolean, @sent_at::timestamptz
 	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo
 	ON CONFLICT DO NOTHING RETURNING late
 )
@@ -34,9 +34,10 @@ DELETE FROM catbird_notices WHERE convo_id = @convo AND kind = 'timer' AND id = 
 
 	noticesSQL = `
 WITH h AS MATERIALIZED ({head})
-SELECT h.known, h.locked, coalesce(n.sender_did, ''), n.by_admin IS TRUE, n.data, coalesce(n.created_at, now())
+SELECT h.known, h.locked, coalesce(n.sender_did, ''), n.by_admin IS TRUE, n.data, coalesce(n.created_at, now()), n.sent_at
 FROM h LEFT JOIN LATERAL (
-	SELECT * FROM catbird_notices n WHERE n.convo_id = $1 AND n.kind = $3 AND n.id > $4 AND (h.left_at IS NULL OR n.seq <= h.last)
+	SELECT * FROM catbird_notices n WHERE n.convo_id = $1 AND n.kind = $3 AND n.id > $4
+		AND (h.left_at IS NULL OR n.seq <= h.last OR n.sent_at <= h.left_at)
 	ORDER BY n.id LIMIT $5
 ) n ON h.known
 ORDER BY n.id`
@@ -69,7 +70,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 	args := pgx.NamedArgs{
 		"convo": convo, "kind": string(kind), "id": n.ID(), "sender": n.Sender, "account": conversation.Account(n.Sender),
 		"admin": n.Admin, "data": n.Data, "kept": conversation.MaxTimerNotices, "caller": n.Caller(), "passed_on": n.PassedOnBy != "",
-		"stamped_at": n.StampedAt,
+		"sent_at": zeronull.Timestamptz(n.SentAt),
 	}
 	err = s.transaction(ctx, "store a notice", func(ctx context.Context, conn *pgx.Conn) error {
 		var found []noticeSender
@@ -105,7 +106,7 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) ([]pers
 	err := s.queryRows(ctx, s.main, "read notices", noticesText, []any{q.Convo, q.Caller, string(q.Kind), q.After, q.Limit},
 		func() { notices, exists = nil, false }, func(r pgx.Rows) error {
 			var n persistence.Notice
-			err := r.Scan(&known, &locked, &n.Sender, &n.Admin, &n.Data, &n.CreatedAt)
+			err := r.Scan(&known, &locked, &n.Sender, &n.Admin, &n.Data, &n.CreatedAt, (*zeronull.Timestamptz)(&n.SentAt))
 			if exists = true; n.Data != nil {
 				notices = append(notices, n)
 			}

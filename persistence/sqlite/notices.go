@@ -15,17 +15,17 @@ const (
 			WHERE convo_id = ?1 AND late AND NOT passed_on AND account = ?2 AND id <> ?3)
 		FROM conversations WHERE id = ?1`
 
-	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on)
-		VALUES (@convo, @kind, @id, @sender, @account, @admin,
-			coalesce((SELECT min(catbird_left_seq) FROM members
-				WHERE @passed_on AND convo_id = @convo AND left_at >= @stamped_at AND catbird_left_seq < @seq), @seq),
-			@data, @now, @late, @passed_on) ON CONFLICT DO NOTHING RETURNING late`
+	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on, sent_at)
+		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late, @passed_on, @sent_at)
+		ON CONFLICT DO NOTHING RETURNING late`
 
 	trimTimers = `DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
 		WHERE account = ?2 AND convo_id = ?1 AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET ?3)`
 
-	selectNotices = `SELECT sender_did, by_admin, data, created_at FROM catbird_notices
-		WHERE convo_id = @convo AND kind = @kind AND id > @after AND (@active OR seq <= @last) ORDER BY id LIMIT @limit`
+	selectNotices = `SELECT sender_did, by_admin, data, created_at, sent_at FROM catbird_notices
+		WHERE convo_id = @convo AND kind = @kind AND id > @after
+			AND (@active OR seq <= @last OR sent_at <= (SELECT left_at FROM members WHERE convo_id = @convo AND member_did = @caller))
+		ORDER BY id LIMIT @limit`
 
 	selectNoticeTimes = `SELECT j.value, (SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND kind = 'timer') AS timer,
 		(SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND late) AS deletion
@@ -49,7 +49,7 @@ func (s *Store) PutNotice(ctx context.Context, convo string, kind conversation.N
 		}
 		isNew, err := c.row(insertNotice, sql.Named("convo", convo), sql.Named("kind", string(kind)), sql.Named("id", n.ID()),
 			sql.Named("sender", n.Sender), sql.Named("account", account), sql.Named("admin", n.Admin), sql.Named("passed_on", n.PassedOnBy != ""),
-			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), sql.Named("stamped_at", micros(n.StampedAt)), namedNow()).found(&late)
+			sql.Named("seq", seq), sql.Named("data", n.Data), sql.Named("late", late), sql.Named("sent_at", microsOrNull(n.SentAt)), namedNow()).found(&late)
 		switch {
 		case err != nil || !isNew:
 			return err
@@ -89,12 +89,13 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) (notice
 		return c.eachRow(func(rows *sql.Rows) error {
 			var n persistence.Notice
 			var at int64
-			err := rows.Scan(&n.Sender, &n.Admin, &n.Data, &at)
-			n.CreatedAt = fromMicros(at)
+			var sentAt sql.NullInt64
+			err := rows.Scan(&n.Sender, &n.Admin, &n.Data, &at, &sentAt)
+			n.CreatedAt, n.SentAt = fromMicros(at), fromNullMicros(sentAt)
 			notices = append(notices, n)
 			return err
 		}, selectNotices, sql.Named("convo", q.Convo), sql.Named("kind", string(q.Kind)), sql.Named("after", q.After),
-			sql.Named("active", a.active), sql.Named("last", a.last), sql.Named("limit", q.Limit))
+			sql.Named("caller", q.Caller), sql.Named("active", a.active), sql.Named("last", a.last), sql.Named("limit", q.Limit))
 	})
 	return notices, err
 }

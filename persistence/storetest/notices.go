@@ -15,7 +15,7 @@ var noticeTests = []test{
 	{name: "NoticesAreForMembers", run: noticesAreForMembers},
 	{name: "LateDeletionsAreAnnounced", run: lateDeletionsAreAnnounced},
 	{name: "LostDeletionsArePassedOn", run: lostDeletionsArePassedOn},
-	{name: "LostDeletionsReachWhoHasLeftSince", run: lostDeletionsReachWhoHasLeftSince},
+	{name: "DeletionsReachWhoHasLeftSince", run: deletionsReachWhoHasLeftSince},
 	{name: "NoticesComeInPages", run: noticesComeInPages},
 	{name: "NoticesOutlastTheirSender", run: noticesOutlastTheirSender},
 	{name: "DeletionNoticesLastAYear", ownStore: true, run: deletionNoticesLastAYear},
@@ -133,18 +133,24 @@ func lostDeletionsArePassedOn(_ *testing.T, f *fixture) {
 	equal(f, len(key), 32, "size of the key")
 }
 
-func lostDeletionsReachWhoHasLeftSince(_ *testing.T, f *fixture) {
+func deletionsReachWhoHasLeftSince(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo := f.convo(alice, bob)
 	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
 	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
+	now := time.Now().Truncate(time.Millisecond)
 	for data, offset := range map[string]time.Duration{"before": -time.Hour, "after": time.Hour} {
-		n := persistence.Notice{Sender: alice, Data: []byte(data), PassedOnBy: alice, StampedAt: time.Now().Add(offset)}
-		_, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, n)
-		f.ok(err, "pass on a deletion")
+		for prefix, by := range map[string]string{"": "", "lost-": alice} {
+			n := persistence.Notice{Sender: alice, Data: []byte(prefix + data), PassedOnBy: by, SentAt: now.Add(offset)}
+			_, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, n)
+			f.ok(err, "store a deletion")
+		}
 	}
-	equal(f, f.notices(convo, deletionNotice, alice), "after before", "notices for a member")
-	equal(f, f.notices(convo, deletionNotice, bob), "before", "notices for a former member")
+	equal(f, f.notices(convo, deletionNotice, alice), "after before lost-after lost-before", "notices for a member")
+	equal(f, f.notices(convo, deletionNotice, bob), "before lost-before", "notices for a former member")
+	found, err := f.Store.Notices(f.ctx, persistence.NoticesQuery{Convo: convo, Caller: bob, Kind: deletionNotice, Limit: 1})
+	f.ok(err, "read notices")
+	equal(f, found[0].SentAt.Equal(now.Add(-time.Hour)), true, "the time of the message")
 }
 
 func noticesComeInPages(_ *testing.T, f *fixture) {

@@ -98,7 +98,7 @@ var events = map[string]string{
 	"#reconnect":   "The connection closes after `afterMs` milliseconds.",
 	"#devices":     "Your account has a new device, one has replaced its key packages, or a history request has changed. Call getDevices or getHistoryRequests. Sent with `devices=true`.",
 	"#bookmark":    "One of your devices stored a bookmark. Call getBookmark. Sent with `bookmarks=true`.",
-	"#preferences": "You changed your preferences for a conversation, such as `muted`. Call getConvos. Sent with `preferences=true`.",
+	"#preferences": "You changed your preferences for a conversation, such as `muted`, or blocked the other account of a direct one. Call getConvos or getBlocks. Sent with `preferences=true`.",
 	"#heartbeat":   "The connection is alive. Sent every `heartbeatMs` milliseconds with `heartbeat=true`.",
 }
 
@@ -180,6 +180,7 @@ var fields = map[string]field{
 	".rosterHash":               {text: "In place of roster: its SHA-256, if another member has already stored it."},
 	"putNotice.notice":          {text: "A device's signature of the change. The server does not read it.", max: conversation.MaxNotice},
 	"putNotice.kind":            {text: "deletion or timer."},
+	"putNotice.sentAt":          {text: "For a deletion: the createdAt of the deleted message. Members who have left since then get the notice too."},
 	"putNotice.sender":          {text: "With stamp: the DID for which you pass on a deletion that the server has lost."},
 	".stamp":                    {text: "The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none."},
 	"getNotices.kind":           {text: "deletion or timer."},

@@ -3,7 +3,7 @@ import type { Api } from './api.js'
 const PAGE_SIZE = 100
 
 /** Returns all accounts that the account has blocked. */
-export async function listBlocks(api: Api): Promise<string[]> {
+export async function listBlocks(api: Pick<Api, 'call'>): Promise<string[]> {
   const dids: string[] = []
   let cursor: string | undefined
   do {

@@ -804,6 +804,8 @@ export interface Methods {
       kind: string
       /** A device's signature of the change. The server does not read it. At most 512 bytes before encoding. */
       notice: Bytes
+      /** For a deletion: the createdAt of the deleted message. Members who have left since then get the notice too. */
+      sentAt?: string
       /** With stamp: the DID for which you pass on a deletion that the server has lost. */
       sender?: string
       /** The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. */
@@ -1097,7 +1099,7 @@ export interface Events {
     /** The MLS group id in lower-case hexadecimal. */
     convoId: string
   }
-  /** You changed your preferences for a conversation, such as `muted`. Call getConvos. Sent with `preferences=true`. */
+  /** You changed your preferences for a conversation, such as `muted`, or blocked the other account of a direct one. Call getConvos or getBlocks. Sent with `preferences=true`. */
   preferences: {
     /** The MLS group id in lower-case hexadecimal. */
     convoId: string

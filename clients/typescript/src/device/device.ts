@@ -60,7 +60,7 @@ export class Device implements Operations, Backend {
     this.#timelines = new Timelines(context, id => this.#actors.get(id).outbox, readReceipts)
     this.#actors = new Actors(context, this.#timelines.follower, id => this.#listing.refetch(id))
     this.#people = new People(context, identity, this.#actors)
-    this.#listing = new Listing(context, this.#actors, this.#timelines)
+    this.#listing = new Listing(context, this.#actors, this.#timelines, () => this.#directs.reviewBlocks.wake())
     this.#keeper = new Keeper(context, this.#timelines.follower)
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#push = new WebPush(context, renewPush)
@@ -466,6 +466,7 @@ export class Device implements Operations, Backend {
     const ended = new Deferred()
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#listing.stop()
+    this.#directs.reviewBlocks.stop()
     this.#keeper.stop()
     this.#push.task.stop()
     this.#timelines.follower.stop()
@@ -501,6 +502,7 @@ export class Device implements Operations, Backend {
         if (actor.wantsBookmark) this.#listing.refetch(actor.id)
         return
       case 'preferences':
+        if (actor.state.current.info.directWith !== undefined) this.#directs.reviewBlocks.wake()
         return this.#listing.refetch(actor.id)
       case 'read':
         this.#timelines.noteRead(actor.id, event.seq)

@@ -1,7 +1,7 @@
 // Finds or creates the one conversation of two accounts. See docs/protocol.md.
 import type { WorkerContext } from '../account/context.js'
 import { listBlocks } from '../api/blocks.js'
-import { backoff } from '../base/async.js'
+import { backoff, Task } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { strangersIn } from '../protection/pair.js'
@@ -19,6 +19,13 @@ const SUCCESSOR_ATTEMPTS = 4
 /** The direct conversations of a device. */
 export class Directs {
   readonly #running = new Map<string, Promise<string>>()
+  /** Ends the conversations that a block has left open: one by release 0.3, or by a device that was killed. */
+  readonly reviewBlocks = new Task(
+    () => this.#endBlocked(),
+    error => {
+      this.context.report(error)
+    },
+  )
 
   constructor(
     private readonly context: WorkerContext,
@@ -37,12 +44,7 @@ export class Directs {
   async end(did: string): Promise<void> {
     const { api } = this.context
     const leaveKnown = () => {
-      const open = this.actors.all().filter(({ state }) => {
-        const { info, outbox } = state.current
-        // A queued message accepts an invitation, and no block hides a successor.
-        const isVisible = info.accepted || info.replaces !== undefined || outbox.length > 0
-        return info.directWith === did && info.status !== 'removed' && isVisible
-      })
+      const open = this.#outlastingBlock().filter(({ state }) => state.current.info.directWith === did)
       return Promise.all(open.map(({ id }) => this.actors.change(id, { kind: 'leave', id: randomId(), urgent: true })))
     }
     await leaveKnown()
@@ -50,6 +52,33 @@ export class Directs {
     // Another device may have started or accepted one.
     const { convoId } = await api.call('getDirect', { did })
     if (convoId) await this.listing.fetch(convoId).then(leaveKnown)
+  }
+
+  /** It bypasses the outbox, where the change could wait until the block has ended. */
+  async #endBlocked(): Promise<void> {
+    // Predecessors come first, because end() finds them only through their successor.
+    const rank = ({ state }: Actor) => (state.current.info.replacedBy ? 0 : 1)
+    const open = this.#outlastingBlock().sort((a, b) => rank(a) - rank(b))
+    const blocked = new Set(open.length > 0 ? await listBlocks(this.context.api.background()) : [])
+    for (const actor of open) {
+      const { info, outbox } = actor.state.current
+      const isEnding = info.status === 'removed' || outbox.some(({ kind }) => kind === 'leave')
+      if (isEnding || !blocked.has(info.directWith ?? '')) continue
+      await this.context.api
+        .call('leaveConvo', { convoId: actor.id, idempotencyKey: randomId() }, 1)
+        .catch(ignore('NotMember', 'ConvoNotFound'))
+      actor.checkMembers()
+    }
+  }
+
+  /** Returns the direct conversations that the server keeps open after a block. */
+  #outlastingBlock(): Actor[] {
+    return this.actors.all().filter(({ state }) => {
+      const { info, outbox } = state.current
+      // A queued message accepts an invitation, and no block hides a successor.
+      const isVisible = info.accepted || info.replaces !== undefined || outbox.length > 0
+      return info.directWith !== undefined && info.status !== 'removed' && isVisible
+    })
   }
 
   async #search(did: string): Promise<string> {

@@ -34,6 +34,8 @@ export class Listing {
     private readonly context: Context,
     private readonly actors: Actors,
     private readonly timelines: Timelines,
+    /** Is called after each complete listing. */
+    private readonly onListed: () => void,
   ) {
     this.#links = new Links(context, actors)
   }
@@ -114,6 +116,7 @@ export class Listing {
     for (const actor of this.actors.all()) if (actor.state.current.info.status === 'removed') actor.wake()
     this.#hasListed = true
     this.#listed.resolve()
+    this.onListed()
   }
 
   async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {

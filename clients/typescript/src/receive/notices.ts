@@ -18,7 +18,6 @@ import {
   mayHaveHistory,
   mayHaveMissed,
   noteLateDeletion,
-  NOTICE_LIFE_MS,
   noticeKey,
   reviewed,
   timersRead,
@@ -33,7 +32,7 @@ import type { TaskContext } from '../state/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
 import { addDeletions } from '../state/trail.js'
 import type { Holds } from '../trust/holds.js'
-import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
+import { NO_ACCESS, putDeletion, putNotice, withNotices } from './putnotice.js'
 import type { Stamps } from './stamps.js'
 
 const MAX_PAGES = 1000
@@ -79,8 +78,9 @@ export class Notices {
     const { context, state } = this
     const target = change.kind === 'send' ? change.typed?.deletes : undefined
     if (target === undefined) return false
-    if ((await context.wait(async () => state.watcher?.senderOf(target))) !== context.signer.did) return false
-    const stamped = await putNotice(context, state.id, { kind: 'deletion', target }).catch(ignore(...NO_ACCESS))
+    const origin = await context.wait(async () => state.watcher?.originOf(target))
+    if (origin?.sender !== context.signer.did) return false
+    const stamped = await putDeletion(context, state, target).catch(ignore(...NO_ACCESS))
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()
     await this.#storeDeletion({ by: context.signer, createdAt, stamped }, target, false)
@@ -146,7 +146,6 @@ export class Notices {
     if (info.status !== 'removed') return state.ensure(watched && unwatch())
     if (!mayHaveHistory(state.current) || !context.online) return
     const { since, next } = watched ?? { since: now, next: now }
-    if (next - since > NOTICE_LIFE_MS) return
     if (now >= next) await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
     this.task.wakeWithin(Math.min((state.current.watched?.next ?? next) - now, MAX_RETRY_MS))
   }

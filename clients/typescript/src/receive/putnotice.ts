@@ -1,7 +1,8 @@
 // Stores this device's notices on the server.
 import { fromBase64 } from '../base/bytes.js'
-import { CatbirdError, hasCode } from '../base/errors.js'
+import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import { signNotice, type Notice, type Stamped } from '../protection/notice.js'
+import type { StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 
 export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
@@ -10,15 +11,31 @@ export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAcc
 export async function putNotice(
   context: TaskContext,
   convoId: string,
-  notice: Notice,
+  notice: Notice & { sentAt?: string },
   attempts = 1,
 ): Promise<Stamped | undefined> {
   const { api, engine, signer } = context
   const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
   if (!signed) return undefined
-  const input = { convoId, kind: notice.kind, notice: { $bytes: signed } }
+  const input = { convoId, kind: notice.kind, notice: { $bytes: signed }, sentAt: notice.sentAt }
   const { stamp } = await withNotices(context, () => api.call('putNotice', input, attempts))
   return { notice: signed, stamp: fromBase64(stamp) }
+}
+
+/** Stores the notice of a deletion for everybody who may have the message, also for those who have left since. */
+export async function putDeletion(
+  context: TaskContext,
+  state: StateView,
+  target: string,
+  attempts?: number,
+): Promise<Stamped | undefined> {
+  const origin = await context.wait(async () => state.watcher?.originOf(target))
+  const notice = { kind: 'deletion', target, sentAt: origin?.at } as const
+  const stamped = await putNotice(context, state.id, notice, attempts)
+  // Not every reader of a predecessor can read the notices of its successor.
+  if (origin && origin.convoId !== state.id)
+    await putNotice(context, origin.convoId, notice, attempts).catch(ignore(...NO_ACCESS))
+  return stamped
 }
 
 /** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */

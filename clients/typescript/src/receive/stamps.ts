@@ -6,7 +6,7 @@ import type { Stamped } from '../protection/notice.js'
 import { forgetStamps, NOTICE_LIFE_MS, type Stamp } from '../state/missed.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import { NO_ACCESS, putNotice, withNotices } from './putnotice.js'
+import { NO_ACCESS, putDeletion, withNotices } from './putnotice.js'
 
 export class Stamps {
   /** The notice that request() has stored, and the value of api.interruptions before that. */
@@ -22,9 +22,7 @@ export class Stamps {
     const { context, state } = this
     await context.wait(({ api }) => api.session.accessToken())
     const { interruptions } = context.api
-    const stamped = await putNotice(context, state.id, { kind: 'deletion', target }, MAX_ATTEMPTS).catch(
-      ignore(...NO_ACCESS, 'QuotaExceeded'),
-    )
+    const stamped = await putDeletion(context, state, target, MAX_ATTEMPTS).catch(ignore(...NO_ACCESS, 'QuotaExceeded'))
     this.#stored = stamped && { target, interruptions }
     return stamped
   }
@@ -40,7 +38,7 @@ export class Stamps {
   async ensureStored(target: string): Promise<void> {
     const { context, state } = this
     if (this.#stored?.target !== target || this.#stored.interruptions !== context.api.interruptions)
-      await putNotice(context, state.id, { kind: 'deletion', target })
+      await putDeletion(context, state, target)
   }
 
   /** Returns the notices that the server should have, and forgets those that have expired. */

@@ -1,6 +1,6 @@
 import type { WorkerContext } from '../account/context.js'
 import type { Task } from '../base/async.js'
-import { hasCode } from '../base/errors.js'
+import { CatbirdError, hasCode } from '../base/errors.js'
 import { fileUrl } from '../content/attachment.js'
 import { meaningOf } from '../content/meaning.js'
 import { isUnsent, uploadsIn } from '../files/ref.js'
@@ -10,6 +10,9 @@ import type { Outgoing, Queued } from '../state/snapshot.js'
 
 /** How often one message has its files checked after the server has missed one. */
 const MAX_DOUBTS = 3
+/** How long leaving waits for an upload that makes no progress. */
+const LEAVE_PATIENCE_MS = 15_000
+const STALL_CHECK_MS = 1000
 
 /** The uploads for one change. */
 interface Job {
@@ -25,6 +28,8 @@ interface Attempt {
   urls: Rename[]
   /** The uploads that this attempt has made for files that had none. */
   created: string[]
+  /** For how many milliseconds the upload has stayed at `done` bytes. */
+  stall?: { done: number; ms: number; checkedAt: number }
   outcome?: { error?: unknown }
 }
 
@@ -60,7 +65,21 @@ export class Uploads {
       job.doubted = false
       this.task.wake()
     }
+    if (job.attempt && this.outbox.isLeaving && this.#hasStalled(job.key, job.attempt)) {
+      this.#end(job)
+      throw new CatbirdError('UploadFailed', 'the upload makes no progress, and the account is leaving')
+    }
     return false
+  }
+
+  /** No step gets here while the device is offline or asleep, so that time does not count. */
+  #hasStalled(key: string, attempt: Attempt): boolean {
+    const [{ stall }, now] = [attempt, performance.now()]
+    const done = this.context.uploader.progress.get(key)?.done ?? 0
+    const ms = stall?.done === done ? stall.ms + Math.min(now - stall.checkedAt, 2 * STALL_CHECK_MS) : 0
+    attempt.stall = { done, ms, checkedAt: now }
+    this.task.wakeWithin(STALL_CHECK_MS)
+    return ms >= LEAVE_PATIENCE_MS
   }
 
   /** Reports whether a refusal may be about an upload that has expired. The next attempt then repeats that upload. */

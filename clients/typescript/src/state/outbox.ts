@@ -46,6 +46,10 @@ export class Outbox {
     return (waiting ? undefined : redo[0]) ?? (isUploading ? outbox.find(isDeletion) : undefined) ?? outbox[0]
   }
 
+  get isLeaving(): boolean {
+    return this.state.current.outbox.some(({ kind }) => kind === 'leave')
+  }
+
   find(key: string | undefined): Queued | undefined {
     const { outbox, redo } = this.state.current
     return outbox.find(c => c.key === key) ?? redo.find(c => c.key === key)

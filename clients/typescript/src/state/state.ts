@@ -56,8 +56,8 @@ export interface Watcher {
   /** Removes the `missedBy` of an imported message, and returns its id. */
   noteDelivered(location: Location): Promise<string | undefined>
   has(id: string): Promise<boolean>
-  /** It also knows the sender of a message that is erased. */
-  senderOf(id: string): Promise<string | undefined>
+  /** Returns who has sent a message, where and when, also if it is erased. */
+  originOf(id: string): Promise<{ sender: string; convoId: string; at: string } | undefined>
 }
 
 /** What code outside the conversation's task can use. */

@@ -48,9 +48,11 @@ export class Follower {
       readImported: location => this.read(history, () => history.contents.read(location), 1),
       noteDelivered: location => this.read(history, () => history.contents.noteDelivered(location), 1),
       has: id => this.read(history, async () => (await locate(history, id)) !== undefined),
-      senderOf: async id => {
-        const { row } = (await this.read(history, () => locate(history, id))) ?? {}
-        return row && 'sender' in row ? row.sender : undefined
+      originOf: async id => {
+        const { owner, row } = (await this.read(history, () => locate(history, id))) ?? {}
+        return owner && row && 'sender' in row
+          ? { sender: row.sender, convoId: owner.id, at: row.source.at }
+          : undefined
       },
       written: (position, item) => {
         history.written(position, item)

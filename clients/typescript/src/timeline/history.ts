@@ -451,7 +451,10 @@ export class History {
       if (!changed && after.group.epoch === before.group.epoch) return false
       this.#note({ members: membersOnTheWay(known, before, after) })
     } else if (!changed && !wasBehind) return false
-    else if (members.length > 0) this.#note({ members: membersIn(after, this.did) })
+    else {
+      const current = membersIn(known, before, after, this.did)
+      if (current) this.#note({ members: current })
+    }
     return true
   }
 

@@ -1,8 +1,18 @@
 // Decides who the timeline counts as a member at the device's place in the log.
+import { listedIn } from '../state/info.js'
 import type { Snapshot } from '../state/snapshot.js'
 
-export const membersIn = ({ info }: Snapshot, self: string) =>
-  info.status === 'removed' ? info.members.filter(did => did !== self) : info.members
+/**
+ * Returns undefined if the update says nothing about the members. Nobody joins a removed conversation. An invitation
+ * that a block hides and a conversation from an archive are also `removed`, although the account has not left.
+ */
+export function membersIn(known: string[] | undefined, before: Snapshot, after: Snapshot, self: string) {
+  const { members, status } = after.info
+  if (members.length === 0 || listedIn(after).length === 0) return undefined
+  if (status !== 'removed') return members
+  const hasLeft = before.info.accepted || after.left !== undefined
+  return hasLeft ? (known ?? members).filter(did => did !== self && members.includes(did)) : undefined
+}
 
 const accountsIn = ({ group }: Snapshot) => new Set(group?.peers.map(leaf => leaf.did))
 

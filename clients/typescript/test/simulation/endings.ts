@@ -127,6 +127,9 @@ async function checkRefused(world: World, device: Device, chat: Conversation): P
 async function block(world: World, until: Until, device: Device, other: Device): Promise<void> {
   const chat = await direct(world, other, device)
   await direct(world, device, other)
+  const regret = { text: '<regret after a block>', id: '' }
+  await must(world, other, `posts ${regret.text}`, async () => (regret.id = await chat.post(regret.text)))
+  await until(() => unless(device.hasText(regret.text), `${device.name} lacks ${regret.text}`))
   await must(world, device, `blocks ${other.account.name}`, () => device.client!.block(other.account.did))
   const isOpen = (d: Device) => d.client?.inbox().some(({ id }) => id === chat.id) !== false
   await until(() => [
@@ -134,6 +137,8 @@ async function block(world: World, until: Until, device: Device, other: Device):
     ...unless(chat.info.members.length === 1, `${other.name} still has a partner in ${chat.id}`),
   ])
   await checkRefused(world, other, chat)
+  await must(world, other, `deletes ${regret.text}`, () => chat.delete(regret.id))
+  await until(() => unless(!device.hasText(regret.text), `${device.name} has the deleted ${regret.text}`))
 }
 
 async function comeBack(world: World, until: Until, device: Device, other: Device): Promise<void> {

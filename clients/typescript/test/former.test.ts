@@ -1,0 +1,44 @@
+// What a deletion does on the devices of those who have left.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { cluster, copyableStore, joined, open, reaches } from './support/clients.js'
+import { recordsWith, showsMessages } from './support/timeline.js'
+
+/** Each returns the conversation in which Alice goes on. */
+const endings: Record<string, (hers: Conversation, his: Conversation, did: string) => Promise<Conversation>> = {
+  'has left': (hers, his) => his.leave().then(() => hers),
+  'was removed before a replacement': (hers, _, did) => hers.remove(did).then(() => hers.replace()),
+  'was left out of a successor': (hers, _, did) => hers.replace({ without: [did] }),
+}
+for (const [how, end] of Object.entries(endings)) {
+  test(`a deletion reaches a member who ${how}, who learns nothing about later messages`, async t => {
+    const store = copyableStore()
+    const [alice, bob] = await Promise.all([open(t), open(t, { store })])
+    const first = await alice.create({ members: [bob.did] })
+    const bobChat = await joined(bob, first.id)
+    const regretted = await first.post('regretted')
+    await showsMessages(bobChat, 'regretted')
+    const chat = await end(first, bobChat, bob.did)
+    await chat.post('kept')
+    await chat.delete(await chat.post('later'))
+    await chat.delete(regretted)
+    await showsMessages(bobChat, '(deleted)')
+    await showsMessages(chat, '(deleted)', 'kept', '(deleted)')
+    const query = { convoId: first.id, kind: 'deletion' }
+    const { notices } = await cluster.call<{ notices: unknown[] }>(bob.did, 'getNotices', query)
+    assert.deepEqual([recordsWith(store, 'regretted'), notices.length, alice.errors, bob.errors], [[], 1, [], []])
+  })
+}
+
+test('a deletion reaches somebody who has blocked its author', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.direct(bob.did)
+  const bobChat = await joined(bob, chat.id)
+  const ids = [await chat.post('one'), await chat.post('two')]
+  await showsMessages(bobChat, 'one', 'two')
+  await bob.block(alice.did)
+  await bob.close()
+  for (const id of ids) await chat.delete(id)
+  await showsMessages(await reaches(await open(t, bob.options), chat.id, 'removed'), '(deleted)', '(deleted)')
+})
