@@ -18,6 +18,7 @@ export class Membership {
   #doubts = 0
   #orphanedAt?: number
   readonly #changes: (Span & { by: Device })[] = []
+  readonly #refused: (Span & { by: Device })[] = []
 
   constructor(
     private readonly world: World,
@@ -33,7 +34,7 @@ export class Membership {
     this.#changes.push({ by, from, to: Infinity })
     this.#calling = true
     if (await stored) this.#intended = member
-    else this.#changes.pop()
+    else this.#refused.push({ ...this.#changes.pop()!, to: this.world.ledger.now() })
     this.#calling = false
   }
 
@@ -72,7 +73,8 @@ export class Membership {
 
   /** Records that a device's store goes back to the time `since`, when a change may have been in its queue. */
   rolledBack(device: Device, since: number): void {
-    if (this.#changes.some(change => change.by === device && change.from < since && change.to > since)) this.giveUp()
+    const queued = [...this.#changes, ...this.#refused] // The second attempt may succeed.
+    if (queued.some(change => change.by === device && change.from < since && change.to > since)) this.giveUp()
   }
 
   /** Leaves the membership uncertain for the rest of the run. */
