@@ -217,6 +217,20 @@ test('nothing is fetched for an invitation until it is accepted', async t => {
   await keeps(store, invited, 1)
 })
 
+test('a device that was away fetches the files from before its removal', async t => {
+  const [store, network] = [limitedStore(), new Network()]
+  const [alice, bob] = await Promise.all([open(t), open(t, { store, fetch: network.fetch })])
+  const chat = await alice.create({ members: [bob.did] })
+  await joined(bob, chat.id)
+  await bob.close()
+  await chat.post({ files: [photo(), photo()] })
+  await chat.remove(bob.did)
+  const download = network.hold('GET')
+  const ended = await reaches(await open(t, bob.options), chat.id, 'removed')
+  download.release()
+  await keeps(store, ended, 2)
+})
+
 test('a restart in the middle of storing leaves no pieces, and the fetch starts again', async t => {
   let crash: Deferred | undefined
   const store = limitedStore(key => {

@@ -8,6 +8,7 @@ import type { Source } from '../files/pieces.js'
 import { nameOf, PIECE_BYTES, type FileRef, type Upload } from '../files/ref.js'
 import { digest, getBytes, type Link } from '../files/transfer.js'
 import type { ConversationInfo, FileUsage } from '../model/types.js'
+import type { Snapshot } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
 import { holdEarlierFiles } from '../timeline/files.js'
 import type { Follower } from '../timeline/follower.js'
@@ -19,6 +20,9 @@ const CLAIM_MS = 60_000
 const MAX_CLAIMS = 1000
 
 const keyOf = (file: FileRef) => `${file.convoId}/${nameOf(file)}`
+
+const hasConsent = (snapshot: Snapshot, self: string) =>
+  shownInfo(snapshot, self).accepted || (snapshot.info.status === 'removed' && snapshot.wasAccepted === true)
 
 /** The device's side of kept files. In the background, it fetches the small ones, one at a time. */
 export class Keeper {
@@ -60,8 +64,8 @@ export class Keeper {
     this.#task.wake()
   }
 
-  noteInfo({ id, accepted }: ConversationInfo): void {
-    if (accepted && this.#invitations.delete(id)) this.#wake(id)
+  noteInfo({ id, accepted, status }: ConversationInfo): void {
+    if ((accepted || status === 'removed') && this.#invitations.delete(id)) this.#wake(id)
   }
 
   /** Stores bytes that the caller has verified. */
@@ -152,7 +156,7 @@ export class Keeper {
     await this.#holdEarlier(history)
     for await (const file of files.review(id)) {
       // The server would learn that the invitation was seen, and a stranger could fill the store.
-      if (!shownInfo(state.current, signer.did).accepted) this.#invitations.add(id)
+      if (!hasConsent(state.current, signer.did)) this.#invitations.add(id)
       else if (this.context.online && (await files.isWanted(file))) await this.#fetchUnlessClaimed(file)
     }
     if (await files.isSettled(id)) this.#later.delete(id)

@@ -22,8 +22,11 @@ export const joining = () => status('joining')
 export const broken = () => status('broken')
 
 /** The account can no longer write. A replaced conversation stays accepted, so that its successor inherits that. */
-export const ended = ({ info }: Snapshot, how: 'removed' | 'replaced') =>
-  patchMembership({ info: { status: how, accepted: how === 'replaced' && info.accepted } })
+export const ended = ({ info, wasAccepted }: Snapshot, how: 'removed' | 'replaced') =>
+  patchMembership({
+    wasAccepted: info.accepted || (info.status === how && wasAccepted),
+    info: { status: how, accepted: how === 'replaced' && info.accepted },
+  })
 
 /** The server has stored a change of the members by this device. */
 export const withMembers = (members: string[]) => patchMembership({ info: { members } })
