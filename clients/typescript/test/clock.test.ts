@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { copyableStore, next, open, pair, shiftClock, texts, until } from './support/clients.js'
-import { Network } from './support/network.js'
+import { Network, withServerClock } from './support/network.js'
 import { recordsWith, shows, showsMessages } from './support/timeline.js'
 
 const HOUR_MS = 3_600_000
@@ -11,12 +11,7 @@ const HOUR_MS = 3_600_000
 async function withUnread(t: TestContext) {
   const [network, store] = [new Network(), copyableStore()]
   const server = { aheadMs: 0 }
-  const fetch: typeof globalThis.fetch = async (url, init) => {
-    const response = await network.fetch(url, init)
-    const body = (await response.json()) as { serverTime?: string }
-    body.serverTime &&= new Date(Date.parse(body.serverTime) + server.aheadMs).toISOString()
-    return Response.json(body, { status: response.status, headers: { 'x-request-id': 'shifted' } })
-  }
+  const fetch = withServerClock(server, network.fetch)
   const { alice, aliceChat: chat, bobChat, id } = await pair(t, { fetch, store })
   const message = await bobChat.post({ text: 'door code', expiresIn: 3600 })
   await until(alice, 'change', () => chat.info.unread === 1)

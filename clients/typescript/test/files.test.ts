@@ -209,6 +209,8 @@ test('files: a browser tab that does not run the device transfers them', { skip:
     const up: [number, number][] = []
     const down: [number, number][] = []
     const file = await chat.upload(new Blob([text]), { onProgress: (...step) => up.push(step) })
+    await chat.post({ files: [file] })
+    await chat.freeFiles() // Otherwise it is read from the store.
     const blob = await chat.download(file, { onProgress: (...step) => down.push(step) })
     return { up, down, same: (await blob.text()) === text }
   }, size)

@@ -16,6 +16,7 @@ import {
   until,
 } from './support/clients.js'
 import { LONG } from './support/cluster.js'
+import { withServerClock } from './support/network.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { messagesIn, recordsWith, shows, showsMessages, when } from './support/timeline.js'
 
@@ -116,9 +117,11 @@ test('disappearing messages leave the store without a timeline, even if the devi
 
   await alice.close()
   shiftClock(t, 86_500_000)
-  const chat = (await open(t, { ...alice.options, fetch: offline })).conversation(id)
+  // The device's own clock only hides messages.
+  const back = await open(t, { ...alice.options, fetch: withServerClock({ aheadMs: 86_500_000 }) })
+  const chat = back.conversation(id)
+  await until(back, 'change', () => chat.info.unread === 1)
   for (const text of ['tomorrow', '🧗']) assert.deepEqual(recordsWith(store, text), [])
-  assert.equal(chat.info.unread, 1)
   const quote = messagesIn(await showsMessages(chat, 'lasting', 'quote'))[1]
   assert.deepEqual([quote?.replyTo?.text, await chat.entry(later)], [undefined, undefined])
 })

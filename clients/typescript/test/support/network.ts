@@ -27,3 +27,13 @@ export class Network {
     this.refuses = () => false
   }
 }
+
+/** Returns a fetch whose responses show a server's clock that is ahead. */
+export function withServerClock(server: { aheadMs: number }, inner = fetch): typeof fetch {
+  return async (url, init) => {
+    const response = await inner(url, init)
+    const body = (await response.json()) as { serverTime?: string }
+    body.serverTime &&= new Date(Date.parse(body.serverTime) + server.aheadMs).toISOString()
+    return Response.json(body, { status: response.status, headers: { 'x-request-id': 'shifted' } })
+  }
+}
