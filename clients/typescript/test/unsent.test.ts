@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
-import { copyableStore, gapsOf, methodOf, open, pair, texts } from './support/clients.js'
+import { copyableStore, gapsOf, joined, methodOf, open, pair, texts } from './support/clients.js'
 import { Network } from './support/network.js'
 import { messagesIn, recordsWith, showsMessages, when } from './support/timeline.js'
 
@@ -102,4 +102,49 @@ test('the client counts the messages and edits that a sign-out would erase', asy
   network.mend()
   await Promise.all(calls)
   assert.equal(await alice.countUnsent(), 0)
+})
+
+for (const state of ['sent', 'unsent']) {
+  test(`a refused edit of a message that is ${state} keeps its text after a restart`, async t => {
+    const network = new Network()
+    const [alice, bob] = await Promise.all([open(t), open(t, { fetch: network.fetch })])
+    const hers = await alice.create({ members: [bob.did] })
+    const his = await joined(bob, hers.id)
+    let target = await his.post('first')
+    network.cut()
+    const edit = (text: string) =>
+      new Promise<void>(onStored => void his.edit(target, text, { onStored }).catch(() => undefined))
+    if (state === 'unsent') {
+      his.post('typo').catch(() => undefined)
+      target = await unsentId(his, 'typo')
+      await edit('another typo')
+    }
+    await edit('corrected')
+    await bob.close()
+    await hers.remove(bob.did)
+    network.mend()
+    const back = await open(t, bob.options)
+    const [, failed] = messagesIn(await showsMessages(back.conversation(hers.id), 'first', 'corrected (failed)'))
+    await hers.add(bob.did)
+    await (await joined(back, hers.id)).retry(failed!.id)
+    await showsMessages(hers, 'first', 'corrected')
+  })
+}
+
+test('the text of a refused edit goes when its message is deleted', async t => {
+  const [network, store] = [new Network(), copyableStore()]
+  const [alice, bob] = await Promise.all([open(t), open(t, { fetch: network.fetch, store })])
+  const hers = await alice.create({ members: [bob.did] })
+  const his = await joined(bob, hers.id)
+  const target = await his.post('secret')
+  network.cut()
+  await new Promise<void>(onStored => void his.edit(target, 'secret!', { onStored }).catch(() => undefined))
+  await bob.close()
+  await hers.remove(bob.did)
+  network.mend()
+  const chat = (await open(t, bob.options)).conversation(hers.id)
+  await showsMessages(chat, 'secret', 'secret! (failed)')
+  await chat.delete(target)
+  await showsMessages(chat, '(deleted)')
+  assert.deepEqual(recordsWith(store, 'secret'), [])
 })

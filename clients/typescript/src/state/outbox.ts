@@ -4,6 +4,7 @@ import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
+import { noteFailure } from './failed.js'
 import { patchQueue, type Patch } from './patch.js'
 import { hasUnsentFiles, Renamer, type Rename } from './renames.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
@@ -11,7 +12,6 @@ import type { State } from './state.js'
 
 const MAX_QUEUED = 100
 const MAX_FINISHED = 200
-const MAX_FAILED = 100
 
 export const isDeletion = (change?: Queued): change is Outgoing =>
   change?.kind === 'send' && change.typed?.deletes !== undefined
@@ -230,15 +230,12 @@ export class Outbox {
             },
           ]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)
-    const kept = error && change.kind === 'send' && change.typed && !change.typed.silent && !change.canceled
-    const failed = kept && [...this.state.current.failed, { ...change, error: toData(error) }].slice(-MAX_FAILED)
+    const rest = { outbox: outbox.filter(c => c.key !== change.key), finished }
+    const failure = error && change.kind === 'send' && { change, error, isAwaited: this.#waiters.has(change.id) }
     await this.state.update(
       patch,
-      patchQueue({
-        outbox: outbox.filter(c => c.key !== change.key),
-        finished,
-        ...(failed && { failed }),
-      }),
+      patchQueue(rest),
+      failure && noteFailure({ ...this.state.current, ...rest }, this.state.self, failure),
     )
     const waiter = this.#waiters.get(change.id)
     if (error) waiter?.reject(error)

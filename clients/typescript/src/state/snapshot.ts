@@ -36,8 +36,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   asOf?: { time: number; present: string[] }
 }
 
-/** A message that the server does not have. `error` is set once it has failed. */
-export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData }
+/** A message that the server does not have. `error` is set once it has failed, and `editOf` if it was an edit. */
+export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData; editOf?: string }
 
 /** A request that the server may or may not have stored. */
 export interface Pending {

@@ -1,6 +1,7 @@
 import type { WorkerContext } from '../account/context.js'
 import { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
+import type { OutboxRequests } from '../state/outbox.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { countToSendAgain, ownNamed } from './lacked.js'
@@ -34,7 +35,10 @@ export class Follower {
   #reviewAt = Infinity
   #started = false
 
-  constructor(private readonly context: WorkerContext) {
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly outboxOf: (convoId: string) => Pick<OutboxRequests, 'discard'>,
+  ) {
     this.#cache = new Cache(context.records)
   }
 
@@ -166,8 +170,19 @@ export class Follower {
     this.context.lifetime.throwIfEnded()
     const done = await history.step()
     if (done) this.#noteOverdue(history)
+    if (done) await this.#discardEditsOfErased(history)
     await this.#settle(history, done)
     return done
+  }
+
+  /** The text of a refused edit must not outlast its message. */
+  async #discardEditsOfErased(history: History): Promise<void> {
+    for (const owner of history.chain()) {
+      for (const change of owner.state.current.failed) {
+        const found = change.editOf === undefined ? undefined : await locate(owner, change.editOf)
+        if (found?.row.kind === 'message' && found.row.erased) await this.outboxOf(owner.id).discard(change)
+      }
+    }
   }
 
   /** While only the device's clock says that messages have disappeared, the app hears of each change of that. */

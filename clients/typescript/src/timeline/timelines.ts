@@ -40,7 +40,7 @@ export class Timelines {
     private readonly outboxOf: (convoId: string) => OutboxRequests,
     private readonly readReceipts: boolean,
   ) {
-    this.follower = new Follower(context)
+    this.follower = new Follower(context, outboxOf)
     this.cursors = new Cursors(
       context.records,
       this.follower.histories,

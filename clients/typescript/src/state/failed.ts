@@ -1,0 +1,39 @@
+// Keeps what the user has written in a message or an edit that cannot be sent.
+import { toData, type CatbirdError } from '../base/errors.js'
+import { composeMessage } from '../content/compose.js'
+import { meaningOf } from '../content/meaning.js'
+import { contentId, decodeContent, roomUri } from '../content/mimi.js'
+import { patchQueue, type Patch } from './patch.js'
+import { Renamer } from './renames.js'
+import type { Outgoing, Snapshot } from './snapshot.js'
+
+const MAX_FAILED = 100
+
+interface Failure {
+  change: Outgoing
+  error: CatbirdError
+  /** Whether a caller gets the error. It still has the text. */
+  isAwaited: boolean
+}
+
+/** The change must have left the outbox of `before`. */
+export function noteFailure(before: Snapshot, self: string, { change, error, isAwaited }: Failure): Patch {
+  const keep = (message: Outgoing) =>
+    patchQueue({ failed: [...before.failed, { ...message, error: toData(error) }].slice(-MAX_FAILED) })
+  if (!change.typed || change.canceled) return []
+  if (!change.typed.silent) return keep(change)
+  const { kind, target, text, custom, files } = meaningOf({ data: change.data, typed: true, createdAt: '' })
+  if (kind !== 'edit') return []
+
+  const author = { did: self, convoId: before.info.id }
+  const draft = { text, custom, replyTo: decodeContent(change.data).inReplyTo, expiresIn: change.typed.expiresIn }
+  const original = before.failed.find(({ data }) => contentId(data, self, roomUri(author.convoId)) === target)
+  // A message that may have arrived must keep its id.
+  if (original && original.error?.code !== 'OutcomeUnknown') {
+    const renamer = new Renamer(before, self)
+    const revised = renamer.replace(original, decodeContent(composeMessage(author, { ...draft, files }).data))
+    const failed = before.failed.map(other => (other === original ? revised : renamer.update(other)))
+    return [patchQueue({ failed, outbox: before.outbox.map(other => renamer.update(other)) }), renamer.patch]
+  }
+  return isAwaited || text === '' ? [] : keep({ ...change, ...composeMessage(author, draft), editOf: target })
+}
