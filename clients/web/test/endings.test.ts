@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { row } from './actions.js'
-import { box, button, createGroup, dialog, message, say, show } from './chat-support.js'
+import { box, button, choose, createGroup, dialog, message, say, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 
 test('a conversation that has ended can be deleted, and one without an admin taken over', async t => {
@@ -54,6 +54,20 @@ test('a conversation that has ended can be deleted, and one without an admin tak
       await row(alice, how).waitFor({ state: 'detached' })
     })
   }
+
+  await t.test('a removed member deletes her own message', async () => {
+    const id = await createGroup(bob, 'Sailing', ['alice'])
+    await show(alice, id)
+    await button(alice, 'Accept').click()
+    await say(alice, 'Regretted')
+    await message(bob, 'Regretted').waitFor()
+    await bob.evaluate(id => me.conversation(id).remove('alice'), id)
+    await box(alice).waitFor({ state: 'detached' })
+    await choose(alice, 'Regretted', 'Delete')
+    await screenshots(alice, 'removed-delete')
+    await button(dialog(alice, 'Delete this message?'), 'Delete').click()
+    await message(bob, 'This message was deleted.').waitFor()
+  })
 
   await t.test('a member removes an admin who is absent', async () => {
     const id = await createGroup(bob, 'Climbing', ['alice'])

@@ -9,7 +9,7 @@ import { ForwardDialog } from './Forward.js'
 import { Menu, MenuItem } from './Menu.js'
 import { toggleReaction } from './Message.js'
 import { reactionsOfOthers } from './ReportDialog.js'
-import { canWrite } from './rights.js'
+import { canWrite, isMember } from './rights.js'
 import { plain } from './text.js'
 
 const FAVORITES = ['👍', '❤️', '😂', '😮', '😢', '🙏']
@@ -30,6 +30,9 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   const draft = draftOf(chat, me)
   const sent = entry.status === 'sent'
   const writable = canWrite(chat.info) && entry.status !== 'failed' && !entry.deleted
+  const deletable = writable
+    ? entry.own || chat.info.admins.includes(me.did)
+    : !isMember(chat.info) && entry.own && sent && !entry.deleted
 
   const react = (emoji: string) => {
     toggleReaction(chat, me.did, entry, emoji)
@@ -111,7 +114,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           Report
         </MenuItem>
       )}
-      {writable && (entry.own || chat.info.admins.includes(me.did)) && (
+      {deletable && (
         <MenuItem icon="trash" danger onClick={() => void remove().catch(toast)}>
           Delete
         </MenuItem>
