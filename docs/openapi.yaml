@@ -3032,6 +3032,9 @@ paths:
                 kind:
                   description: deletion or timer.
                   type: string
+                late:
+                  description: 'For a deletion: no message will follow, so the server announces it.'
+                  type: boolean
                 notice:
                   description: A device's signature of the change. The server does not read it. At most 512 bytes before encoding.
                   oneOf:

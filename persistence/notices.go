@@ -14,7 +14,7 @@ import (
 // erasure of their sender, and go with their conversation.
 type Notices interface {
 	// PutNotice stores a notice that [NoticeSender.Admit] admits, unless its sender has stored the same before.
-	// A new late one raises the conversation's revision, and returns it. Otherwise rev is 0.
+	// One that becomes late raises the conversation's revision, and returns it. Otherwise rev is 0.
 	PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n Notice) (rev int64, err error)
 	// Notices returns notices by ID. A former member gets those that were stored, or have a SentAt, before it left.
 	Notices(ctx context.Context, q NoticesQuery) ([]Notice, error)
@@ -35,14 +35,15 @@ type NoticeSender struct {
 
 // Admit returns a refusal, or whether the notice is late: a deletion that no message can follow.
 func (s NoticeSender) Admit(kind conversation.NoticeKind, n Notice) (late bool, err error) {
+	mayBeLate := kind == conversation.NoticeDeletion && s.Late < conversation.MaxLateNotices
 	switch {
 	case s.Locked && s.Active:
 		return false, conversation.ErrNotAccepted
 	case n.PassedOnBy != "":
 		return true, nil
 	case s.Active && !s.Replaced:
-		return false, nil
-	case kind == conversation.NoticeDeletion && s.Late < conversation.MaxLateNotices:
+		return n.Late && mayBeLate, nil
+	case mayBeLate:
 		return true, nil
 	case !s.Active:
 		return false, conversation.NewError(conversation.NotMember, "the caller is not a member of this conversation")
@@ -60,6 +61,8 @@ type Notice struct {
 	CreatedAt time.Time // set by the store
 	// PassedOnBy is the caller, if it stores a lost deletion again for Sender. Reads leave it empty.
 	PassedOnBy string
+	// Late says that no message will follow, although Sender could send one. Reads leave it false.
+	Late bool
 	// SentAt is the time of the deleted message, or zero. Those who have left since then may have that message.
 	SentAt time.Time
 }

@@ -13,6 +13,7 @@ type putNoticeInput struct {
 	Kind    string     `json:"kind" xrpc:"required"`
 	Notice  xrpc.Bytes `json:"notice" xrpc:"required"`
 	SentAt  *xrpc.Time `json:"sentAt"`
+	Late    bool       `json:"late"`
 	Sender  string     `json:"sender"`
 	Stamp   xrpc.Bytes `json:"stamp"`
 }
@@ -49,7 +50,7 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	if err != nil && conversation.CodeOf(err) != conversation.NotMember { // a former member may still delete
 		return out, err
 	}
-	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice, CreatedAt: rt.now()}
+	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice, CreatedAt: rt.now(), Late: in.Late}
 	out.Stamp = []byte{}
 	if kind == conversation.NoticeDeletion {
 		if in.SentAt != nil {

@@ -14,6 +14,7 @@ import (
 var noticeTests = []test{
 	{name: "NoticesAreForMembers", run: noticesAreForMembers},
 	{name: "LateDeletionsAreAnnounced", run: lateDeletionsAreAnnounced},
+	{name: "StoredDeletionBecomesLate", run: storedDeletionBecomesLate},
 	{name: "LostDeletionsArePassedOn", run: lostDeletionsArePassedOn},
 	{name: "DeletionsReachWhoHasLeftSince", run: deletionsReachWhoHasLeftSince},
 	{name: "NoticesComeInPages", run: noticesComeInPages},
@@ -99,6 +100,23 @@ func lateDeletionsAreAnnounced(_ *testing.T, f *fixture) {
 
 	f.executeDirect(convo, alice, conversation.Replace{NewConvo: f.convo(alice)})
 	equal(f, announces(alice, "replaced"), true, "announced after the replacement")
+}
+
+func storedDeletionBecomesLate(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	convo := f.convo(alice)
+	announces := func(data string, late bool) bool {
+		rev, err := f.Store.PutNotice(f.ctx, convo, deletionNotice, persistence.Notice{Sender: alice, Data: []byte(data), Late: late})
+		f.ok(err, "store a deletion")
+		return rev > 0
+	}
+	equal(f, announces("stuck", false), false, "announced before its message")
+	equal(f, announces("stuck", true), true, "announced instead of its message")
+	equal(f, announces("stuck", true), false, "announced again")
+	for i := range conversation.MaxLateNotices - 1 {
+		equal(f, announces(strconv.Itoa(i), true), true, "announced within the limit")
+	}
+	equal(f, announces("more", true), false, "announced above the limit")
 }
 
 func lostDeletionsArePassedOn(_ *testing.T, f *fixture) {

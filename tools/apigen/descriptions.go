@@ -181,6 +181,7 @@ var fields = map[string]field{
 	"putNotice.notice":          {text: "A device's signature of the change. The server does not read it.", max: conversation.MaxNotice},
 	"putNotice.kind":            {text: "deletion or timer."},
 	"putNotice.sentAt":          {text: "For a deletion: the createdAt of the deleted message. Members who have left since then get the notice too."},
+	"putNotice.late":            {text: "For a deletion: no message will follow, so the server announces it."},
 	"putNotice.sender":          {text: "With stamp: the DID for which you pass on a deletion that the server has lost."},
 	".stamp":                    {text: "The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none."},
 	"getNotices.kind":           {text: "deletion or timer."},

@@ -1,8 +1,9 @@
-// What a deletion does on the devices of those who have left.
+// Deletions by those who leave, and on their devices.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { cluster, copyableStore, joined, open, reaches } from './support/clients.js'
+import { cluster, copyableStore, joined, open, reaches, unreachable } from './support/clients.js'
+import { Network } from './support/network.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
 
 /** Each returns the conversation in which Alice goes on. */
@@ -41,4 +42,35 @@ test('a deletion reaches somebody who has blocked its author', async t => {
   await bob.close()
   for (const id of ids) await chat.delete(id)
   await showsMessages(await reaches(await open(t, bob.options), chat.id, 'removed'), '(deleted)', '(deleted)')
+})
+
+test('a deletion that cannot be sent outlasts its device', { concurrency: true }, async t => {
+  const run = async (end: 'signOut' | 'deleteAccount', obstacle: 'lookup' | 'sendMessage') => {
+    const network = new Network()
+    const [alice, bob, carol] = await Promise.all([open(t, { fetch: network.fetch }), open(t), open(t)])
+    const { id } = await alice.create({ members: [bob.did, carol.did] })
+    const [bobChat] = await Promise.all([joined(bob, id), joined(carol, id)])
+    const target = await alice.conversation(id).post('regretted')
+    await showsMessages(bobChat, 'regretted')
+    const { seq = 0 } = (await bobChat.entry(target))!
+    await alice.close()
+    if (obstacle === 'lookup') {
+      await (await joined(await open(t, { did: carol.did, deviceId: 'phone' }), id)).updateKeys()
+      unreachable.add(carol.did)
+    }
+    network.refuses = method => method === obstacle
+    const back = await open(t, alice.options)
+    const chat = back.conversation(id)
+    chat.delete(target).catch(() => undefined)
+    await showsMessages(chat, '(deleted)')
+    await back[end]()
+    await showsMessages(bobChat, '(deleted)')
+    const { messages } = await cluster.call<{ messages: { seq: number }[] }>(bob.did, 'getMessages', { convoId: id })
+    assert(messages.every(message => message.seq !== seq))
+  }
+  await Promise.all([
+    t.test('a sign-out while a PDS is down', () => run('signOut', 'lookup')),
+    t.test('an erasure while a PDS is down', () => run('deleteAccount', 'lookup')),
+    t.test('a sign-out after the notice', () => run('signOut', 'sendMessage')),
+  ])
 })

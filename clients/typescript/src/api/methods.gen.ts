@@ -806,6 +806,8 @@ export interface Methods {
       notice: Bytes
       /** For a deletion: the createdAt of the deleted message. Members who have left since then get the notice too. */
       sentAt?: string
+      /** For a deletion: no message will follow, so the server announces it. */
+      late?: boolean
       /** With stamp: the DID for which you pass on a deletion that the server has lost. */
       sender?: string
       /** The server's proof that it has stored this deletion. With it, any member can store the notice again. A timer has none. */

@@ -1,11 +1,12 @@
 import type { WorkerContext } from '../account/context.js'
 import type { ConvoView, Entry } from '../api/api.js'
-import { backoff, Deferred, Task } from '../base/async.js'
+import { backoff, Deferred, Task, within } from '../base/async.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, ArchivedOffer, Covered, Unconfirmed } from '../model/types.js'
 import { encodeProfile, withHash } from '../protection/profile.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
+import { deleteByNotices } from '../send/lastdeletions.js'
 import { noteImported } from '../state/coverage.js'
 import { forgetLacked, importOffer } from '../state/delivery.js'
 import { importStamps, noteImport } from '../state/missed.js'
@@ -284,8 +285,12 @@ export class Actor {
     return this.#worker.outbox.drained()
   }
 
-  deletionsSent(): Promise<void> {
-    return this.#worker.outbox.deletionsSent(DELETION_PATIENCE_MS)
+  /** Waits for the queued deletions, and carries out those that are stuck by their notices alone. */
+  async deletionsSent(): Promise<void> {
+    await this.#worker.outbox.deletionsSent(DELETION_PATIENCE_MS)
+    await within(DELETION_PATIENCE_MS, deleteByNotices(this.context, this.state)).catch((error: unknown) => {
+      this.context.report(error, this.id)
+    })
   }
 
   /** Stores the bookmark that is not due yet. A failure is left to the background. */

@@ -2,7 +2,7 @@ import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
-import type { LogEntry } from '../model/types.js'
+import type { LogEntry, Sending } from '../model/types.js'
 import { patchPosition } from '../state/patch.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { State, StateView } from '../state/state.js'
@@ -69,6 +69,16 @@ const copiesKey = async (convoId: string, key: string) =>
 export async function marksOf(records: Records, convoId: string, item: Item): Promise<Mark[]> {
   const copies = await records.get<Mark[]>(await copiesKey(convoId, keyOf(item)))
   return [{ seq: item.seq, createdAt: item.createdAt }, ...(copies ?? [])]
+}
+
+/** Returns all entries that a deletion takes off the server. */
+export async function erasedEntries(records: Records, state: StateView, deletion: Sending): Promise<LogEntry[]> {
+  const entries = [...(deletion.erasesElsewhere ?? [])]
+  for (const position of deletion.erases ?? []) {
+    const marks = await marksOf(records, state.id, await state.readMessage(position))
+    entries.push(...marks.map(mark => ({ ...mark, convoId: state.id })))
+  }
+  return entries
 }
 
 // A store cannot list its keys, so each of these records is numbered.

@@ -5,32 +5,34 @@ import { signNotice, type Notice, type Stamped } from '../protection/notice.js'
 import type { StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 
+export type NoticeContext = Pick<TaskContext, 'api' | 'engine' | 'signer' | 'wait'>
+
 export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 
 /** Returns undefined if the server keeps no notices. The stamp of a timer is empty. */
 export async function putNotice(
-  context: TaskContext,
+  context: NoticeContext,
   convoId: string,
-  notice: Notice & { sentAt?: string },
+  notice: Notice & { sentAt?: string; late?: true },
   attempts = 1,
 ): Promise<Stamped | undefined> {
   const { api, engine, signer } = context
   const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
   if (!signed) return undefined
-  const input = { convoId, kind: notice.kind, notice: { $bytes: signed }, sentAt: notice.sentAt }
+  const input = { convoId, kind: notice.kind, notice: { $bytes: signed }, sentAt: notice.sentAt, late: notice.late }
   const { stamp } = await withNotices(context, () => api.call('putNotice', input, attempts))
   return { notice: signed, stamp: fromBase64(stamp) }
 }
 
 /** Stores the notice of a deletion for everybody who may have the message, also for those who have left since. */
 export async function putDeletion(
-  context: TaskContext,
+  context: NoticeContext,
   state: StateView,
   target: string,
-  attempts?: number,
+  { attempts, late }: { attempts?: number; late?: true } = {},
 ): Promise<Stamped | undefined> {
   const origin = await context.wait(async () => state.watcher?.originOf(target))
-  const notice = { kind: 'deletion', target, sentAt: origin?.at } as const
+  const notice = { kind: 'deletion', target, sentAt: origin?.at, late } as const
   const stamped = await putNotice(context, state.id, notice, attempts)
   // Not every reader of a predecessor can read the notices of its successor.
   if (origin && origin.convoId !== state.id)
@@ -39,7 +41,7 @@ export async function putDeletion(
 }
 
 /** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */
-export async function withNotices<T>(context: TaskContext, call: () => Promise<T>): Promise<T> {
+export async function withNotices<T>(context: NoticeContext, call: () => Promise<T>): Promise<T> {
   try {
     return await call()
   } catch (error) {

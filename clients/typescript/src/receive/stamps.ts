@@ -22,7 +22,9 @@ export class Stamps {
     const { context, state } = this
     await context.wait(({ api }) => api.session.accessToken())
     const { interruptions } = context.api
-    const stamped = await putDeletion(context, state, target, MAX_ATTEMPTS).catch(ignore(...NO_ACCESS, 'QuotaExceeded'))
+    const stamped = await putDeletion(context, state, target, { attempts: MAX_ATTEMPTS }).catch(
+      ignore(...NO_ACCESS, 'QuotaExceeded'),
+    )
     this.#stored = stamped && { target, interruptions }
     return stamped
   }

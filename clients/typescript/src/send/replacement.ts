@@ -6,7 +6,7 @@ import { decodeContent } from '../content/mimi.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
-import { marksOf } from '../receive/erasures.js'
+import { erasedEntries } from '../receive/erasures.js'
 import { lackedHashIn } from '../state/profiles.js'
 import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
@@ -121,11 +121,7 @@ export async function moveOn(
 ): Promise<void> {
   const { replacedBy } = state.current.info
   if (replacedBy === undefined) throw new CatbirdError('ConvoNotFound', 'the successor is not known yet')
-  const erasesElsewhere = [...(typed.erasesElsewhere ?? [])]
-  for (const position of erases) {
-    const marks = await marksOf(context.records, state.id, await state.readMessage(position))
-    erasesElsewhere.push(...marks.map(mark => ({ ...mark, convoId: state.id })))
-  }
+  const erasesElsewhere = await erasedEntries(context.records, state, { ...typed, erases })
   const author = { did: context.signer.did, convoId: replacedBy }
   const moved = compose(author, decodeContent(data), { ...typed, erasesElsewhere })
   await context.wait(() => device.change(replacedBy, { kind: 'send', id: randomId(), ...moved }))
