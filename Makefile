@@ -171,7 +171,7 @@ test-client-more: client-js demo-race
 	@$(WITH_DEMO) $(NPM) run --silent test:mls
 
 test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
-	@LONG=1 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
+	@LONG=1 TIMEOUT_MS=7200000 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
 
 test-unifiedpush: client-js demo-race ## Test Web Push with ntfy as a UnifiedPush server (needs ntfy or micromamba)
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush
