@@ -15,6 +15,8 @@ export interface Archive {
   /** The messages that the old device had shown before the export, and those whose deletion it had applied. */
   kept: Sent[]
   deleted: Sent[]
+  /** The ids of `kept` there. What release 0.2 has stored has another id on other devices. */
+  ids: (string | undefined)[]
   /** The texts that the old device had received or imported by the end of the export. */
   texts: string[]
   /** The names of the files that it must have. */
@@ -44,6 +46,7 @@ function exportArchive(world: World, from: Device, to: Device): Promise<unknown>
   const { client } = from
   const messages = [...world.ledger.sent.values()]
   const kept = messages.filter(sent => hasReceived(from, sent) && !mayHaveTimer(world, sent.convo))
+  const ids = kept.map(({ id }) => id)
   const deleted = messages.filter(sent => hasDeletion(world, from, sent))
   const code = newRecoveryCode()
   const withFiles = world.step % 3 > 0
@@ -53,7 +56,7 @@ function exportArchive(world: World, from: Device, to: Device): Promise<unknown>
     const bytes = new Uint8Array(await new Response(exportHistory(client, code, { files: withFiles })).arrayBuffer())
     const received = [...world.ledger.sent.values()].filter(sent => hasReceived(from, sent))
     const texts = [...received.map(({ text }) => text), ...archivedTexts(world, from)]
-    world.archives.push({ to, code, bytes, kept, deleted, texts, files: world.files.freed.has(from) ? [] : files })
+    world.archives.push({ to, code, bytes, kept, ids, deleted, texts, files: world.files.freed.has(from) ? [] : files })
   })
 }
 
@@ -153,9 +156,9 @@ function* deletedTexts(world: World, { to, deleted, attempt }: Archive): Generat
   }
 }
 
-async function missing({ to, kept }: Archive): Promise<string[]> {
+async function missing({ to, kept, ids }: Archive): Promise<string[]> {
   const problems: string[] = []
-  for (const { convo, id = '', text, withdrawn } of kept)
-    if (!withdrawn && !(await to.entry(convo, id))) problems.push(`${to.name} has not imported ${text}`)
+  for (const [i, { convo, text, withdrawn }] of kept.entries())
+    if (!withdrawn && !(await to.entry(convo, ids[i] ?? ''))) problems.push(`${to.name} has not imported ${text}`)
   return problems
 }
