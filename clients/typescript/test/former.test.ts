@@ -74,3 +74,19 @@ test('a deletion that cannot be sent outlasts its device', { concurrency: true }
     t.test('a sign-out after the notice', () => run('signOut', 'sendMessage')),
   ])
 })
+
+test('a device that was away for a whole membership keeps no edit of an earlier message', async t => {
+  const store = copyableStore()
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', store })
+  await phone.close()
+  const chat = await alice.create()
+  const earlier = await chat.post('door code')
+  await chat.add(bob.did)
+  await joined(bob, chat.id)
+  await chat.edit(earlier, 'door code 1234')
+  await chat.edit(await chat.post('helo'), 'hello')
+  await chat.remove(bob.did)
+  await showsMessages(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello (edited)')
+  assert.deepEqual(recordsWith(store, 'door code'), [])
+})

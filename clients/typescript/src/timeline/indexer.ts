@@ -226,7 +226,7 @@ async function refer(history: History, target: string, reference: Reference, fac
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))
   const isReceivedEdit = reference.kind === 'edit' && reference.source.offset === undefined
-  if (isReceivedEdit && isForEarlierMembers(history, fact.targetSent)) {
+  if (isReceivedEdit && isForEarlierMembers(history, fact, fact.targetSent)) {
     history.erase([reference.source], 'cleared')
     return
   }
