@@ -10,7 +10,7 @@ const realElapsed = performance.now.bind(performance)
 const realTimeout = globalThis.setTimeout
 
 Date.now = () => current.getStore()?.now() ?? realNow()
-performance.now = () => realElapsed() * (current.getStore() ? SPEED : 1)
+performance.now = () => current.getStore()?.elapsed() ?? realElapsed()
 globalThis.setTimeout = new Proxy(realTimeout, {
   apply(target, _, [callback, ms = 0, ...args]) {
     const clock = current.getStore()
@@ -27,6 +27,7 @@ export class Clock {
   /** No timer fires until this resolves. */
   frozen?: Deferred
   readonly #started = realNow()
+  readonly #origin = realElapsed()
 
   get offsetMs(): number {
     return this.#offsetMs
@@ -44,6 +45,11 @@ export class Clock {
 
   now(): number {
     return this.#started + (realNow() - this.#started) * SPEED + this.offsetMs
+  }
+
+  /** It starts at the real value, so that a call from outside run() sees no jump that grows with each seed. */
+  elapsed(): number {
+    return this.#origin + (realElapsed() - this.#origin) * SPEED
   }
 
   async awake(): Promise<void> {

@@ -26,6 +26,10 @@ export class Tab extends Clock {
     return this.device.now()
   }
 
+  override elapsed(): number {
+    return this.device.elapsed()
+  }
+
   override awake(): Promise<void> {
     if (this.waitsLeft-- <= 0) this.freeze()
     return super.awake()
