@@ -121,8 +121,11 @@ async function duplicates(device: Device, chat: Conversation): Promise<string[]>
   const timeline = await device.clock.run(() => chat.timeline({ limit: MAX_ENTRIES }))
   const { entries } = timeline
   timeline.close()
-  // An edit keeps the first word.
-  const words = entries.flatMap(entry => (entry.kind === 'message' ? (/^<m\d+>/.exec(entry.text) ?? []) : []))
+  // An edit keeps the first word. One that is refused after a restart is a failed entry beside its message.
+  const words = entries
+    .filter(entry => entry.kind === 'message')
+    .filter(({ status, text }) => status !== 'failed' || !text.includes(' edited '))
+    .flatMap(({ text }) => /^<m\d+>/.exec(text) ?? [])
   return [words, entries.map(entry => entry.key)]
     .flatMap(list => list.filter((value, i) => list.indexOf(value) !== i))
     .map(value => `${device.name} has ${value} twice in the timeline of ${chat.id}`)
