@@ -151,10 +151,13 @@ export function setMember(world: World, { device, chat }: Choice, membership: Me
   const lacked = lacksRight(world, device, chat, joining ? 'add' : 'remove', account.did)
   // A device that reads both an addition and a removal during its call cannot tell that they came first.
   const mayBeBehind = joining && !hasReadAddition(world, device, chat.id, account)
+  // Nor can it tell a new removal from the repetition of one that a restore has lost.
+  const calledAt = world.ledger.now()
+  const wasRestoredSince = () => world.ledger.causes.some(cause => cause.kind === 'restore' && cause.to > calledAt)
   let seemsOvertaken = false
   const isRefusal = (code: string) =>
     usual(code) ||
-    (code === 'NotAuthorized' && (lacked() || (mayBeBehind && seemsOvertaken))) ||
+    (code === 'NotAuthorized' && (lacked() || ((mayBeBehind || wasRestoredSince()) && seemsOvertaken))) ||
     // A restore may lose the addition before the removal arrives.
     (joining ? ofInvitation(code) : code === 'TargetNotMember' && world.wasRestored)
   const add = async () => {
@@ -192,7 +195,7 @@ const configure: Action = (world, random) => {
     [`appoints ${name}`, () => chat.appoint(did), 'TargetNotMember', 'InvalidCommit'], // It may not have accepted.
     [`dismisses ${name}`, () => chat.dismiss(did), 'InvalidRequest'], // It may be the last admin.
     [`sets the policy ${JSON.stringify(policy)}`, () => chat.setPolicy(policy)],
-    [`sets the profile's ${field}`, () => rename(world, chat, field), 'ProfileMissing'],
+    [`sets the profile's ${field}`, () => rename(world, device, chat, field), 'ProfileMissing'],
   ])!
   const usual = refusals(world, device, chat)
   const lacked = lacksRight(world, device, chat, what.includes('sets the profile') ? 'profile' : undefined)

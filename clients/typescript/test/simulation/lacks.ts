@@ -11,6 +11,7 @@ type Field = 'name' | 'description' | 'picture'
 
 /** A call of setProfile. It has no end unless it has resolved. */
 export interface Renaming extends Span {
+  device: string
   convo: string
   field: Field
   value: string
@@ -26,9 +27,9 @@ const valueOf = (info: ConversationInfo, field: Field) =>
   field === 'picture' ? Buffer.from(info.picture?.data ?? []).toString() : info[field]
 
 /** Changes one field of the profile, and records that. */
-export async function rename(world: World, chat: Conversation, field: Field): Promise<void> {
+export async function rename(world: World, device: Device, chat: Conversation, field: Field): Promise<void> {
   const value = `${field} ${String(world.step)}`
-  const renaming = { convo: chat.id, field, value, from: world.ledger.now(), to: Infinity }
+  const renaming = { device: device.name, convo: chat.id, field, value, from: world.ledger.now(), to: Infinity }
   world.renamings.push(renaming)
   await chat.setProfile({ [field]: field === 'picture' ? { type: 'image/png', data: Buffer.from(value) } : value })
   renaming.to = world.ledger.now()
@@ -101,7 +102,7 @@ export function* renameFromNewDevice(world: World, random: Random): Steps {
   const usual = refusals(world, device, chat)
   const mayFail = (code: string) => usual(code) || ['NotAuthorized', 'NotProtected', 'ProfileMissing'].includes(code)
   const field = random.pick<Field>(['description', 'picture']) ?? 'picture'
-  yield world.call(device, `sets the ${field} in ${id}`, mayFail, () => rename(world, chat, field))
+  yield world.call(device, `sets the ${field} in ${id}`, mayFail, () => rename(world, device, chat, field))
 }
 
 /** Reports whether all devices that had the conversation's profile are gone. */
@@ -135,8 +136,10 @@ function* profileProblems(world: World, device: Device, { id, info }: Conversati
   const isOrdered = !hasHappened(world, 'restore', 'rollback') && chain.length === 1
   for (const field of ['name', 'description', 'picture'] as const) {
     const calls = world.renamings.filter(call => chain.includes(call.convo) && call.field === field)
+    // A device that rejects a call's key refuses its value, and starts its own change from the earlier one.
+    const binding = calls.filter(call => !world.ledger.hasLostKey(call.device))
     const lasting = [{ value: FIRST[field], to: 0 }, ...calls].filter(
-      ({ to }) => !isOrdered || !calls.some(later => later.from > to && later.to < Infinity),
+      ({ to }) => !isOrdered || !binding.some(later => later.from > to && later.to < Infinity),
     )
     const value = valueOf(info, field)
     if (!lasting.some(call => call.value === value))
