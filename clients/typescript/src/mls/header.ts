@@ -29,6 +29,8 @@ export const MAX_JOINS = Math.floor(MAX_FIELD_BYTES / JOIN_BYTES)
 
 /** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
+/** The bit that requests it from a member who may change it. Release 0.3 uses the bit in between. */
+export const ASK_ENDORSEMENT = 4
 
 /** Entries that the server lost when it was restored from a backup. */
 export interface Loss {

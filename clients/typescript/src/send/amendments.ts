@@ -3,7 +3,7 @@ import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
 import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
-import { ASK_PROFILE, encodeProtection } from '../mls/header.js'
+import { ASK_ENDORSEMENT, ASK_PROFILE, encodeProtection } from '../mls/header.js'
 import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
 import {
@@ -116,7 +116,7 @@ export class Amendments {
     return {
       extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
       welcomeExtension: concat([[Number(this.guard.confirms)], this.#profile(charter)?.bytes ?? []]),
-      authenticatedData: encodeProtection({ sealedProfile, asks: this.lackedProfile ? ASK_PROFILE : 0 }),
+      authenticatedData: encodeProtection({ sealedProfile, asks: this.#asks }),
       omitTree: this.#serverValidates,
     }
   }
@@ -137,12 +137,14 @@ export class Amendments {
 
   /** Returns the profile that other devices have asked for, or that the group has lost when it was created again. */
   get answer(): Amendment | undefined {
-    const { askedForProfile, nextProfile } = this.state.current
+    const { askedForProfile, askedForEndorsement, nextProfile } = this.state.current
     const shown = this.#shown
     const charter = this.guard.charter()
     if (!charter || !shown?.hash) return undefined
-    const isLost = charter.profileHash === '' && !nextProfile && may(charter, this.context.signer.did, 'profile')
-    const isDue = isLost || (askedForProfile === true && shown.hash === charter.profileHash)
+    const hasRole = may(charter, this.context.signer.did, 'profile')
+    const isLost = charter.profileHash === '' && !nextProfile && hasRole
+    const isAsked = askedForProfile === true || (askedForEndorsement === true && hasRole)
+    const isDue = isLost || (isAsked && shown.hash === charter.profileHash)
     return isDue && !this.guard.objection('message') ? { profile: shown } : undefined
   }
 
@@ -183,6 +185,12 @@ export class Amendments {
   #profile(charter: Charter): EncodedProfile | undefined {
     const profile = this.#shown
     return charter.profileHash === '' ? NO_PROFILE : profile?.hash === charter.profileHash ? profile : undefined
+  }
+
+  get #asks(): number {
+    const hash = this.lackedProfile
+    if (!hash) return 0
+    return hash === this.guard.roster.refusedProfile ? ASK_PROFILE | ASK_ENDORSEMENT : ASK_PROFILE
   }
 
   get #shown(): EncodedProfile | undefined {

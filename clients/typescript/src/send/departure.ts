@@ -69,7 +69,9 @@ export class Departure {
     const successor = status === 'replaced' ? info.replacedBy : undefined
     if (successor && loss && (loss.notice === 'due' || redo.some(c => c.kind === 'resend')))
       await this.context.wait(() => this.parts.reportLoss(successor, loss))
-    if (status === 'replaced') await this.parts.guard.startInTime() // The successor starts from this roster.
+    if (status === 'replaced')
+      await this.parts.guard.startInTime() // The successor starts from this roster.
+    else if (!this.parts.outbox.isLeaving) await this.parts.guard.finishStart() // Leaving discards the roster.
     await this.parts.holds.awaken(true)
     // Nobody is removed from a direct conversation. But a block hides a plain one, whose messages must then stay.
     const isDeclined = status === 'removed' && info.direct && !info.accepted && (info.protected || current.left)

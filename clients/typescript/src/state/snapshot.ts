@@ -250,6 +250,8 @@ export interface Evidence {
   spareProfile?: EncodedProfile
   /** Whether another device has asked for the profile, and nobody has answered. */
   askedForProfile?: boolean
+  /** Whether another device has refused the profile, and nobody who may change it has passed it on since. */
+  askedForEndorsement?: boolean
 }
 
 /** The account's part in the conversation, as the server reports it. `state/` owns it: see membership. */

@@ -2,7 +2,7 @@ import { publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
-import { ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
+import { ASK_ENDORSEMENT, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
 import type { Change, Unconfirmed } from '../model/types.js'
 import { accountsOf, both, charterOf, may, minus, readCharter, type Charter } from '../protection/extension.js'
 import { admin, fromLists, grantsOf, member, membersIn, standingOf, type Grant } from '../protection/grants.js'
@@ -76,7 +76,7 @@ export class Guard {
     const by = before.peers.find(leaf => leaf.index === header?.senderIndex)
     const profile = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
     const patch = await this.#noteStep({ from: this.charter(before), to, by, header, profile })
-    return [patch, noteRequest(header)]
+    return [patch, noteRequest(header, by && may(to, by.did, 'profile'))]
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
@@ -115,7 +115,7 @@ export class Guard {
       (changes || unlocks) && this.#record({ kind: 'commit', ...commit }),
       changes && this.#changed(),
       profile && [this.noteProfile(profile), noteAuthor(from, to, this.#self)],
-      opened && patchEvidence({ askedForProfile: undefined }),
+      opened && patchEvidence({ askedForProfile: undefined, askedForEndorsement: undefined }),
     ]
   }
 
@@ -236,9 +236,14 @@ export class Guard {
    */
   async startInTime(cause?: Uint8Array): Promise<void> {
     if (!this.trust.mayLookUp || !hasBasis(this.state.current, this.#self) || hasStarted(this.roster)) return
-    if (cause && !(await this.#keepsAccount(cause))) return
-    await this.settle(false)
-    for (let waited = 0; this.starts.awaitsLookup && waited <= INVITER_PATIENCE_MS; waited += 250) {
+    if (!cause || (await this.#keepsAccount(cause))) await this.settle(false)
+    await this.finishStart()
+  }
+
+  /** Completes a start that only waits for the lookup of the inviter, so that an outage does not change its result. */
+  async finishStart(): Promise<void> {
+    const isDue = () => this.starts.awaitsLookup && this.state.current.offer?.accepted && !hasStarted(this.roster)
+    for (let waited = 0; isDue() && waited <= INVITER_PATIENCE_MS; waited += 250) {
       await this.context.wait(({ lifetime }) => lifetime.sleep(250))
       await this.settle(false)
     }
@@ -323,10 +328,14 @@ export class Guard {
   }
 }
 
-/** A request for the profile stays open until a commit carries the profile. */
-function noteRequest(header?: Header): Patch {
-  const asks = ((header?.asks ?? 0) & ASK_PROFILE) !== 0
-  return asks || header?.sealedProfile !== undefined ? patchEvidence({ askedForProfile: asks }) : []
+/** A request for the profile stays open until a commit carries the profile. To endorse it, the signer needs the role. */
+function noteRequest(header?: Header, hasRole = false): Patch {
+  const asks = (bit: number) => ((header?.asks ?? 0) & bit) !== 0
+  const answers = header?.sealedProfile !== undefined
+  return [
+    (asks(ASK_PROFILE) || answers) && patchEvidence({ askedForProfile: asks(ASK_PROFILE) }),
+    (asks(ASK_ENDORSEMENT) || (answers && hasRole)) && patchEvidence({ askedForEndorsement: asks(ASK_ENDORSEMENT) }),
+  ]
 }
 
 function noteAuthor(from: Charter, { profileHash: hash }: Charter, did: string): Patch {

@@ -506,3 +506,35 @@ test('a conversation stays forgotten if its preview changes meanwhile', async t 
   await Promise.all([bobChat.entry(id).catch(() => undefined), bobChat.forget()])
   assert.equal(bob.conversations().length, 0)
 })
+
+test(
+  "an outage of the inviter's PDS until a removal leaves no doubt after the next invitation",
+  { skip: !LONG },
+  async t => {
+    const [alice, bob, carol] = await Promise.all([open(t), open(t), open(t)])
+    const chat = await alice.create({ members: [bob.did, carol.did], policy: { add: 'admins' } })
+    const { id } = chat
+    await reaches(bob, id, 'active')
+    await bob.close()
+    const carolChat = await joined(carol, id)
+    await chat.appoint(carol.did)
+    await chat.leave()
+    await carolChat.send('Alice has left')
+    await carolChat.add(alice.did)
+    await joined(alice, id)
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+    await (await joined(phone, id)).leave()
+    await phone.close()
+    await carolChat.send('Bob has left')
+
+    unreachable.add(alice.did)
+    const laptop = await open(t, bob.options)
+    await Promise.allSettled([laptop.conversation(id).accept()]) // The server refuses it.
+    await reaches(laptop, id, 'removed')
+    unreachable.delete(alice.did)
+    await carolChat.add(bob.did)
+    const bobChat = await joined(laptop, id)
+    await bobChat.send('back')
+    assert.equal(bobChat.info.unconfirmed, undefined)
+  },
+)
