@@ -76,7 +76,7 @@ func benchmarkNames() (names []string) {
 	return names
 }
 
-// runBenchmarks runs the benchmarks that o selects, one after another.
+// runBenchmarks runs the benchmarks that o selects, one after another. It goes on after an error.
 func runBenchmarks(ctx context.Context, o options) (results []result, err error) {
 	selected, err := selectBenchmarks(o.Names)
 	if err != nil {
@@ -89,14 +89,18 @@ func runBenchmarks(ctx context.Context, o options) (results []result, err error)
 	defer func() { err = errors.Join(err, s.close()) }()
 	for _, b := range selected {
 		fmt.Fprintln(os.Stderr, "measuring", b.name)
-		more, err := b.run(s, ctx)
-		if err != nil {
-			return results, fmt.Errorf("%s: %w", b.name, err)
+		more, runErr := b.run(s, ctx)
+		if runErr != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", b.name, runErr))
+			if ctx.Err() != nil {
+				break
+			}
+			continue
 		}
 		for _, r := range more {
 			r.Name = b.name + ": " + r.Name
 			results = append(results, r)
 		}
 	}
-	return results, nil
+	return results, err
 }

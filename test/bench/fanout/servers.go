@@ -119,3 +119,11 @@ type fakeVerifier struct{ router.Verifier }
 func (fakeVerifier) Verify(_ context.Context, token, _ string, _ func(string) error) (string, error) {
 	return token, nil
 }
+
+func (fakeVerifier) Origin(context.Context, string) (*persistence.TokenOrigin, error) {
+	return &persistence.TokenOrigin{}, nil
+}
+
+func (fakeVerifier) CheckRevocation(context.Context, string, *persistence.TokenOrigin) error {
+	return nil
+}
