@@ -87,7 +87,7 @@ func newLoadedRegistry(ctx context.Context, n int) (*actor.Registry, error) {
 func convoID(i int) string { return fmt.Sprintf("%032x", i) }
 
 // epochInProcess measures getEpoch on the owner.
-func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
+func (s *suite) epochInProcess(ctx context.Context) ([]result, error) {
 	r, err := newLoadedRegistry(ctx, 1000)
 	if err != nil {
 		return nil, err
@@ -98,32 +98,38 @@ func (*suite) epochInProcess(ctx context.Context) ([]result, error) {
 	if _, member, ok := r.Epoch(convo, caller); !ok || !member {
 		return nil, errors.New("the epoch is not in memory")
 	}
-	ours := testing.Benchmark(func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			r.Epoch(convo, caller)
-		}
-	})
 	requests, responses := make(chan int), make(chan int)
+	defer close(requests)
 	go func() {
 		for v := range requests {
 			responses <- v
 		}
-		close(responses)
 	}()
-	channel := testing.Benchmark(func(b *testing.B) {
-		for b.Loop() {
-			requests <- 1
-			<-responses
-		}
-	})
-	close(requests)
-	ns, other := float64(ours.T.Nanoseconds())/float64(ours.N), float64(channel.T.Nanoseconds())/float64(channel.N)
+	var ours, channel []float64
+	for range s.Rounds {
+		ours = append(ours, nanosPerOp(func(b *testing.B) {
+			for b.Loop() {
+				r.Epoch(convo, caller)
+			}
+		}))
+		channel = append(channel, nanosPerOp(func(b *testing.B) {
+			for b.Loop() {
+				requests <- 1
+				<-responses
+			}
+		}))
+	}
+	ns, other, allocs := median(ours), median(channel), testing.AllocsPerRun(1000, func() { r.Epoch(convo, caller) })
 	return []result{{
 		Name: "getEpoch on the owner, in process / channel round trip", Ratio: ns / other, Target: "<= 0.3, 0 allocations",
-		Catbird: fmt.Sprintf("%.0f ns, %d allocs", ns, ours.AllocsPerOp()), Baseline: fmt.Sprintf("%.0f ns", other),
-		Met: ns/other <= .3 && ours.AllocsPerOp() == 0,
+		Catbird: fmt.Sprintf("%.0f ns, %.0f allocs", ns, allocs), Baseline: fmt.Sprintf("%.0f ns", other),
+		Met: ns/other <= .3 && allocs == 0,
 	}}, nil
+}
+
+func nanosPerOp(f func(*testing.B)) float64 {
+	r := testing.Benchmark(f)
+	return float64(r.T.Nanoseconds()) / float64(r.N)
 }
 
 func liveHeap() uint64 {
