@@ -18,14 +18,9 @@ type Notices interface {
 	PutNotice(ctx context.Context, convo string, kind conversation.NoticeKind, n Notice) (rev int64, err error)
 	// Notices returns notices by ID. A former member gets those that were stored, or have a SentAt, before it left.
 	Notices(ctx context.Context, q NoticesQuery) ([]Notice, error)
-	// NoticeTimes returns the times of the conversations that have a timer or a late deletion.
-	NoticeTimes(ctx context.Context, convos []string) (map[string]NoticeTimes, error)
 	// StampKey returns the secret for the stamps of deletions. Every backup of the database has the same one.
 	StampKey(ctx context.Context) ([]byte, error)
 }
-
-// NoticeTimes says when the newest notices of a conversation were stored. A time is nil if there is none.
-type NoticeTimes struct{ Timer, LateDeletion *time.Time }
 
 // NoticeSender is what decides whether a member or a former member can store a notice.
 type NoticeSender struct {

@@ -181,6 +181,9 @@ type ConvoView struct {
 	Protected, Muted     bool
 	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
 	Direct               conversation.Pair
+	// When the newest timer and the newest late deletion were stored; zero if there is none. They
+	// tell a device whether it has to read the notices.
+	TimerAt, LateDeletionAt time.Time
 }
 
 // MemberView is an active member.

@@ -168,7 +168,7 @@ func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, er
 	for i, v := range page.Convos {
 		out.Conversations[i] = viewConvo(v, r.caller)
 	}
-	return out, rt.addNoticeTimes(r, out.Conversations)
+	return out, nil
 }
 
 type acceptConvoInput struct {

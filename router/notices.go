@@ -138,25 +138,3 @@ func (rt *Router) getNotices(r *request, in *getNoticesInput) (out getNoticesOut
 	}
 	return out, rt.inFlight.reserve(r, int64(len(notices))*conversation.MaxNotice*responseCopies)
 }
-
-// addNoticeTimes sets the fields that tell a device whether it has to call getNotices.
-func (rt *Router) addNoticeTimes(r *request, views []convoView) error {
-	if len(views) == 0 {
-		return nil
-	}
-	ids := make([]string, len(views))
-	for i := range views {
-		ids[i] = views[i].ID
-	}
-	times, err := rt.config.Store.NoticeTimes(r.ctx, ids)
-	for i := range views {
-		at := times[views[i].ID]
-		if at.Timer != nil {
-			views[i].TimerAt = new(viewTime(*at.Timer))
-		}
-		if at.LateDeletion != nil {
-			views[i].LateDeletionAt = new(viewTime(*at.LateDeletion))
-		}
-	}
-	return err
-}

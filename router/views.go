@@ -79,6 +79,7 @@ func viewConvo(v persistence.ConvoView, caller string) convoView {
 		Accepted: !v.Invited, Protected: v.Protected, Muted: v.Muted, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 		Direct: v.Direct != "", DirectWith: v.Direct.Other(caller),
 		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt), ArchivedAt: viewKnownTime(v.ArchivedAt),
+		TimerAt: viewKnownTime(v.TimerAt), LateDeletionAt: viewKnownTime(v.LateDeletionAt),
 	}
 	for i, m := range v.Members {
 		out.Members[i] = memberView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy}

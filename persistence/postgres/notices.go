@@ -43,12 +43,6 @@ FROM h LEFT JOIN LATERAL (
 ) n ON h.known
 ORDER BY n.id`
 
-	noticeTimesSQL = `
-SELECT u.convo, t.at, l.at FROM unnest(@convos::text[]) u (convo)
-CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND kind = 'timer') t
-CROSS JOIN LATERAL (SELECT max(created_at) AS at FROM catbird_notices WHERE convo_id = u.convo AND late) l
-WHERE t.at IS NOT NULL OR l.at IS NOT NULL`
-
 	stampKeySQL = `SELECT key FROM catbird_stamp_key`
 
 	deleteNoticesSQL = `
@@ -130,18 +124,4 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) ([]pers
 func (s *Store) StampKey(ctx context.Context) (key []byte, err error) {
 	err = s.queryRow(ctx, s.main, "read the key for stamps", reads, stampKeySQL, nil, func(row pgx.Row) error { return row.Scan(&key) })
 	return key, err
-}
-
-// NoticeTimes returns when the newest timer and late deletion of each conversation were stored.
-func (s *Store) NoticeTimes(ctx context.Context, convos []string) (map[string]persistence.NoticeTimes, error) {
-	type row struct {
-		Convo string
-		persistence.NoticeTimes
-	}
-	rows, err := selectAll[row](ctx, s, "read the times of notices", reads, noticeTimesSQL, pgx.NamedArgs{"convos": convos})
-	times := make(map[string]persistence.NoticeTimes, len(rows))
-	for _, r := range rows {
-		times[r.Convo] = r.NoticeTimes
-	}
-	return times, err
 }

@@ -130,7 +130,7 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 	for _, cur := range cursors {
 		v := persistence.ConvoView{ID: cur.ID}
 		var created int64
-		var last, lastEntry, archived sql.NullInt64
+		var last, lastEntry, archived, timer, deletion sql.NullInt64
 		err := c.row(`
 			SELECT c.group_id, c.creator_did, c.current_epoch, c.catbird_cipher_suite, c.created_at,
 				CASE WHEN m.catbird_joined_seq IS NULL OR c.catbird_last_message_at >= m.joined_at THEN c.catbird_last_message_at END,
@@ -138,16 +138,18 @@ func convoViews(c *conn, caller string, cursors []cursor, members bool) ([]persi
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
 				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces,
 				CASE WHEN c.catbird_seq = c.catbird_silent_seq THEN c.catbird_silent_at WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
-				c.catbird_protected, coalesce(c.catbird_direct, ''), `+memberMuted+`, m.catbird_archived_at
+				c.catbird_protected, coalesce(c.catbird_direct, ''), `+memberMuted+`, m.catbird_archived_at,
+				(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.kind = 'timer'),
+				(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.late)
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
 			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
-				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected, &v.Direct, &v.Muted, &archived)
+				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected, &v.Direct, &v.Muted, &archived, &timer, &deletion)
 		if err != nil {
 			return nil, err
 		}
 		v.CreatedAt, v.LastMessageAt, v.LastEntryAt = fromMicros(created), fromNullMicros(last), fromNullMicros(lastEntry)
-		v.ArchivedAt = fromNullMicros(archived)
+		v.ArchivedAt, v.TimerAt, v.LateDeletionAt = fromNullMicros(archived), fromNullMicros(timer), fromNullMicros(deletion)
 		if members {
 			if v.Members, err = memberViews(c, cur.ID); err != nil {
 				return nil, err

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -27,10 +26,6 @@ const (
 		WHERE convo_id = @convo AND kind = @kind AND id > @after
 			AND (@active OR seq <= @last OR sent_at <= (SELECT left_at FROM members WHERE convo_id = @convo AND member_did = @caller))
 		ORDER BY id LIMIT @limit`
-
-	selectNoticeTimes = `SELECT j.value, (SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND kind = 'timer') AS timer,
-		(SELECT max(created_at) FROM catbird_notices WHERE convo_id = j.value AND late) AS deletion
-		FROM json_each(?1) j WHERE timer IS NOT NULL OR deletion IS NOT NULL`
 
 	deleteNotices = `DELETE FROM catbird_notices WHERE rowid IN (
 		SELECT rowid FROM catbird_notices WHERE kind = 'deletion' AND created_at <= ?1 ORDER BY created_at LIMIT ?2)`
@@ -105,25 +100,4 @@ func (s *Store) Notices(ctx context.Context, q persistence.NoticesQuery) (notice
 func (s *Store) StampKey(ctx context.Context) (key []byte, err error) {
 	err = s.query(ctx, "read the key for stamps", func(c *conn) error { return c.row(`SELECT key FROM catbird_stamp_key`).scan(&key) })
 	return key, err
-}
-
-// NoticeTimes returns when the newest timer and late deletion of each conversation were stored.
-func (s *Store) NoticeTimes(ctx context.Context, convos []string) (map[string]persistence.NoticeTimes, error) {
-	times := map[string]persistence.NoticeTimes{}
-	timeOf := func(at sql.NullInt64) *time.Time {
-		if !at.Valid {
-			return nil
-		}
-		return new(fromMicros(at.Int64))
-	}
-	err := s.query(ctx, "read the times of notices", func(c *conn) error {
-		return c.eachRow(func(rows *sql.Rows) error {
-			var convo string
-			var timer, deletion sql.NullInt64
-			err := rows.Scan(&convo, &timer, &deletion)
-			times[convo] = persistence.NoticeTimes{Timer: timeOf(timer), LateDeletion: timeOf(deletion)}
-			return err
-		}, selectNoticeTimes, jsonList(convos))
-	})
-	return times, err
 }

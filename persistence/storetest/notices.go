@@ -80,17 +80,13 @@ func lateDeletionsAreAnnounced(_ *testing.T, f *fixture) {
 		f.ok(err, "store a deletion")
 		return rev > 0
 	}
-	newest := func() *time.Time {
-		times, err := f.Store.NoticeTimes(f.ctx, []string{convo})
-		f.ok(err, "read the times")
-		return times[convo].LateDeletion
-	}
-	equal(f, announces(bob, "member") || newest() != nil, false, "announced for a member")
+	newest := func() time.Time { return f.viewOf(convo, alice).LateDeletionAt }
+	equal(f, announces(bob, "member") || !newest().IsZero(), false, "announced for a member")
 	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
 	f.executeDirect(convo, alice, conversation.Send{Ciphertext: []byte("later"), Epoch: 1})
 	equal(f, announces(bob, "former"), true, "announced for a former member")
 	equal(f, f.notices(convo, deletionNotice, bob), "former member", "notices for their sender")
-	first := *newest()
+	first := newest()
 	for i := range conversation.MaxLateNotices - 1 {
 		announces(bob, strconv.Itoa(i))
 	}
@@ -233,10 +229,8 @@ func timerNoticesAreBounded(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo, other := f.convo(alice, bob), f.convo(alice)
 	newest := func() time.Time {
-		times, err := f.Store.NoticeTimes(f.ctx, []string{convo, other})
-		f.ok(err, "read the times")
-		equal(f, len(times), 1, "conversations with a timer")
-		return *times[convo].Timer
+		equal(f, f.viewOf(other, alice).TimerAt.IsZero(), true, "no time without a timer")
+		return f.viewOf(convo, alice).TimerAt
 	}
 	f.putNotice(other, deletionNotice, alice, "deletion")
 	f.putNotice(convo, timerNotice, alice, "alice")
