@@ -82,8 +82,9 @@ func (m Members) hasInvitees() bool {
 	return slices.ContainsFunc(m.joined, func(at int64) bool { return at&invitedBit != 0 })
 }
 
-// index returns the position of did, or -1.
-func (m Members) index(did string) int {
+// index returns the position of did, or -1. Its receiver is a pointer, because every request calls
+// it, and would copy m.
+func (m *Members) index(did string) int {
 	if len(m.ends) <= maxScan && did != "" {
 		return m.scan(did)
 	}
@@ -103,7 +104,7 @@ func (m Members) index(did string) int {
 }
 
 // scan searches linearly and compares only DIDs with the same length and last character.
-func (m Members) scan(did string) int {
+func (m *Members) scan(did string) int {
 	last, start := did[len(did)-1], uint32(0)
 	for i, end := range m.ends {
 		if int(end-start) == len(did) && m.packed[end-1] == last && m.packed[start:end] == did {
