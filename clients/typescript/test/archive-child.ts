@@ -25,6 +25,7 @@ const me = await Catbird.open({
 
 function memoryInUse(): number {
   globalThis.gc?.()
+  globalThis.gc?.() // Buffers are freed in the background, and the next collection waits for that.
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   return heapUsed + arrayBuffers
 }

@@ -202,8 +202,10 @@ test(
     const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off' })
     await bob.close()
     const carol = await open(t, { store })
+    await carol.close() // An invitee gets no event for a message, and reads only what is there when it connects.
     await aliceChat.add(carol.did)
-    await aliceChat.post({ text: 'hidden text', expiresIn: 2 })
+    await aliceChat.post({ text: 'hidden text', expiresIn: 4 })
+    await open(t, carol.options)
     await eventually(() => holds(store, 'hidden text')) // It is held in the invitation.
     await eventually(async () => !holds(store, 'hidden text') && (await serverLog(alice, id)) === 'cct')
 
