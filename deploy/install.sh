@@ -22,7 +22,7 @@ confirm() {
 # value TEXT NAME prints the value of a setting.
 value() { printf '%s\n' "$1" | sed -n "s/^$2=//p" | tail -n 1; }
 has() { [ -n "$(value "$text" "$1")" ]; }
-put() { text=$(printf '%s\n' "$text" | sed "/^${1%%=*}=/d" && printf '%s\n' "$1"); }
+put() { text=$(printf '%s\n' "$text" | sed "/^${1%%=*}=/d" && if [ -n "${1#*=}" ]; then printf '%s\n' "$1"; fi); }
 needs_certificate() { has SERVICE_DOMAIN && ! value "$text" BEHIND_PROXY_PORT | grep -q '[1-9]'; }
 save() {
 	(umask 077 && printf '%s\n' "$1" >"$settings.new")

@@ -116,7 +116,8 @@ test('an upgrade keeps the settings, and so does a mistake', async () => {
   await systemd.server!.logs(/"node ready"/)
   await assert.rejects(systemd.install([], '', '1000')) // like a full disk
   assert.ok(run('catbird-server', 'version'))
-  await systemd.install([])
+  await systemd.install(['LEASE_TTL=6s'])
+  await systemd.install(['LEASE_TTL='])
   assert.deepEqual([readFileSync(SETTINGS, 'utf8'), statSync(SETTINGS).mode & 0o777], [settings, 0o600])
 })
 
