@@ -201,6 +201,19 @@ test('the stream follows invitations, held messages and successors, and forgets 
   )
 })
 
+test('the messages of an invitation come before those of its successors', async t => {
+  const [bot, alice] = await Promise.all([open(t), open(t)])
+  await bot.close()
+  let chat = await alice.create({ members: [bot.did] })
+  for (const text of ['first', 'second']) {
+    await chat.post(text)
+    chat = await chat.replace()
+  }
+  await chat.post('third')
+  const { upTo } = read(t, await open(t, bot.options), { accept: () => true })
+  assert.deepEqual(await upTo('third'), ['first', 'second', 'third'])
+})
+
 /** Returns the texts that an account has written in a conversation and its predecessors, unsent ones too. */
 async function writtenBy(did: string, chat: Conversation) {
   const timeline = await chat.timeline()

@@ -1,5 +1,6 @@
 // How far Catbird.messages() has come in each conversation. A cursor is an index of the stored messages. Those only
 // grow at their end, also when a held message is released, and imported ones are not among them.
+import type { Lifetime } from '../base/async.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import type { Item } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
@@ -12,6 +13,9 @@ import { View } from './view.js'
 const STARTED = 'cursors'
 /** How many messages one step skips, and how many a restart skips again. */
 const MAX_SKIPPED = 100
+/** How long the messages of a successor wait for a predecessor whose log makes no progress. */
+const PATIENCE_MS = 10_000
+const POLL_MS = 50
 
 export const cursorKey = (convoId: string) => `cursor/${convoId}`
 
@@ -30,11 +34,13 @@ const isAccepted = ({ state, did }: History) => shownInfo(state.stored, did).acc
 export class Cursors {
   readonly #cursors = new WeakMap<History, Cursor>()
   readonly #countAtOpen = new WeakMap<History, number>()
+  readonly #progress = new WeakMap<History, { seq: number; at: number }>()
   #started?: Promise<void>
   #turn = 0
 
   constructor(
     private readonly records: Records,
+    private readonly lifetime: Lifetime,
     private readonly histories: ReadonlyMap<string, History>,
     private readonly show: Show,
     private readonly exclusive: (work: () => Promise<void>) => Promise<void>,
@@ -84,13 +90,36 @@ export class Cursors {
   }
 
   async #choose(): Promise<History | undefined> {
+    for (let due = await this.#waiting(); due.length > 0; due = await this.#waiting()) {
+      for (const history of due) {
+        const oldest = history.chain().findLast(earlier => due.includes(earlier) || this.#isBeingRead(earlier))
+        if (oldest && due.includes(oldest)) return oldest
+      }
+      await this.lifetime.sleep(POLL_MS)
+      this.lifetime.throwIfEnded()
+    }
+    return undefined
+  }
+
+  /** Reports whether more messages of a predecessor may come. An invitation is read only after its successor. */
+  #isBeingRead(history: History): boolean {
+    const { info, locked, seq } = history.state.stored
+    const isRead = info.status === 'replaced' && !locked
+    if (info.status === 'removed' || (isRead && this.#cursors.get(history)?.next === info.messageCount)) return false
+    const known = this.#progress.get(history)
+    const progress = known?.seq === seq ? known : { seq, at: performance.now() }
+    this.#progress.set(history, progress)
+    return performance.now() - progress.at < PATIENCE_MS
+  }
+
+  /** Returns the conversations that have new messages, in the order of their turns. */
+  async #waiting(): Promise<History[]> {
     const waiting = new Map<History, number>()
     for (const history of this.histories.values()) {
       const { next, turn } = this.#cursors.get(history) ?? (await this.#cursorOf(history))
       if (next < history.state.stored.info.messageCount && isAccepted(history)) waiting.set(history, turn)
     }
-    const [first] = [...waiting].sort((a, b) => a[1] - b[1])[0] ?? []
-    return first?.chain().findLast(earlier => waiting.has(earlier))
+    return [...waiting].sort((a, b) => a[1] - b[1]).map(([history]) => history)
   }
 
   async #find(history: History, all: boolean): Promise<Next | undefined> {

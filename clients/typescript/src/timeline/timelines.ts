@@ -43,6 +43,7 @@ export class Timelines {
     this.follower = new Follower(context, outboxOf)
     this.cursors = new Cursors(
       context.records,
+      context.lifetime,
       this.follower.histories,
       (history, work) => this.#show(history, work),
       work => this.follower.exclusive(work),
