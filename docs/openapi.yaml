@@ -114,6 +114,9 @@ paths:
                     $ref: '#/components/schemas/keyPackageRef'
                   maxItems: 1010
                   type: array
+                repeated:
+                  description: A restore has lost this invitation. It may then include inactive accounts, without their key packages.
+                  type: boolean
                 welcomeMessage:
                   contentEncoding: base64
                   description: The MLS Welcome for the added devices. Base64. At most 4 MiB before encoding.
@@ -539,6 +542,9 @@ paths:
                   type: array
                 metadata:
                   $ref: '#/components/schemas/metadataInput'
+                repeated:
+                  description: A restore has lost this invitation. It may then include inactive accounts, without their key packages.
+                  type: boolean
                 welcomeMessage:
                   contentEncoding: base64
                   description: The MLS Welcome for the added devices. Base64. At most 4 MiB before encoding.

@@ -28,7 +28,7 @@ func (rt *Router) checkStatus(r *request) error {
 		return nil
 	}
 	switch r.endpoint.name {
-	case "deleteSession", "exportAccount", "deleteAccount": // an inactive account keeps control of its data
+	case "deleteSession", "removeDevice", "exportAccount", "deleteAccount": // an inactive account keeps control of its data
 		return nil
 	case "createSession":
 		return rt.config.AccountStatus.Check(r.ctx, r.caller, 0)
@@ -80,6 +80,14 @@ func (rt *Router) activeKeyPackages(r *request, found []persistence.KeyPackage) 
 	return slices.DeleteFunc(found, func(k persistence.KeyPackage) bool { return slices.Contains(inactive, k.DID) })
 }
 
+// uninvitable returns the inactive accounts of an invitation. Such an account stays a member of its
+// conversations, so an invitation that is repeated after a restore may have it, without a device.
+func (rt *Router) uninvitable(r *request, dids []string, used []conversation.KeyPackageRef) []string {
+	return slices.DeleteFunc(rt.inactiveOf(r, dids), func(did string) bool {
+		return r.repeated && !slices.ContainsFunc(used, func(k conversation.KeyPackageRef) bool { return k.DID == did })
+	})
+}
+
 // refuseInactive returns the error for inviting these inactive accounts, or nil if there are none.
 // It has the code for a key package that is gone, after which clients look for another one.
 func refuseInactive(inactive []string) error {
@@ -93,7 +101,7 @@ func refuseInactive(inactive []string) error {
 // of a stored change gets its result even then.
 func (rt *Router) execute(r *request, change *conversation.Request) (conversation.Result, error) {
 	if add, ok := change.Command.(conversation.AddMembers); ok {
-		if refusal := rt.checkAdded(r, change.Convo, add.DIDs); refusal != nil {
+		if refusal := rt.checkAdded(r, change.Convo, add); refusal != nil {
 			prior, err := rt.priorResult(r, change, add.Op(), refusal)
 			return prior.Result, err
 		}
@@ -104,8 +112,8 @@ func (rt *Router) execute(r *request, change *conversation.Request) (conversatio
 // checkAdded refuses inactive accounts. It looks up every DID, so neither the result nor the time
 // depends on a block. The members of a replaced conversation may move to its successor: clients add
 // them together, and a refusal would leave the others behind too.
-func (rt *Router) checkAdded(r *request, convo string, dids []string) error {
-	inactive := rt.inactiveOf(r, dids)
+func (rt *Router) checkAdded(r *request, convo string, add conversation.AddMembers) error {
+	inactive := rt.uninvitable(r, add.DIDs, add.KeyPackages)
 	if len(inactive) == 0 {
 		return nil
 	}

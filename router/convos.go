@@ -28,6 +28,7 @@ type createConvoInput struct {
 	IdempotencyKey   string          `json:"idempotencyKey"`
 	Direct           bool            `json:"direct"`
 	DirectWith       string          `json:"directWith"`
+	Repeated         bool            `json:"repeated"`
 }
 
 // createConvo creates a conversation. The response, a convoView, is stored with it, so
@@ -37,7 +38,7 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 	if err != nil {
 		return nil, err
 	}
-	r.convo = convo
+	r.convo, r.repeated = convo, in.Repeated
 	creation := in.command(r.caller)
 	if in.Direct && creation.DirectWith == "" {
 		return nil, conversation.NewError(conversation.InvalidRequest, "initialMembers: a direct conversation has exactly one other member")
@@ -66,7 +67,7 @@ func (rt *Router) create(r *request, change *conversation.Request, creation conv
 	env := conversation.Env{Now: rt.now(), Policy: rt.config.Policy, RemovedDevices: removed}
 	state, batch, err := creation.Create(env, change)
 	if err == nil { // every invitee is looked up, so nothing here depends on a block
-		err = refuseInactive(rt.inactiveOf(r, creation.InitialMembers))
+		err = refuseInactive(rt.uninvitable(r, creation.InitialMembers, creation.KeyPackages))
 	}
 	if err == nil {
 		err = rt.checkCreation(r)

@@ -17,10 +17,12 @@ type addMembersInput struct {
 	GroupInfo        xrpc.Base64     `json:"groupInfo"`
 	IdempotencyKey   string          `json:"idempotencyKey"`
 	ExpectedEpoch    *int64          `json:"expectedEpoch"`
+	Repeated         bool            `json:"repeated"`
 }
 
 // addMembers adds members to a conversation.
 func (rt *Router) addMembers(r *request, in *addMembersInput) (changeResult, error) {
+	r.repeated = in.Repeated
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.AddMembers{
 		DIDs: in.DIDList, Commit: in.Commit, Welcome: in.Welcome,
 		KeyPackages: keyPackageRefs(in.KeyPackageHashes), ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,

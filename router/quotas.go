@@ -20,7 +20,7 @@ func (rt *Router) checkGate(r *request) error {
 		return nil
 	}
 	err := rt.config.Gate.Admit(r.ctx, r.caller)
-	if name == "exportAccount" && !errors.Is(err, moderation.ErrErasing) {
+	if (name == "exportAccount" || name == "removeDevice") && !errors.Is(err, moderation.ErrErasing) {
 		return nil
 	}
 	return err

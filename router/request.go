@@ -29,6 +29,7 @@ type request struct {
 	convo          string // the conversation, once it is known
 	bodyRead       bool   // the body was received, or failed to arrive
 	mayHaveWritten bool   // the endpoint may have changed something
+	repeated       bool   // the client says that a restore has lost this invitation
 	reserved       int64  // bytes reserved in inFlight
 
 	owner   [1]string         // the value of HeaderOwner, kept here to save an allocation

@@ -23,7 +23,7 @@ type databaseControls struct {
 
 func (d *databaseControls) register(ctx context.Context, mux *http.ServeMux) {
 	for name, action := range map[string]func(context.Context, url.Values) (string, error){
-		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age, "ban": d.ban,
+		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age, "ban": d.ban, "unban": d.unban,
 	} {
 		mux.HandleFunc("POST /dev/"+name, func(w http.ResponseWriter, r *http.Request) {
 			d.control.Lock()
@@ -130,6 +130,11 @@ func (d *databaseControls) age(ctx context.Context, query url.Values) (string, e
 // ban bans an account, as an operator does.
 func (d *databaseControls) ban(ctx context.Context, query url.Values) (string, error) {
 	_, err := d.cluster.Admin(d.cluster.names[0]).Ban(ctx, query.Get("did"), "test")
+	return "", err
+}
+
+func (d *databaseControls) unban(ctx context.Context, query url.Values) (string, error) {
+	_, err := d.cluster.Admin(d.cluster.names[0]).Unban(ctx, query.Get("did"))
 	return "", err
 }
 

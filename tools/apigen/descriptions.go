@@ -213,6 +213,7 @@ var fields = map[string]field{
 	".embedUri":                 {text: "Not encrypted.", max: conversation.MaxEmbedURI},
 	".errorDetails":             {text: "Why joining failed. Not stored."},
 	".expectedEpoch":            {text: "The epoch at which the change was created. By default, the epoch in the commit's MLS header."},
+	".repeated":                 {text: "A restore has lost this invitation. It may then include inactive accounts, without their key packages."},
 	".expires":                  {text: "At most 90 days after publication, which is also the default."},
 	".groupId":                  {text: "The MLS group id in hexadecimal. In lower case, it is the conversation's id.", max: conversation.MaxGroupID, pattern: "^([0-9a-fA-F]{2})+$"},
 	".groupInfo":                {text: "The MLS GroupInfo after the commit, with the extensions ratchet_tree and external_pub.", max: conversation.MaxGroupInfo},

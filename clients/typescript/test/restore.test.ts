@@ -91,6 +91,20 @@ async function loseLeaf(member: Client, other: Client, chat: Conversation) {
 }
 
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  async 'an erased account is not added again, although no commit has removed it'(t, steps) {
+    const [alice, bob, gone] = await Promise.all([open(t), open(t), open(t)])
+    await steps.backup()
+    const chat = await alice.create({ members: [bob.did, gone.did] })
+    await Promise.all([joined(bob, chat.id), joined(gone, chat.id)])
+    await gone.deleteAccount()
+    await until(alice, 'change', () => !chat.info.members.includes(gone.did))
+    await steps.restore()
+    await chat.send('after')
+    await texts(bob.conversation(chat.id), 'after')
+    const { members } = await cluster.call<{ members: { did: string }[] }>(bob.did, 'getMembers', { convoId: chat.id })
+    assert.deepEqual(members.map(({ did }) => did).sort(), [alice.did, bob.did].sort())
+  },
+
   async 'a report proves a lost message by its repetition'(t, { backup, restore }) {
     const proven: unknown[] = []
     const { aliceChat, bobChat } = await pair(t, {

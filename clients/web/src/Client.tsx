@@ -1,17 +1,15 @@
 import './style.css'
 import './layout.css'
-import { CatbirdError, type Catbird } from '@catbird/client'
+import { Catbird, CatbirdError } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { eraseLocalData, type Account } from './account.js'
 import { App } from './App.js'
 import { forgetDevice, rememberDevice } from './devices.js'
 import { renewPush } from './notifications/subscription.js'
 import { usePreference } from './preferences.js'
-import { Failure } from './signin/Failure.js'
+import { Failure, REFUSALS } from './signin/Failure.js'
 import { Waiting } from './signin/Screen.js'
 import { Overlays, toast } from './ui/index.js'
-
-const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
 
 type State = { waiting: string } | { me: Catbird } | { error: unknown }
 
@@ -79,7 +77,7 @@ export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Ca
 
   async function deleteAccount() {
     const running = current.current
-    if (!running) return
+    if (!running) return Catbird.deleteAccount(await account.options()).then(signOut)
     running.unwatch()
     try {
       await running.me.deleteAccount()
@@ -111,6 +109,7 @@ export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Ca
             enqueue(() => erase().then(open), 'Setting up this device…')
           }}
           onSignOut={signOut}
+          onDelete={deleteAccount}
         />
       )}
       <Overlays />

@@ -248,6 +248,22 @@ test('a private service says whom to ask', async t => {
   await screenshots(page, 'private')
 })
 
+test('a banned account exports and deletes its data, in its own browser and in a new one', async t => {
+  const own = await Demo.start()
+  t.after(() => own.close())
+  const known = await own.open('alice')
+  await (await own.open('bob')).context().close()
+  for (const user of ['alice', 'bob']) await own.cluster.ban(`did:example:${user}`)
+  for (const page of [known, await own.visit('bob', { device: 'phone' })]) {
+    await heading(page, 'Your account is banned')
+    const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Export your data')])
+    assert.match(await readFile(await download.path(), 'utf8'), /"kind":"device"/)
+    await press(page, 'Delete your data')
+    await submit(page, 'Type “delete” to confirm', 'delete')
+    await heading(page, 'Choose a demo account')
+  }
+})
+
 test('an account is exported and deleted', async () => {
   await openSettings(bob)
   const [download] = await Promise.all([bob.waitForEvent('download'), press(bob, /^Export/)])

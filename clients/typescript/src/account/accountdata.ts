@@ -59,17 +59,18 @@ export class AccountDeletion {
   readonly #published = new Set<string>()
   #deleted = false
 
-  constructor(private readonly options: AccountOptions & { deviceId: string }) {}
+  constructor(private readonly options: AccountOptions & { deviceId?: string }) {}
 
   /** `onDeleted` runs between the deletion at the server and that of the records, which may fail. */
-  run(onDeleted: () => Promise<void>): Promise<void> {
+  run(onDeleted?: () => Promise<void>): Promise<void> {
     return withAccount(this.options, async (account, api) => {
       if (!this.#deleted) {
-        for (const id of [this.options.deviceId, ...(await deviceIdsOf(api, this.options.did))]) this.#published.add(id)
+        for (const id of [this.options.deviceId ?? '', ...(await deviceIdsOf(api, this.options.did))])
+          this.#published.add(id)
         await call(api, 'deleteAccount', { confirm: `delete ${this.options.did.replace(/#.*/, '')}` })
         this.#deleted = true
       }
-      await onDeleted()
+      await onDeleted?.()
       if (api.refusal === 'AccountInactive') return // Its PDS neither serves nor deletes records.
       for (const deviceId of this.#published) {
         await account.unpublish(deviceId, { retire: false })

@@ -354,6 +354,8 @@ export interface Methods {
       direct?: boolean
       /** The other account of a direct conversation, even if it is not a member now. */
       directWith?: string
+      /** A restore has lost this invitation. It may then include inactive accounts, without their key packages. */
+      repeated?: boolean
     }
     output: ConvoView
   }
@@ -376,6 +378,8 @@ export interface Methods {
       idempotencyKey?: string
       /** The epoch at which the change was created. By default, the epoch in the commit's MLS header. */
       expectedEpoch?: number
+      /** A restore has lost this invitation. It may then include inactive accounts, without their key packages. */
+      repeated?: boolean
     }
     output: ChangeResult
   }

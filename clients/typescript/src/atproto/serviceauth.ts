@@ -17,10 +17,14 @@ function audiencesOf(serviceDid: string): [string, ...string[]] {
   return [`${did}#${fragment}`, ...(fragment === 'catbird_mls' ? [] : [`${did}#catbird_mls`]), did]
 }
 
-/** Returns the OAuth scope that the client needs: its device records, and sessions at this one server. */
-export function oauthScope(serviceDid: string): string {
+/**
+ * Returns the OAuth scope that the client needs: its device records, and sessions at this one server. With
+ * `removeDevice`, signOut() also removes the device of an account that gets no session.
+ */
+export function oauthScope(serviceDid: string, options?: { removeDevice?: boolean }): string {
   const [audience] = audiencesOf(serviceDid)
-  const calls = SCOPE_METHODS.map(method => `rpc:${PREFIX}${method}?aud=${encodeURIComponent(audience)}`)
+  const methods = options?.removeDevice ? [...SCOPE_METHODS, 'removeDevice'] : SCOPE_METHODS
+  const calls = methods.map(method => `rpc:${PREFIX}${method}?aud=${encodeURIComponent(audience)}`)
   return `atproto repo:${PREFIX}device ${calls.join(' ')}`
 }
 

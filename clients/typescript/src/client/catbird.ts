@@ -155,6 +155,16 @@ export class Catbird {
     )
   }
 
+  /** Returns what the server stores about the account, without opening or registering a device. */
+  static exportAccount(options: AccountOptions): Promise<Blob> {
+    return exportAccount(options)
+  }
+
+  /** Erases the account at the server and withdraws its devices' records, without opening or registering one. */
+  static deleteAccount(options: AccountOptions): Promise<void> {
+    return new AccountDeletion(options).run()
+  }
+
   /** Whether the user must sign in before the client can connect. */
   get signedOut(): boolean {
     return this.#signedOut

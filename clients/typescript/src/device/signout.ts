@@ -3,7 +3,7 @@ import { Account } from '../account/account.js'
 import { Api } from '../api/api.js'
 import { storedDeviceId } from '../atproto/deviceid.js'
 import { Lifetime, within } from '../base/async.js'
-import { CatbirdError, toError } from '../base/errors.js'
+import { CatbirdError, refusesAccount, toError } from '../base/errors.js'
 import type { Options } from '../model/types.js'
 import { STORE_TIMEOUT_MS } from '../store/store.js'
 import { withoutTabs } from './tabs.js'
@@ -43,7 +43,17 @@ async function unregister({ deviceId, ...options }: Options): Promise<void> {
     if (devices.some(device => device.deviceId === deviceId)) await api.call('removeDevice', { deviceId }, ATTEMPTS)
     await api.call('deleteSession', {}, 1)
   }
-  const steps = [remove(), new Account(options, api, lifetime).unpublish(deviceId, { retire: true })]
+  // A banned account gets no session, but may remove a device with a service token.
+  async function removeIfRefused(error: unknown) {
+    const { code } = toError(error)
+    if (!refusesAccount(code)) return
+    api.refusal = code
+    await api.call('removeDevice', { deviceId }, ATTEMPTS)
+  }
+  const steps = [
+    remove().catch(removeIfRefused),
+    new Account(options, api, lifetime).unpublish(deviceId, { retire: true }),
+  ]
   await within<unknown>(NETWORK_TIMEOUT_MS, Promise.allSettled(steps), () => undefined)
   lifetime.end(new CatbirdError('Closed', 'the user has signed out'))
 }

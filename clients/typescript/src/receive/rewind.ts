@@ -179,9 +179,11 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
   // An evicted account keeps its leaves until the next commit, which a broken group never has.
   const evicted = before.evicted?.map(([did]) => did) ?? []
   const readers = readersOf(before).flatMap(([did]) => (evicted.includes(did) ? [] : [did]))
-  // A member without a device has no leaf.
-  const named = before.rosterLog ? membersIn(rosterIn(before, self).granted) : listedIn(before)
-  const members = new Set(union(readers, minus(named, [self])))
+  // A member without a device has no leaf, and one who has left or was erased has leaves until the next commit.
+  const { granted, removed } = rosterIn(before, self)
+  const named = before.rosterLog ? membersIn(granted) : listedIn(before)
+  const gone = membersIn(removed.map(({ grant }) => grant))
+  const members = new Set(union(minus(readers, gone), minus(named, [self])))
   const kept: Snapshot['journal'][number][] = []
   const redo: (Queued & { position: number })[] = []
   for (const record of before.journal) {

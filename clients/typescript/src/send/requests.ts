@@ -165,7 +165,7 @@ export class Requests {
       metadata: protect ? undefined : { name: change.name },
       directWith,
       keyPackageHashes: hashes,
-      ...commitInput(commit),
+      ...commitInput(commit, change),
     }
     await this.#stage(commit, { method: 'createConvo', input }, { completes: change.key, rotates: true, profile })
   }
@@ -198,7 +198,7 @@ export class Requests {
       remove,
       this.#options(await amendments.options(group, remove, amendment), change),
     )
-    const input = { convoId: this.state.id, didList, keyPackageHashes: hashes, ...commitInput(commit) }
+    const input = { convoId: this.state.id, didList, keyPackageHashes: hashes, ...commitInput(commit, change) }
     await this.#stage(commit, { method: 'addMembers', input }, { completes: change.key })
     return true
   }
@@ -473,8 +473,9 @@ export class Requests {
   }
 }
 
-function commitInput({ message, groupInfo, welcome }: Commit) {
+function commitInput({ message, groupInfo, welcome }: Commit, addition?: Queued) {
   return {
+    ...(addition?.lostAt && { repeated: true }),
     commit: toBase64(message),
     groupInfo: toBase64(groupInfo),
     welcomeMessage: welcome && toBase64(welcome),

@@ -64,6 +64,10 @@ export class Cluster extends DevServer {
     await this.request('POST', `ban?${new URLSearchParams({ did })}`)
   }
 
+  async unban(did: string): Promise<void> {
+    await this.request('POST', `unban?${new URLSearchParams({ did })}`)
+  }
+
   /** Restarts the nodes in turn, alternating kill and stop, until `work` is done. Returns the number of restarts. */
   async whileRestarting(work: () => Promise<unknown>): Promise<number> {
     let done = false

@@ -1,18 +1,16 @@
 import { useState } from 'preact/hooks'
 import { useAction } from '../hooks.js'
-import { useShell } from '../shell.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { Dialog } from '../ui/index.js'
 
-export function DeleteAccount() {
-  const { hide, deleteAccount } = useShell()
+export function DeleteAccount({ onDelete, onClose }: { onDelete: () => Promise<void>; onClose: () => void }) {
   const [word, setWord] = useState('')
   async function submit() {
     if (word.trim().toLowerCase() !== 'delete') throw new Error('Type the word “delete” to continue.')
-    await deleteAccount()
+    await onDelete()
   }
   return (
-    <Dialog title="Delete your chat account?" onClose={hide}>
+    <Dialog title="Delete your chat account?" onClose={onClose}>
       <Form action={useAction()} label="Delete for good" danger onSubmit={submit}>
         <p>
           You leave all conversations, and the server deletes your messages, files and devices. This cannot be undone.

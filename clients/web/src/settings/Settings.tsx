@@ -149,7 +149,7 @@ function ReadReceipts() {
 
 function AccountItems() {
   const { me } = useSession()
-  const { account, show, signOut } = useShell()
+  const { account, show, hide, signOut, deleteAccount } = useShell()
   const { busy, error, run } = useAction()
   const download = async () => {
     saveFile(await me.exportAccount(), 'catbird-account', 'jsonl')
@@ -185,7 +185,7 @@ function AccountItems() {
           text="Erases you from this service, on all devices."
           danger
           onClick={() => {
-            show(<DeleteAccount />)
+            show(<DeleteAccount onDelete={deleteAccount} onClose={hide} />)
           }}
         />
       </ul>

@@ -1,13 +1,18 @@
 import { Catbird, type RemoveDeviceOptions } from '@catbird/client'
+import { useState } from 'preact/hooks'
 import type { Account } from '../account.js'
 import { othersAmong } from '../devices.js'
 import { codeOf, describe } from '../errors.js'
 import { useAction, useLoaded } from '../hooks.js'
 import { noteDevices } from '../people/devicenames.js'
+import { saveFile } from '../save.js'
+import { DeleteAccount } from '../settings/DeleteAccount.js'
 import { DeviceList } from '../settings/DeviceList.js'
 import { Problem } from '../ui/Form.js'
 import { Screen } from './Screen.js'
 import { confirmSignOut } from './signout.js'
+
+export const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
 
 const EXPLANATIONS: Partial<Record<string, [title: string, text?: string]>> = {
   SignedOut: ['Your session has expired', 'Sign in again to continue. Your messages are still on this device.'],
@@ -41,10 +46,11 @@ interface Props {
   /** Erases the device, and keeps the session. */
   onRestart: () => void
   onSignOut: () => void
+  onDelete: () => Promise<void>
 }
 
 /** Explains why the client is not running, and offers the way out. */
-export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props) {
+export function Failure({ error, account, onRetry, onRestart, onSignOut, onDelete }: Props) {
   const code = codeOf(error)
   const [title, text = describe(error)] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start']
   const action = useAction()
@@ -81,7 +87,48 @@ export function Failure({ error, account, onRetry, onRestart, onSignOut }: Props
         </button>
         <button onClick={() => void signOut()}>Sign out</button>
       </div>
+      {REFUSALS.includes(code ?? '') && <OwnData account={account} onDelete={onDelete} />}
     </Screen>
+  )
+}
+
+/** An account that the service refuses keeps control of its data. */
+function OwnData({ account, onDelete }: Pick<Props, 'account' | 'onDelete'>) {
+  const { busy, error, run } = useAction()
+  const [deleting, setDeleting] = useState(false)
+  const download = async () => {
+    saveFile(await Catbird.exportAccount(await account.options()), 'catbird-account', 'jsonl')
+  }
+  return (
+    <>
+      <p class="muted">If you have used this service before, you can still export or delete what it holds about you.</p>
+      <Problem text={error} />
+      <div class="dialog-actions">
+        <button
+          aria-disabled={busy}
+          onClick={() => {
+            run(download)
+          }}
+        >
+          Export your data
+        </button>
+        <button
+          onClick={() => {
+            setDeleting(true)
+          }}
+        >
+          Delete your data
+        </button>
+      </div>
+      {deleting && (
+        <DeleteAccount
+          onDelete={onDelete}
+          onClose={() => {
+            setDeleting(false)
+          }}
+        />
+      )}
+    </>
   )
 }
 

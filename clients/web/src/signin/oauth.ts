@@ -24,8 +24,9 @@ const TIMEOUT_MS = 30_000
 const home = new URL('.', location.href).href
 
 async function clientMetadata({ serviceDid }: Config, source?: Source) {
+  const scope = oauthScope(serviceDid, { removeDevice: true })
   if (location.hostname === '127.0.0.1') {
-    const query = new URLSearchParams({ redirect_uri: home, scope: oauthScope(serviceDid) })
+    const query = new URLSearchParams({ redirect_uri: home, scope })
     return atprotoLoopbackClientMetadata(`http://localhost?${query.toString()}`)
   }
   if (location.protocol !== 'https:') throw new Error('Open this page with HTTPS, or at 127.0.0.1.')
@@ -35,7 +36,7 @@ async function clientMetadata({ serviceDid }: Config, source?: Source) {
   const metadata = oauthClientMetadataSchema.parse(file)
   if (metadata.redirect_uris[0] !== home) throw new Error(`In ${METADATA_FILE}, set "redirect_uris" to ["${home}"].`)
   if (!decodeURIComponent(metadata.scope ?? '').includes(serviceDid.replace(/#.*/, '')))
-    throw new Error(`In ${METADATA_FILE}, set "scope" to "${oauthScope(serviceDid)}".`)
+    throw new Error(`In ${METADATA_FILE}, set "scope" to "${scope}".`)
   return metadata
 }
 

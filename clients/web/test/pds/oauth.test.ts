@@ -76,7 +76,10 @@ async function deviceRecords(): Promise<number> {
 test('the release has no demo code, and says what is not configured', async () => {
   assert.doesNotMatch(files.get('main.js')!, /did:example:|\/dev\//)
   const { serviceDid } = JSON.parse(files.get('config.json')!) as { serviceDid: string }
-  assert.equal(JSON.parse(files.get('oauth-client-metadata.json')!).scope, oauthScope(serviceDid))
+  assert.equal(
+    JSON.parse(files.get('oauth-client-metadata.json')!).scope,
+    oauthScope(serviceDid, { removeDevice: true }),
+  )
   await page.goto(home)
   await page.getByText('In config.json, set "service"').waitFor()
   await screenshots(page, 'not-configured')
