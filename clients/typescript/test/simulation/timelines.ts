@@ -17,11 +17,13 @@ export async function timelineProblems(world: World): Promise<string[]> {
     const complete = shown.filter(({ device }) => hasMissedNothing(world, device, sent))
     const amendments = world.amendments.filter(a => a.target === sent)
     const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
+    // The deletion of a former member leaves the ciphertext, and later calls find nothing to delete.
+    const deletion = amendments.find(a => a.kind === 'delete' && (lasting.includes(a) || (a.resolved && a.mayBeLate)))
     problems.push(
       ...compare(world, sent, complete, amendments),
       ...complete.flatMap(view => [...checkEffects(sent, view, lasting, amendments)]),
       ...checkStores(world, sent, shown),
-      ...(lasting.some(a => a.kind === 'delete' && !a.mayBeLate) ? await checkServer(world, sent) : []),
+      ...(deletion && !deletion.mayBeLate ? await checkServer(world, sent) : []),
       ...(await checkFiles(world, sent, complete)),
     )
   }
