@@ -23,6 +23,7 @@ import {
 import { LONG } from './support/cluster.js'
 import { assertLeaves, engine } from './support/mls.js'
 import { importClient, releasedUrl } from './support/released.js'
+import { when } from './support/timeline.js'
 
 /** All scenarios share one backup and one restore, because those are slow. */
 interface Steps {
@@ -643,6 +644,26 @@ test('the database is restored from a backup', { concurrency: true }, async t =>
       ),
     ),
   )
+})
+
+test('a message survives an external commit for an epoch that a restore has replaced', async t => {
+  const { alice, bobChat, id } = await pair(t)
+  const queued = new Deferred()
+  const answers = [
+    Response.json({ error: 'EpochMismatch' }, { status: 409 }), // The next attempt is for the message.
+    Response.json({ error: 'InvalidCommit', reason: 'BadSignature' }, { status: 400 }),
+  ]
+  const restored: typeof fetch = async (url, init) =>
+    (methodOf(url) === 'commit' && (await queued.promise.then(() => answers.shift()))) || fetch(url, init)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: restored })
+  const chat = await reaches(phone, id, 'joining')
+  const sent = chat.post('hello')
+  const timeline = await chat.timeline()
+  await when(timeline, () => timeline.entries.some(entry => entry.kind === 'message'))
+  timeline.close()
+  queued.resolve()
+  await sent
+  await texts(bobChat, 'hello')
 })
 
 for (const later of ['messages', 'expired messages', 'a commit']) {

@@ -275,8 +275,9 @@ export class Worker {
       if (pending?.next) this.#requests.commitRefused()
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
       if (pending && this.#uploads.mayHaveExpired(error, change)) return this.task.wake()
-      const refused = pending?.next && group && hasCode(error, 'InvalidCommit', 'NotAuthorized')
-      if (refused && this.guard.charter() && (await this.roster.mayExplainRefusal())) return this.task.wake()
+      const refused = pending?.next && hasCode(error, 'InvalidCommit', 'NotAuthorized')
+      const mayBeStale = group ? this.guard.charter() : pending?.request.method === 'commit'
+      if (refused && mayBeStale && (await this.roster.mayExplainRefusal())) return this.task.wake()
       await this.#fail(error, change)
     } finally {
       if (!this.context.lifetime.reason) await this.#holds.review()

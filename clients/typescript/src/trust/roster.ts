@@ -150,7 +150,8 @@ export class Roster {
 
   /**
    * Reports whether a refused commit deserves another try. Leaving does not change the epoch, so it can make a
-   * prepared commit invalid. A second refusal with the same members is final.
+   * prepared commit invalid. So can a restore, after which an epoch is used again. A second refusal with the same
+   * members is final.
    */
   async mayExplainRefusal(): Promise<boolean> {
     this.invalidate()
