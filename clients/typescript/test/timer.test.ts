@@ -134,7 +134,7 @@ test('a device that has missed the end of the timer keeps the later messages', a
   await showsTimed((await open(t, bob.options)).conversation(id), '[1]', 'lasting', '[3600]', 'last 3600')
 })
 
-test('a timer without proof counts only on a new device, which never signs it', async t => {
+test('a timer without proof counts on a new device, which never signs it', async t => {
   const { alice, bobChat, id } = await pair(t)
   await bobChat.post('before')
   const engine = await tsMls()
@@ -162,6 +162,29 @@ test('a timer without proof counts only on a new device, which never signs it', 
   for (const text of ['first', 'last']) await back.conversation(id).post(text)
   await texts(bobChat, 'last')
   assert.deepEqual([server.called.includes('putNotice'), bobChat.info.timer], [false, undefined])
+})
+
+test('a timer from a device that was stolen since holds for those who were away, as unverified', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  await bobChat.post('before')
+  await bob.close()
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  await (await joined(phone, id)).setTimer(HOUR)
+  await learns(alice, aliceChat, HOUR)
+  await phone.close()
+  await alice.removeDevice('phone')
+  const back = await open(t, bob.options)
+  const chat = back.conversation(id)
+  await learns(back, chat, HOUR)
+  await chat.post('after')
+  const marks = []
+  for (const view of [aliceChat, chat]) {
+    await showsTimed(view, 'before', '[3600]', 'after 3600')
+    const timeline = await view.timeline()
+    timeline.close()
+    marks.push(timeline.entries.find(entry => entry.kind === 'timer')?.unverified)
+  }
+  assert.deepEqual(marks, [undefined, true])
 })
 
 test('a successor keeps the timer, also for those who join it later', async t => {

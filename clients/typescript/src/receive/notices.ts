@@ -192,7 +192,7 @@ export class Notices {
 
   /**
    * Returns the timer if it counts. Without proof, it does for a device that has no history yet, from a member who
-   * cannot be checked now, and from a former member after a gap.
+   * cannot be checked now, and after a gap: the others follow it although its signer has left, or was stolen since.
    */
   async #checkTimer({ by, isSigned }: Listed, timer: Timer): Promise<Timer | undefined> {
     const { info, missed } = this.state.current
@@ -200,7 +200,7 @@ export class Notices {
     const isMember = info.members.includes(by.did) && !info.unconfirmed?.members.includes(by.did)
     const isGenuine = isMember && (await this.#isGenuine(by))
     if (isGenuine) return timer
-    const counts = info.messageCount === 0 || isGenuine === undefined || (!isMember && missed !== undefined)
+    const counts = info.messageCount === 0 || isGenuine === undefined || missed !== undefined
     return counts ? { ...timer, unproven: true } : undefined
   }
 

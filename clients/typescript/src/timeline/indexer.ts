@@ -150,8 +150,10 @@ function addTimer(history: History, fact: Fact): void {
   if (!timer || (before && compareSettings(before, timer) >= 0)) return
   const { order, seconds } = timer
   history.rows.progress.timer = { order, seconds }
-  if (seconds !== (before?.seconds ?? 0))
-    history.rows.append(MAIN, { kind: 'timer', id: fact.id, at: fact.createdAt, did: fact.sender, seconds })
+  if (seconds === (before?.seconds ?? 0)) return
+  const { unproven } = history.state.current.timers?.find(known => compareSettings(known, timer) === 0) ?? {}
+  const by = { did: fact.sender, ...(unproven && { unverified: unproven }) }
+  history.rows.append(MAIN, { kind: 'timer', id: fact.id, at: fact.createdAt, ...by, seconds })
 }
 
 export async function findDeletable(history: History, ids: string[]): Promise<(Deletable | undefined)[]> {

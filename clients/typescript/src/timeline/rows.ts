@@ -16,7 +16,7 @@ export const HIDDEN = 'hidden'
 export type EventRow = { id: string; at: string } & (
   | { kind: 'joined' | 'left'; did: string }
   | { kind: 'device'; did: string; deviceId: string }
-  | { kind: 'timer'; did: string; seconds: number }
+  | { kind: 'timer'; did: string; seconds: number; unverified?: true }
   | { kind: 'renamed'; did?: string; name: string }
   | { kind: 'missing'; gap: Gap; closed?: true }
 )

@@ -47,8 +47,8 @@ export type TimelineEntry =
   | MessageEntry
   | { kind: 'joined' | 'left'; key: string; at: string; did: string }
   | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
-  /** `did` has set the timer for disappearing messages. With 0 seconds, it has turned it off. */
-  | { kind: 'timer'; key: string; at: string; did: string; seconds: number }
+  /** `did` has set the timer, or with 0 seconds turned it off. If `unverified`, only the server says who it was. */
+  | { kind: 'timer'; key: string; at: string; did: string; seconds: number; unverified?: true }
   /** The group has a new name, which may be empty. `did` has set it, if this device has seen that. */
   | { kind: 'renamed'; key: string; at: string; did?: string; name: string }
   | { kind: 'missing'; key: string; at: string; gap: Gap }

@@ -47,7 +47,7 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
         </>
       ) : entry.kind === 'timer' ? (
         <>
-          <Icon name="clock" /> <Name did={entry.did} />{' '}
+          <Icon name="clock" /> {entry.unverified ? 'Somebody' : <Name did={entry.did} />}{' '}
           {entry.seconds > 0
             ? `set messages to disappear after ${formatTimer(entry.seconds)}`
             : 'turned off disappearing messages'}
