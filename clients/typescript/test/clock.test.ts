@@ -84,6 +84,19 @@ test('a message that has run out during sleep is also hidden if the clock was se
   assert.equal(await chat.entry(message), undefined)
 })
 
+test('a device that has failed to get the time asks again as soon as it has reconnected', async t => {
+  const { alice, chat, message, network } = await withUnread(t)
+  network.cut()
+  shiftClock(t, 2 * HOUR_MS)
+  assert.equal(await chat.entry(message), undefined)
+  network.mend()
+  const dropped = next(alice, 'online')
+  alice.reconnect()
+  await dropped
+  await until(alice, 'online', () => alice.online)
+  assert.equal((await chat.messages({ from: 0 }).next()).value?.text, 'door code')
+})
+
 test('a clock that is behind keeps no message', async t => {
   const { alice, id, server, isStored } = await withUnread(t)
   await alice.close()

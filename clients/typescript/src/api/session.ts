@@ -77,6 +77,12 @@ export class Session {
     return this.#timeCheck.done
   }
 
+  /** A check of the time that has failed without a connection must not delay the next one. */
+  noteConnected(): void {
+    this.#timeCheck = undefined
+    void this.checkTime()
+  }
+
   accessToken(): Promise<string> {
     return (this.#accessToken ??= this.#create().catch((failure: unknown) => {
       this.#accessToken = undefined

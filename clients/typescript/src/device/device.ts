@@ -522,7 +522,7 @@ export class Device implements Operations, Backend {
     for (const actor of this.#actors.all()) actor.doubtDevices()
     this.#actors.find(this.#shown)?.reviewDevices()
     this.#listing.refetch()
-    void this.context.api.session.checkTime()
+    this.context.api.session.noteConnected()
     this.#timelines.follower.review()
     this.context.keyPackages.check()
     this.#keeper.retry()

@@ -275,9 +275,10 @@ export class Device {
 
   async #read(chat: Conversation, shown: Message[]): Promise<void> {
     if (shown.length < chat.info.messageCount) {
+      const wasAhead = this.clock.isAhead
       for await (const message of chat.messages({ from: shown.length })) {
         // With a clock that is ahead, a message looks expired until the server has answered.
-        if (message.erased === 'expired' && this.clock.isAhead && this.#mayReturn(message)) break
+        if (message.erased === 'expired' && (wasAhead || this.clock.isAhead) && this.#mayReturn(message)) break
         const sent = this.world.ledger.sent.get(message.text)
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
