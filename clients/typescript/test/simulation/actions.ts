@@ -57,9 +57,10 @@ function lacksRight(
   target = '',
 ): () => boolean {
   const lacks = () => {
-    const { admins, policy } = chat.info
+    const { admins, policy, unconfirmed } = chat.info
+    const isAdmin = [...admins, ...(unconfirmed?.admins ?? [])].includes(target)
     // An upgrade that the device has yet to read makes the creator an admin, whom only an admin can remove.
-    const isGuarded = (policy !== undefined || world.protection !== 'off') && admins.includes(target)
+    const isGuarded = (policy !== undefined || world.protection !== 'off') && isAdmin
     const isOpen = action !== undefined && policy?.[action] !== 'admins' && !isGuarded
     const undone = world.admins.get(`${chat.id} ${account.did}`) === 'undone'
     return !isOpen && (undone || !admins.includes(account.did))
