@@ -140,9 +140,9 @@ async function addPath(next: Next, plan: Plan) {
 
 /** Returns the GroupInfo and the welcome of an epoch. */
 async function describe(next: Next, plan: Plan, secrets: EpochSecrets, confirmationTag: Uint8Array) {
-  const sign = (...extensions: mls.Extension[]) =>
+  const sign = (extensions: mls.Extension[]) =>
     signGroupInfo(
-      { groupContext: next.context, extensions: plan.extend(extensions), confirmationTag, signer: next.sender },
+      { groupContext: next.context, extensions, confirmationTag, signer: next.sender },
       (plan.path ?? plan).signKey,
       suite.signature,
     )
@@ -150,10 +150,13 @@ async function describe(next: Next, plan: Plan, secrets: EpochSecrets, confirmat
   const extensionData = vector(await externalPub(secrets.keySchedule))
   const groupInfo = pack({
     wireformat: 'mls_group_info',
-    groupInfo: await sign({ extensionType: 'external_pub', extensionData }, tree),
+    groupInfo: await sign(plan.extend([{ extensionType: 'external_pub', extensionData }, tree])),
   })
   if (next.added.length === 0) return { groupInfo }
-  const encryptedGroupInfo = await encryptGroupInfo(await sign(tree), secrets.welcomeSecret, suite)
+  // Nobody can join without the tree, and the server cannot see whether a welcome has it.
+  const extended = plan.extend([tree])
+  const inWelcome = await sign(extended.includes(tree) ? extended : [tree])
+  const encryptedGroupInfo = await encryptGroupInfo(inWelcome, secrets.welcomeSecret, suite)
   const welcome: mls.Welcome = { cipherSuite: next.context.cipherSuite, secrets: [], encryptedGroupInfo }
   for (const { node, keyPackage } of next.added) {
     const ancestor = firstCommonAncestor(next.tree, toLeafIndex(node / 2), toLeafIndex(next.sender))
