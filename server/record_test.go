@@ -16,6 +16,7 @@ import (
 	"catbird/persistence/sqlite"
 	"catbird/router/admin"
 	"catbird/server"
+	"catbird/server/decisions"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
 	"catbird/test/network"
@@ -138,8 +139,9 @@ func TestUnrelatedDatabaseExchangesNoDecisions(t *testing.T) {
 	url, unrelated := servers.Postgres(t), servers.Postgres(t)
 	eraseIn(t, unrelated, t.TempDir(), alive)
 	proxy, proxied := network.ProxyURL(t, url)
+	dir := t.TempDir()
 	n := harness.StartWithOptions(t, server.Options{
-		Config: harness.Settings(harness.Postgres(proxied), harness.DataDir(t.TempDir())),
+		Config: harness.Settings(harness.Postgres(proxied), harness.DataDir(dir)),
 		Logger: harness.Logger(t), ModerationInterval: 50 * time.Millisecond,
 	})
 	ban(t, n, spammer)
@@ -158,6 +160,12 @@ func TestUnrelatedDatabaseExchangesNoDecisions(t *testing.T) {
 	}
 	leadTo(unrelated, spammer)
 	expectBans(t, n)
+	// The node records what a database has brought in a round of its own, which may follow the lock-out.
+	harness.Await(t, "the record of both decisions", func() bool {
+		recorded := decisions.Set{}
+		succeeds(t, recorded.ReadDir(t.Context(), filepath.Join(dir, decisions.DirName)))
+		return len(recorded) == 2
+	})
 	leadTo(original, alive)
 	expectBans(t, n, spammer)
 }
