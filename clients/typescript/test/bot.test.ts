@@ -288,6 +288,14 @@ test('an invitation is offered again after accept has thrown, and a wrong signal
   assert.equal((await read(t, bot, { accept }).next()).text, 'hello')
 })
 
+test('loadInbox() leaves out a conversation from which the account was removed while it was away', async t => {
+  const { bob, aliceChat, bobChat } = await pair(t)
+  await bobChat.post('hello')
+  await bob.close()
+  await aliceChat.remove(bob.did)
+  assert.deepEqual(await (await open(t, bob.options)).loadInbox(), [])
+})
+
 test('loadInbox() waits for the conversations of a new device, and ends offline', async t => {
   const laptop = await open(t)
   assert.deepEqual(await laptop.loadInbox(), [])

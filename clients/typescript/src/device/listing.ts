@@ -29,6 +29,8 @@ export class Listing {
   #listed = new Deferred()
   #hasListed = false
   #observed = 0
+  /** The conversations that the last complete listing lacked. Their actors find out whether the account was removed. */
+  #unlisted: string[] = []
 
   constructor(
     private readonly context: Context,
@@ -52,8 +54,19 @@ export class Listing {
     await this.#fetchPage({ convoId })
   }
 
-  /** Waits until all conversations have been listed once, and until those that the device is creating exist. */
+  /** Waits until the device has the conversations that the server lists, and has checked those that it does not. */
   async loaded(): Promise<void> {
+    await this.#awaitListing()
+    const unlisted = this.#unlisted.flatMap(id => this.actors.find(id) ?? [])
+    await Promise.all(unlisted.filter(({ state }) => state.current.info.status !== 'removed').map(a => a.settle()))
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  /** Waits until all conversations have been listed once, and until those that the device is creating exist. */
+  async #awaitListing(): Promise<void> {
     // A connection starts the listing, but HTTP may work without one.
     if (!this.#hasListed && !this.context.online) this.refetch()
     const creations = this.actors.all().flatMap(({ state, outbox }) => {
@@ -74,10 +87,6 @@ export class Listing {
         return
     }
     throw new CatbirdError('TimedOut', 'the server has not listed the conversations', { temporary: true })
-  }
-
-  stop(): void {
-    this.#task.stop()
   }
 
   async #fetchChanged(): Promise<void> {
@@ -112,6 +121,7 @@ export class Listing {
       for (const view of page.conversations) unlisted.delete(view.id)
       cursor = page.cursor
     } while (cursor)
+    this.#unlisted = [...unlisted]
     for (const id of unlisted) this.actors.find(id)?.checkMembers()
     for (const actor of this.actors.all()) if (actor.state.current.info.status === 'removed') actor.wake()
     this.#hasListed = true
