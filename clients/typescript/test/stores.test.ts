@@ -8,6 +8,7 @@ import { promisify } from 'node:util'
 import { memoryStore, sqliteStore, type SqliteDriver, type Store } from '@catbird/client'
 import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 import { build } from 'esbuild'
+import { keepDeviceId } from '../src/atproto/deviceid.js'
 import { launch } from './support/browser.js'
 import { assertTexts, cluster, identity, newDid, newDirectory, open, pair, texts } from './support/clients.js'
 import { checks } from './support/conformance.js'
@@ -219,6 +220,17 @@ test('a device moves from a fileStore to SQLite, wherever the move is interrupte
   await assert.rejects(moveFileStore(original, sqliteIn(to)), { message: /already has a device/ })
   const missing = newDirectory()
   assert.deepEqual([await moveFileStore(missing, sqliteIn(to)), existsSync(missing)], [false, false])
+})
+
+test('a device moves into a store in which optionsFor() has only reserved an id', async t => {
+  const [from, store] = [newDirectory(), sqliteIn(newDirectory())]
+  const { alice, id } = await pair(t, { store: fileStore(from) })
+  await alice.close()
+  const idIn = () => keepDeviceId({ store }, () => Promise.resolve())
+  const reserved = await idIn()
+  assert.equal(await moveFileStore(from, store), true)
+  await assert.rejects(open(t, { ...alice.options, store, deviceId: reserved }), { message: /the store belongs to/ })
+  await (await open(t, { ...alice.options, store, deviceId: await idIn() })).conversation(id).post('moved')
 })
 
 test('a device of release 0.3 moves, and that release then refuses the directory', async t => {

@@ -55,7 +55,8 @@ async function moveValues(directory: string, source: OpenStore, to: Store): Prom
 async function copy(source: OpenStore, keys: string[], to: Store, id: string): Promise<void> {
   await using(to, async target => {
     const isMoving = await target.get(MOVING)
-    for (const key of FIRST_KEYS) {
+    // Without a device, "deviceId" is only an id that optionsFor() has reserved.
+    for (const key of FIRST_KEYS.filter(key => isMoving !== undefined || key !== 'deviceId')) {
       const [found, own] = [await target.get(key), await source.get(key)]
       // What the move of another directory has left may be the only copy of that device.
       if (found && !(isMoving && own && toHex(found) === toHex(own)))
