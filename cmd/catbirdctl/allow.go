@@ -51,8 +51,8 @@ func changeAccess(ctx context.Context, t *tool, accounts []string, change func(*
 func writeAccessChanges(w io.Writer, changes []admin.AccessChange) (err error) {
 	for _, c := range changes {
 		name, state := c.DID, "was not allowed"
-		if c.Handle != "" {
-			name = "@" + c.Handle + " (" + c.DID + ")"
+		if handle := handleOf(c.Account); handle != "" {
+			name = "@" + handle + " (" + c.DID + ")"
 		}
 		if c.Allowed {
 			state = "is allowed"
@@ -62,6 +62,13 @@ func writeAccessChanges(w io.Writer, changes []admin.AccessChange) (err error) {
 		err = errors.Join(err, printLine(w, "%s %s", name, state))
 	}
 	return err
+}
+
+func handleOf(a admin.Account) string {
+	if a.UnverifiedHandle != "" {
+		return a.UnverifiedHandle + " [unverified]"
+	}
+	return a.Handle
 }
 
 type allowedCmd struct{}
@@ -93,7 +100,7 @@ func writeAllowed(w io.Writer, p admin.AllowedPage) error {
 	t := newTable(w)
 	t.row("ACCOUNT", "HANDLE")
 	for _, a := range p.Accounts {
-		t.row(a.DID, cmp.Or(a.Handle, "-"))
+		t.row(a.DID, cmp.Or(handleOf(a), "-"))
 	}
 	return t.Flush()
 }

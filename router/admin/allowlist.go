@@ -1,22 +1,25 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bluesky-social/indigo/atproto/identity"
+	"github.com/bluesky-social/indigo/atproto/syntax"
 	"golang.org/x/sync/errgroup"
 
 	"catbird/conversation"
 	"catbird/persistence"
 )
 
-// The limits of looking up handles, which are only for display.
+// The limits of looking up the handles of allowed accounts.
 const (
 	handlesTimeout   = 5 * time.Second
 	maxHandleLookups = 8
@@ -32,6 +35,8 @@ const newOwnerWarning = "nobody was removed; if %s had another owner when you al
 type Account struct {
 	DID    string `json:"did"`
 	Handle string `json:"handle,omitempty"`
+	// UnverifiedHandle is a handle that the account declares, but that does not lead back to it.
+	UnverifiedHandle string `json:"unverifiedHandle,omitempty"`
 }
 
 // AllowedPage is a page of the allowed accounts, ordered by DID.
@@ -80,9 +85,8 @@ func (a *API) withHandles(ctx context.Context, dids []string) []Account {
 	var lookups errgroup.Group
 	lookups.SetLimit(maxHandleLookups)
 	for i, did := range dids {
-		lookups.Go(func() error {
-			handle, err := a.cfg.Moderation.FindHandle(ctx, did)
-			accounts[i] = Account{did, handle}
+		lookups.Go(func() (err error) {
+			accounts[i], err = a.describe(ctx, did)
 			return err
 		})
 	}
@@ -92,16 +96,56 @@ func (a *API) withHandles(ctx context.Context, dids []string) []Account {
 	return accounts
 }
 
+// describe returns what is known about an account, and why its handle is missing.
+func (a *API) describe(ctx context.Context, did string) (Account, error) {
+	handle, err := a.cfg.Moderation.FindHandle(ctx, did)
+	if err != nil {
+		return Account{DID: did, UnverifiedHandle: handle}, err
+	}
+	return Account{DID: did, Handle: handle}, nil
+}
+
+// resolveAllowed is like resolveAccount. If a handle does not resolve, as after a deactivation, it returns the allowed
+// account that declares it. Anybody can declare a handle, so the result must not be given access.
+func (a *API) resolveAllowed(ctx context.Context, text string) (string, error) {
+	did, unresolved := a.resolveAccount(ctx, text)
+	name, _ := conversation.ParseAccount(text)
+	if _, err := syntax.ParseHandle(name); unresolved == nil || err != nil {
+		return did, unresolved
+	}
+	gate := a.cfg.Moderation.Gate
+	if err := gate.Refresh(ctx); err != nil {
+		return "", err
+	}
+	var found []string
+	for _, account := range a.withHandles(ctx, gate.Allowed()) {
+		if cmp.Or(account.Handle, account.UnverifiedHandle) == name {
+			found = append(found, account.DID)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return "", unresolved
+	case 1:
+		return found[0], nil
+	}
+	return "", invalid("the handle %s does not resolve, and several allowed accounts declare it, so use a DID: %s", name, strings.Join(found, ", "))
+}
+
 // setAccess returns the handler that stores action for an account.
 func (a *API) setAccess(action persistence.Action) func(context.Context, *http.Request) (AccessChange, error) {
+	resolve := a.resolveAllowed
+	if action == persistence.ActionAllow {
+		resolve = a.resolveAccount
+	}
 	return func(ctx context.Context, r *http.Request) (AccessChange, error) {
 		name, isDID := conversation.ParseAccount(r.PathValue("account"))
-		did, err := a.resolveAccount(ctx, r.PathValue("account"))
+		did, err := resolve(ctx, r.PathValue("account"))
 		if err != nil {
 			return AccessChange{}, err
 		}
 		gate := a.cfg.Moderation.Gate
-		change := AccessChange{Account: Account{DID: did}, Allowed: action == persistence.ActionAllow}
+		change := AccessChange{Allowed: action == persistence.ActionAllow}
 		if change.WasAllowed, err = gate.SetAccess(ctx, did, action); err != nil {
 			return AccessChange{}, err
 		}
@@ -120,7 +164,7 @@ func (a *API) setAccess(action persistence.Action) func(context.Context, *http.R
 		}
 		ctx, cancel := context.WithTimeout(ctx, handlesTimeout)
 		defer cancel()
-		if change.Handle, err = a.cfg.Moderation.FindHandle(ctx, did); errors.Is(err, identity.ErrDIDNotFound) && !change.WasAllowed {
+		if change.Account, err = a.describe(ctx, did); errors.Is(err, identity.ErrDIDNotFound) && !change.WasAllowed {
 			change.Warnings = append(change.Warnings, fmt.Sprintf("the account %s is unknown: its DID does not exist, so check the spelling", did))
 		}
 		return change, nil

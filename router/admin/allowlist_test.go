@@ -18,7 +18,7 @@ import (
 	"catbird/test/sqlitetest"
 )
 
-// newPrivateAPI returns the API of a private service, in a network whose only account is alice.example.org.
+// newPrivateAPI returns the API of a private service, in a network where only the handle alice.example.org resolves.
 func newPrivateAPI(t *testing.T, allowed []string) *API {
 	store, err := sqlite.Open(t.Context(), sqlite.Config{Dir: sqlitetest.Dir(t)})
 	if err != nil {
@@ -34,10 +34,13 @@ func newPrivateAPI(t *testing.T, allowed []string) *API {
 			return "did:plc:alice", nil
 		},
 		FindHandle: func(_ context.Context, did string) (string, error) {
-			if did != "did:plc:alice" {
-				return "", identity.ErrDIDNotFound
+			switch did {
+			case "did:plc:alice":
+				return "alice.example.org", nil
+			case "did:plc:carol", "did:plc:impostor":
+				return "carol.example.org", identity.ErrHandleNotFound
 			}
-			return "alice.example.org", nil
+			return "", identity.ErrDIDNotFound
 		},
 	}})
 }
@@ -56,6 +59,24 @@ func TestAllowByHandle(t *testing.T) {
 	} {
 		if got := request(a, c.method, strings.TrimSuffix("/allowed/"+url.PathEscape(c.account), "/"), "").Body.String(); !strings.Contains(got, c.want) {
 			t.Errorf("%s %s: got %s, want %s", c.method, c.account, got, c.want)
+		}
+	}
+}
+
+// Carol has deactivated her account, so her handle does not resolve. Her DID document still names it.
+func TestDisallowByHandleThatDoesNotResolve(t *testing.T) {
+	a := newPrivateAPI(t, []string{"did:plc:alice", "did:plc:carol", "did:plc:impostor"})
+	for _, c := range []struct{ method, path, want string }{
+		{"GET", "", `{"did":"did:plc:carol","unverifiedHandle":"carol.example.org"}`},
+		{"DELETE", "/carol.example.org", "did:plc:carol, did:plc:impostor"},
+		{"DELETE", "/did:plc:impostor", `"wasAllowed":true`},
+		{"PUT", "/carol.example.org", "cannot resolve the handle"},
+		{"DELETE", "/@Carol.example.org", `"did:plc:carol","unverifiedHandle":"carol.example.org","allowed":false,"wasAllowed":true`},
+		{"DELETE", "/carol.example.org", "cannot resolve the handle"},
+		{"GET", "", `"accounts":[{"did":"did:plc:alice","handle":"alice.example.org"}]`},
+	} {
+		if got := request(a, c.method, "/allowed"+c.path, "").Body.String(); !strings.Contains(got, c.want) {
+			t.Errorf("%s %s: got %s, want %s", c.method, c.path, got, c.want)
 		}
 	}
 }

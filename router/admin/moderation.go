@@ -30,7 +30,7 @@ type Moderation struct {
 	Files blob.Store
 	// ResolveHandle returns the verified DID of a handle.
 	ResolveHandle func(ctx context.Context, handle syntax.Handle) (string, error)
-	// FindHandle returns the verified handle of a DID.
+	// FindHandle returns the handle that a DID declares, and an error unless that is verified.
 	FindHandle func(ctx context.Context, did string) (string, error)
 }
 

@@ -50,6 +50,7 @@ func (r *DIDResolver) ResolveHandle(ctx context.Context, handle syntax.Handle) (
 }
 
 // FindHandle is the reverse of ResolveHandle. Its error is [identity.ErrDIDNotFound] if the account does not exist.
+// If the account declares a handle that cannot be verified, it returns that handle together with the error.
 func (r *DIDResolver) FindHandle(ctx context.Context, did string) (string, error) {
 	account, err := r.fetchIdentity(ctx, syntax.DID(did))
 	if err != nil {
@@ -60,13 +61,10 @@ func (r *DIDResolver) FindHandle(ctx context.Context, did string) (string, error
 		return "", err
 	}
 	named, err := r.LookUpHandle(ctx, handle)
-	if err != nil {
-		return "", err
+	if err == nil && named.String() != did {
+		err = fmt.Errorf("%s declares the handle of %s", did, named)
 	}
-	if named.String() != did {
-		return "", fmt.Errorf("%s declares the handle of %s", did, named)
-	}
-	return handle.String(), nil
+	return handle.String(), err
 }
 
 func (r *DIDResolver) fetchIdentity(ctx context.Context, did syntax.DID) (identity.Identity, error) {

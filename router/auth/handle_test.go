@@ -25,7 +25,7 @@ func (h handleHosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	case r.URL.Path == "/.well-known/atproto-did":
 		fmt.Fprint(w, h.did)
 	default:
-		fmt.Fprintf(w, `{"id":%q,"alsoKnownAs":["at://alice.example.org"]}`, h.did)
+		fmt.Fprintf(w, `{"id":%q,"alsoKnownAs":["at://alice.example.org"]}`, r.URL.Path[1:])
 	}
 	return w.Result(), nil
 }
@@ -56,7 +56,10 @@ func TestHandleIsVerifiedInBothDirections(t *testing.T) {
 	if got, err := r.ResolveHandle(t.Context(), "mallory.example.org"); err == nil {
 		t.Errorf("a handle that names the account of another resolves to %s", got)
 	}
-	if got, err := r.FindHandle(t.Context(), did); got != "alice.example.org" {
+	if got, err := r.FindHandle(t.Context(), did); got != "alice.example.org" || err != nil {
 		t.Errorf("got the handle %q, %v", got, err)
+	}
+	if got, err := r.FindHandle(t.Context(), "did:plc:zzzzzzzzzzzzzzzzzzzzzzzz"); got != "alice.example.org" || err == nil {
+		t.Errorf("for an account that declares the handle of another: got %q, %v; want it with an error", got, err)
 	}
 }
