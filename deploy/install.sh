@@ -30,6 +30,22 @@ save() {
 }
 log() { journalctl --unit=catbird-server --since="@$started" --output=cat --no-pager; }
 logged() { log | grep -Eq "$1"; }
+# domain_in TEXT prints SERVICE_DOMAIN without what an address bar adds.
+domain_in() { value "$1" SERVICE_DOMAIN | tr '[:upper:]' '[:lower:]' | sed -E 's,^ *(https?://)?,,; s,\.?(:443)?/* *$,,'; }
+# restart fails if the server exits before it is ready.
+restart() {
+	systemctl stop catbird-server
+	started=$(date +%s)
+	systemctl start catbird-server || return
+	# After an exit, systemd waits five seconds until it starts the server again, so this loop cannot miss one.
+	for _ in $(seq 30); do
+		sleep 1
+		systemctl is-active --quiet catbird-server || return
+		logged 'node ready' || continue
+		if ! needs_certificate || logged 'new certificate|certificate loaded|cannot update the certificate'; then break; fi
+	done
+	systemctl is-active --quiet catbird-server
+}
 
 command -v systemctl >/dev/null || fail "this machine has no systemd: use the image, or run ./catbird-server yourself"
 [ -n "${DESTDIR-}" ] || [ "$(id -u)" = 0 ] || fail "run this as root"
@@ -48,8 +64,8 @@ for setting; do
 	put "$setting"
 done
 has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org"
-domain=$(value "$previous" SERVICE_DOMAIN)
-if [ -n "$domain" ] && [ "$domain" != "$(value "$text" SERVICE_DOMAIN)" ]; then
+domain=$(domain_in "$previous")
+if [ -n "$domain" ] && [ "$domain" != "$(domain_in "$text")" ]; then
 	confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/domain.md"
 fi
 if needs_certificate && ! has ACME_CA; then
@@ -72,24 +88,19 @@ fi
 systemctl daemon-reload
 systemctl enable --quiet --now catbird-check.timer
 systemctl enable --quiet catbird-server
-systemctl stop catbird-server
-started=$(date +%s)
-systemctl start catbird-server
-# After an exit, systemd waits five seconds until it starts the server again, so this loop cannot miss one.
-for _ in $(seq 30); do
-	sleep 1
-	systemctl is-active --quiet catbird-server || break
-	logged 'node ready' || continue
-	if ! needs_certificate || logged 'new certificate|certificate loaded|cannot update the certificate'; then break; fi
-done
+running=true
+restart || running=false
 log | sed '/database migrated/d' | tail -n 20
 
-if ! systemctl is-active --quiet catbird-server; then
+if ! $running; then
 	advice="correct what its log names, and run this again"
-	if [ -z "$previous" ] || [ "$previous" = "$text" ]; then fail "the server has stopped: $advice"; fi
-	save "$previous"
-	systemctl restart catbird-server
-	fail "the server does not start with the new settings, so it has the previous ones again: $advice"
+	if [ -n "$previous" ] && [ "$previous" != "$text" ]; then
+		wanted=$text text=$previous
+		save "$previous"
+		if restart; then fail "the server does not start with the new settings, so it has the previous ones again: $advice"; fi
+		save "$wanted" # It may correct one of several mistakes.
+	fi
+	fail "the server has stopped: $advice"
 fi
 if logged 'cannot update the certificate' && ! logged 'new certificate|certificate loaded'; then
 	fail "the server is running, but has no certificate yet: its log says why"

@@ -96,6 +96,15 @@ test('the script refuses wrong arguments, asks about the terms, and says if ther
   await systemd.server!.stop()
 })
 
+test('the script keeps a correction if the previous settings do not start either', async () => {
+  const settings = readFileSync(SETTINGS, 'utf8')
+  writeFileSync(SETTINGS, `${settings}PRIVATE_SERVICE=true\nLEASE_TTL=never\n`)
+  const corrections = [`SERVICE_DOMAIN=${DOMAIN}`, 'LEASE_TTL='] // The domain is the same, so there is no question.
+  await assert.rejects(systemd.install(corrections), { stdout: /OPERATOR_CONTACT/, stderr: /has stopped/ })
+  assert.doesNotMatch(readFileSync(SETTINGS, 'utf8'), /LEASE_TTL=never/)
+  writeFileSync(SETTINGS, settings)
+})
+
 test('either port is enough for a certificate, and the log warns about the DID of another domain', async () => {
   const cases: [Record<string, string>, RegExp][] = [
     [{ PUBLIC_HTTP_PORT: String(http) }, /"new certificate"/],
