@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 import type { Page } from 'playwright-core'
+import { eventually } from '../../typescript/test/support/pushservice.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
 import { Demo, openConversation, screenshots } from './support.js'
 
@@ -275,5 +276,8 @@ test('an account is exported and deleted', async () => {
   await submit(bob, 'Type “delete” to confirm', 'Delete ')
   await heading(bob, 'Choose a demo account')
   assert.deepEqual(await storedFor(bob, 'did:example:bob'), [])
-  assert.deepEqual(await alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
+  // The server removes the account's devices after it has responded.
+  await eventually(async () => {
+    assert.deepEqual(await alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
+  })
 })
