@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { eventually } from '../../typescript/test/support/pushservice.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
 import { Demo, openConversation, screenshots } from './support.js'
+import { becomes } from './worker-support.js'
 
 // The tests continue one story, so each needs those before it.
 let demo: Demo
@@ -277,7 +277,5 @@ test('an account is exported and deleted', async () => {
   await heading(bob, 'Choose a demo account')
   assert.deepEqual(await storedFor(bob, 'did:example:bob'), [])
   // The server removes the account's devices after it has responded.
-  await eventually(async () => {
-    assert.deepEqual(await alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
-  })
+  await becomes(() => alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
 })
