@@ -170,8 +170,10 @@ test-client-more: client-js demo-race
 	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
 	@$(WITH_DEMO) $(NPM) run --silent test:mls
 
-test-client-long: ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
-	@LONG=1 TIMEOUT_MS=7200000 NEED_CHROMIUM=1 $(MAKE) --no-print-directory test-client
+test-client-long: demo-race ## Also test the TypeScript client with 20 clients, with SIGKILL at every step, and in Chromium
+	@LONG=1 $(MAKE) --no-print-directory client-js
+	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
+	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:long
 
 test-unifiedpush: client-js demo-race ## Test Web Push with ntfy as a UnifiedPush server (needs ntfy or micromamba)
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush

@@ -60,8 +60,9 @@ await build({
 })
 await writeFile('dist/LICENSE', await readFile('../../LICENSE'))
 await writeFile('dist/LICENSE.ts-mls', await readFile('node_modules/ts-mls/LICENSE'))
+const tests = { ...common, platform: 'node', packages: 'external', sourcemap: true, plugins: [patchedTsMls] }
 await build({
-  ...common,
+  ...tests,
   entryPoints: [
     'test/all.ts',
     'test/core.ts',
@@ -85,8 +86,11 @@ await build({
     'test/simulation/main.ts',
   ],
   outdir: 'build/test',
-  platform: 'node',
-  packages: 'external',
-  sourcemap: true,
-  plugins: [patchedTsMls],
 })
+
+// The long tests mostly wait. Each file becomes a program with its own cluster, so that several can run at once.
+if (process.env.LONG) {
+  const lists = await Promise.all(['core', 'more'].map(list => readFile(`test/${list}.ts`, 'utf8')))
+  const files = [...lists.join('\n').matchAll(/^import '\.\/(.+)\.js'/gm)].map(([, name]) => `test/${name}.ts`)
+  await build({ ...tests, entryPoints: ['test/mls/all.ts', ...files], entryNames: '[name]', outdir: 'build/long' })
+}
