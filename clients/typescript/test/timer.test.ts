@@ -201,6 +201,20 @@ test('a successor keeps the timer, also for those who join it later', async t =>
   await showsTimed(successor, '[3600]', 'first 3600', '[0]')
 })
 
+test('after a restore has undone a replacement, each of the two conversations has its own timer', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const backup = await cluster.backup()
+  const successor = await aliceChat.replace()
+  const bobSuccessor = await reaches(bob, successor.id, 'active')
+  await reaches(bob, id, 'replaced')
+  await cluster.restore(backup)
+  for (const client of [alice, bob]) await reaches(client, id, 'active')
+  await bobChat.setTimer(HOUR)
+  await learns(alice, aliceChat, HOUR)
+  await successor.post('lasting')
+  for (const chat of [successor, bobSuccessor]) await showsTimed(chat, 'lasting')
+})
+
 test(
   'a client of release 0.3 shows no entry for the timer, and its messages disappear for the others',
   { skip: !LONG && 'runs in make test-long' },

@@ -120,14 +120,7 @@ export class Worker {
     // The deletion may have missed an edit or a repetition.
     state.onOwnDeleted = position => erasures.queue(position).then(() => task.wake())
     const stamps = new Stamps(context, state)
-    const notices = (this.#notices = new Notices(
-      context,
-      state,
-      holds,
-      stamps,
-      task,
-      id => host.stateOf(id)?.current.timers,
-    ))
+    const notices = (this.#notices = new Notices(context, state, holds, stamps, task, id => host.stateOf(id)?.current))
     const entries = new Entries(context, state, outbox, trust, holds, guard, this.#rejoins, erasures, notices)
     const log = (this.log = new Log(context, state, entries, holds))
     const joiner = (this.#joiner = new Joiner(context, state, log, entries, guard))

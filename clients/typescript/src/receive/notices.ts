@@ -25,11 +25,11 @@ import {
   watch,
   type Missed,
 } from '../state/missed.js'
-import type { Item, Queued } from '../state/snapshot.js'
+import type { Item, Queued, Snapshot } from '../state/snapshot.js'
 import { inheritsFrom, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
-import { addTimers, compareSettings, entryOf, isValidTimer, type Timer } from '../state/timers.js'
+import { addTimers, compareSettings, entryOf, isValidTimer, timersForSuccessor, type Timer } from '../state/timers.js'
 import { addDeletions } from '../state/trail.js'
 import type { Holds } from '../trust/holds.js'
 import { NO_ACCESS, putDeletion, putNotice, withNotices } from './putnotice.js'
@@ -61,7 +61,7 @@ export class Notices {
     private readonly holds: Holds,
     private readonly stamps: Stamps,
     private readonly task: Task,
-    private readonly timersOf: (convoId: string) => readonly Timer[] | undefined,
+    private readonly snapshotOf: (convoId: string) => Snapshot | undefined,
   ) {}
 
   async observe({ timerAt, lateDeletionAt }: ConvoView, requestedAt: number): Promise<void> {
@@ -110,8 +110,9 @@ export class Notices {
     const isDue = this.#listed ?? (state.current.missed && this.#timersReadAt !== context.api.interruptions)
     if (isDue && this.#mayRead) await this.#fetchTimers()
     const replaces = inheritsFrom(state.current)
+    const predecessor = replaces === undefined ? undefined : this.snapshotOf(replaces)
     const before = state.current.timers?.at(-1)
-    if (replaces !== undefined) await state.ensure(addTimers(state.current, this.timersOf(replaces) ?? []))
+    if (predecessor) await state.ensure(addTimers(state.current, timersForSuccessor(predecessor, state.id)))
     const after = state.current.timers?.at(-1)
     if (after && (!before || compareSettings(before, after) < 0)) this.#mustPublish = true
   }

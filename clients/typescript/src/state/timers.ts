@@ -45,6 +45,12 @@ export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): P
   return patchNoted({ timers: [...kept, ...news].sort(compareSettings).slice(-MAX_TIMERS) })
 }
 
+/** Returns the settings that a predecessor passes on. Once a restore has undone the link, each has its own timer. */
+export function timersForSuccessor({ timers = [], info, successor }: Snapshot, convoId: string): readonly Timer[] {
+  const isLinkPending = info.replacedBy === undefined && successor === undefined
+  return isLinkPending || info.replacedBy === convoId ? timers : []
+}
+
 /** Returns the patch for a message that is being stored, if it sets the timer. */
 export function noteTimer(before: Snapshot, item: Item, self: string): Patch {
   const timer = timerIn(item, meaningOf(item, 0))
