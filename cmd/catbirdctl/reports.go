@@ -129,9 +129,9 @@ func writeReport(w io.Writer, r moderation.Report) error {
 }
 
 func writeText(w io.Writer, v moderation.Version) {
-	title := "Verified text"
+	proof := "Verified"
 	if v.Unproven {
-		title = "UNPROVEN text"
+		proof = "UNPROVEN"
 		fact := "The log has a message by this sender, but does not prove its content."
 		if v.SentAt.IsZero() {
 			fact = "The log has no such message by this sender."
@@ -141,12 +141,15 @@ func writeText(w io.Writer, v moderation.Version) {
 	switch {
 	case v.Unproven && len(v.Content) == 0:
 		fmt.Fprintln(w, "\nThe reporter no longer has the content.")
-	case v.Text == "" && len(v.Files) == 0:
+	case v.Text == "" && len(v.Files) == 0 && len(v.Custom) == 0:
 		fmt.Fprintln(w, "\nThe message has no text or file that clients show. --json prints its bytes.")
 	case v.Edit:
-		writeQuoted(w, title+" of an edit:", v.Text)
+		writeQuoted(w, proof+" text of an edit:", v.Text)
 	default:
-		writeQuoted(w, title+":", v.Text)
+		writeQuoted(w, proof+" text:", v.Text)
+	}
+	for _, custom := range v.Custom {
+		writeQuoted(w, proof+" custom content, which apps may show in place of the text:", custom.Type+"\n"+custom.JSON)
 	}
 }
 

@@ -102,6 +102,21 @@ func (m *moderated) report(did string, seq int64, content []byte, want conversat
 	return id
 }
 
+func TestReportShowsCustomContent(t *testing.T) {
+	t.Parallel()
+	m := newModerated(t)
+	for _, fallback := range []string{"harmless", ""} {
+		own := []any{1, "", 1, "application/vnd.com.example.poll+json", []byte("[\"rude\",\n\"\x1b[2J\"]")}
+		said := m.content(1, "", 3, 0, []any{own, []any{1, "", 1, "text/plain", []byte(fallback)}})
+		id := m.report(m.reporter, m.send(m.sender, said, catbird.SendMessage{}), said, "", "custom content")
+		out := m.tool([]string{"reports", "show", id}, fallback, "Verified custom content", "\n  | com.example.poll\n  | [\"rude\",\n  | ")
+		if strings.Contains(out, "\x1b") || strings.Contains(out, "no text or file") {
+			t.Errorf("want the content without escape sequences: %q", out)
+		}
+		m.tool([]string{"reports", "show", id, "--json"}, `"custom"`, `"com.example.poll"`, `rude`)
+	}
+}
+
 func TestReports(t *testing.T) {
 	t.Parallel()
 	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {

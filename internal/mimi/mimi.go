@@ -14,11 +14,19 @@ import (
 // Content is the readable part of a message.
 type Content struct {
 	// Edit reports whether the message replaces an earlier one.
-	Edit  bool
-	Text  string
-	Files []File
+	Edit   bool
+	Text   string
+	Files  []File
+	Custom []Custom
 
 	extensions map[any]any
+}
+
+// Custom is content of an app's own type, which that app shows in place of the text.
+type Custom struct {
+	Type string `json:"type"`
+	// JSON is the value as it was sent. It may be malformed.
+	JSON string `json:"json"`
 }
 
 // File is an external part. Size and SHA256 describe the encrypted bytes.
@@ -99,14 +107,24 @@ func field[T any](fields []cbor.RawMessage, i int) (v T) {
 // number is like field for an integer. JavaScript also takes a float with an integral value for one.
 func number(fields []cbor.RawMessage, i int) uint64 { return uint64(max(0, field[float64](fields, i))) }
 
-var textType = regexp.MustCompile(`(?i)text/(plain|markdown)`)
+// text is like field for bytes that should be UTF-8.
+func text(fields []cbor.RawMessage, i int) string {
+	return strings.ToValidUTF8(string(field[[]byte](fields, i)), "\ufffd")
+}
+
+var (
+	textType   = regexp.MustCompile(`(?i)text/(plain|markdown)`)
+	customType = regexp.MustCompile(`application/vnd\.(.+)\+json`)
+)
 
 func readPart(part []byte, level int) Content {
 	const maxLevels, cardinality = 4, 2
 	f := split(part)
 	switch kind := number(f, cardinality); {
 	case kind == inline && textType.MatchString(field[string](f, 3)):
-		return Content{Text: strings.ToValidUTF8(string(field[[]byte](f, 4)), "\ufffd")}
+		return Content{Text: text(f, 4)}
+	case kind == inline && customType.MatchString(field[string](f, 3)):
+		return Content{Custom: []Custom{{Type: customType.FindStringSubmatch(field[string](f, 3))[1], JSON: text(f, 4)}}}
 	case kind == external:
 		return Content{Files: []File{{
 			Type: field[string](f, 3), URL: field[string](f, 4), Size: number(f, 6), Key: field[[]byte](f, 8), Nonce: field[[]byte](f, 9),
@@ -122,7 +140,7 @@ func readPart(part []byte, level int) Content {
 // readParts joins the parts of a multipart. It includes all alternatives, because clients differ in
 // which one they show.
 func readParts(parts []cbor.RawMessage, level int) (all Content) {
-	const maxFiles = 1024
+	const maxFiles, maxCustom = 1024, 1024
 	var texts []string
 	for _, part := range parts {
 		c := readPart(part, level)
@@ -130,6 +148,7 @@ func readParts(parts []cbor.RawMessage, level int) (all Content) {
 			texts = append(texts, c.Text)
 		}
 		all.Files = append(all.Files, c.Files[:min(len(c.Files), maxFiles-len(all.Files))]...)
+		all.Custom = append(all.Custom, c.Custom[:min(len(c.Custom), maxCustom-len(all.Custom))]...)
 	}
 	all.Text = strings.Join(texts, "\n")
 	return all

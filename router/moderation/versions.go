@@ -28,10 +28,11 @@ type Evidence struct {
 // Decoded is what clients show of a message.
 type Decoded struct {
 	// Malformed is true if the content cannot be decoded. Clients show nothing of such a message.
-	Malformed bool        `json:"malformed,omitempty"`
-	Edit      bool        `json:"edit,omitempty"`
-	Text      string      `json:"text"`
-	Files     []mimi.File `json:"files"`
+	Malformed bool          `json:"malformed,omitempty"`
+	Edit      bool          `json:"edit,omitempty"`
+	Text      string        `json:"text"`
+	Files     []mimi.File   `json:"files"`
+	Custom    []mimi.Custom `json:"custom,omitempty"`
 }
 
 // Version is one version of a reported message with its decoded content.
@@ -45,7 +46,7 @@ func (e Evidence) decode() Decoded {
 		return Decoded{Text: strings.ToValidUTF8(string(e.Content), "\ufffd"), Files: []mimi.File{}}
 	}
 	c, ok := mimi.Decode(e.Content)
-	return Decoded{Malformed: !ok, Edit: c.Edit, Text: c.Text, Files: append([]mimi.File{}, c.Files...)}
+	return Decoded{Malformed: !ok, Edit: c.Edit, Text: c.Text, Files: append([]mimi.File{}, c.Files...), Custom: c.Custom}
 }
 
 // WithEvidence completes a report with the versions of its message, newest first. There must be at least
