@@ -65,6 +65,16 @@ test('post() refuses bad custom content, and reports a field that it does not se
   assert.deepEqual([await texts(chat, 'two'), me.errors], [['one', 'two'], ['UnknownField']])
 })
 
+test('post() and edit() name the options that they ignore', async t => {
+  const me = await open(t)
+  const chat = await me.create()
+  const reported: string[] = []
+  me.on('error', ({ code, message }) => code === 'UnknownField' && reported.push(message.split(':')[0]!))
+  const options = { id: 'poll', onStored: () => undefined, custom: poll(), unset: undefined }
+  await chat.edit(await chat.post('one', options), 'two', options)
+  assert.deepEqual(reported, ['post() ignores the option "custom"', 'edit() ignores the option "id"'])
+})
+
 test('malformed custom content leaves its text', () => {
   for (const json of ['{', nested(30_000), `"${'x'.repeat(1 << 16)}"`, 'null']) {
     const own = { ...textPart(''), contentType: 'application/vnd.com.example.poll+json', content: toUtf8(json) }

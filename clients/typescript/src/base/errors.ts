@@ -33,7 +33,7 @@ export type ClientErrorCode =
   | 'TransferTampered' // A key or the archive of a transfer is not from the other device.
   | 'UnconfirmedMembers' // The group has an account that no member is known to have added. See Conversation.approve.
   | 'Unexpected'
-  | 'UnknownField' // Only an event: post() has ignored a field of its draft, and sends the rest.
+  | 'UnknownField' // Only an event: post() or edit() has ignored a field or an option, and sends the rest.
   | 'UntrustedDevice' // Identity.verify has rejected a device.
   | 'UploadFailed' // The server responds, but the bytes of a file have not reached its store for ten minutes.
   | 'WrongAccount' // The archive belongs to another account.

@@ -124,9 +124,13 @@ export class Conversation {
    * Its files are stored on the device, and uploaded when it is its turn.
    */
   async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
-    const { did, link, call } = this.#owner
+    const { did, link, call, unknownFields } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
-    for (const error of this.#owner.unknownFields.errorsFor(draft)) this.#owner.report(error, this)
+    for (const error of [
+      ...unknownFields.errorsFor('draft', draft),
+      ...unknownFields.errorsFor('postOptions', options),
+    ])
+      this.#owner.report(error, this)
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
     const named = options.id !== undefined
@@ -162,6 +166,7 @@ export class Conversation {
   /** Replaces the text of one of your messages. Its files stay, and so does its custom content unless you pass one. */
   async edit(id: string, text: string, options: WriteOptions & { custom?: Custom } = {}): Promise<void> {
     const custom = options.custom && checkCustom(options.custom)
+    for (const error of this.#owner.unknownFields.errorsFor('editOptions', options)) this.#owner.report(error, this)
     const [action, changeId] = [
       { kind: 'edit', target: checkMessageId(id), text: checkText(text), custom } as const,
       randomId(),

@@ -1,17 +1,35 @@
 import { CatbirdError } from '../base/errors.js'
-import { unknownFieldsOf, type Draft } from '../content/compose.js'
+import type { Draft } from '../content/compose.js'
 
 const MAX_REPORTED = 20
 
-/** Names each field that post() does not send, once. Earlier releases have ignored them, so the call must not fail. */
+const ARGUMENTS = {
+  draft: {
+    known: ['text', 'replyTo', 'files', 'expiresIn', 'forwarded', 'custom'] satisfies (keyof Draft)[],
+    explain: (name: string) => `post() does not send the field ${name}: put your own data in custom`,
+  },
+  postOptions: {
+    known: ['id', 'onStored'],
+    explain: (name: string) => `post() ignores the option ${name}: the fields of a message go into its first argument`,
+  },
+  editOptions: {
+    known: ['custom', 'onStored'],
+    explain: (name: string) => `edit() ignores the option ${name}: it changes only the text and custom`,
+  },
+}
+
+/** Names each field that a call ignores, once. Earlier releases have accepted them, so the call must not fail. */
 export class UnknownFields {
   readonly #reported = new Set<string>()
 
-  errorsFor(draft: string | Draft): CatbirdError[] {
-    const names = unknownFieldsOf(draft).filter(name => !this.#reported.has(name))
-    return names.slice(0, MAX_REPORTED - this.#reported.size).map(name => {
-      this.#reported.add(name)
-      const message = `post() does not send the field ${JSON.stringify(name.slice(0, 80))}: put your own data in custom`
+  errorsFor(argument: keyof typeof ARGUMENTS, value: string | object): CatbirdError[] {
+    const { known, explain } = ARGUMENTS[argument]
+    const messages = (typeof value === 'string' ? [] : Object.entries(value))
+      .filter(([name, field]) => field !== undefined && !known.some(other => other === name))
+      .map(([name]) => explain(JSON.stringify(name.slice(0, 80))))
+      .filter(message => !this.#reported.has(message))
+    return messages.slice(0, MAX_REPORTED - this.#reported.size).map(message => {
+      this.#reported.add(message)
       return new CatbirdError('UnknownField', message)
     })
   }

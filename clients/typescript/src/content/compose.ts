@@ -38,14 +38,6 @@ export interface Draft<File = Blob | NewFile | Attachment> {
   custom?: Custom
 }
 
-const DRAFT_FIELDS = ['text', 'replyTo', 'files', 'expiresIn', 'forwarded', 'custom'] satisfies (keyof Draft)[]
-
-/** Returns the fields of a draft that are set, and that post() does not send. */
-export function unknownFieldsOf(draft: string | Draft): string[] {
-  const fields = typeof draft === 'string' ? [] : Object.entries(draft)
-  return fields.flatMap(([name, value]) => (value === undefined || DRAFT_FIELDS.some(f => f === name) ? [] : [name]))
-}
-
 export interface Author {
   did: string
   convoId: string
