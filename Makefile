@@ -92,6 +92,12 @@ demo-race: cc
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
+# These programs start PostgreSQL and Redis with their own settings. withservers only installs what is missing.
+.PHONY: install-servers
+bench bench-client soak chaos test-chaos test-chaos-planned: install-servers
+install-servers:
+	@CGO_ENABLED=0 go run -trimpath ./test/withservers -- true
+
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
 	test-host test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
