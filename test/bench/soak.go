@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"
@@ -22,6 +23,7 @@ type SoakOptions struct {
 	Binary        string        // path of the server binary; required
 	Duration      time.Duration // duration of the load; required
 	Clients       int           // number of concurrent clients
+	Accounts      int           // number of accounts that sign in at each node before the load
 	Conversations int           // number of conversations that the second phase loads, once each
 	ActorMax      int           // ACTOR_MAX of the node in the second phase
 	Log           io.Writer     // receives progress messages
@@ -56,6 +58,12 @@ func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, bed.close()) }()
+	for _, n := range bed.Nodes() {
+		fmt.Fprintf(o.Log, "signing in %d accounts at node %s\n", o.Accounts, n.Name)
+		if err := fillTokenCaches(ctx, n, o.Accounts); err != nil {
+			return report, fmt.Errorf("sign in at node %s: %w", n.Name, err)
+		}
+	}
 	fmt.Fprintf(o.Log, "%d clients for %v\n", o.Clients, o.Duration)
 	if report.Load, report.Usage, err = soakLoad(ctx, bed, o); err != nil {
 		return report, fmt.Errorf("load: %w", err)
@@ -65,6 +73,25 @@ func Soak(ctx context.Context, o SoakOptions) (report SoakReport, err error) {
 		return report, fmt.Errorf("load conversations: %w", err)
 	}
 	return report, nil
+}
+
+// fillTokenCaches lets accounts create a session at a node and use it once. Each member that the load
+// adds is a new account, so a node's memory can only be steady once these caches are full.
+func fillTokenCaches(ctx context.Context, n *harness.Node, accounts int) error {
+	api, err := catbird.New(catbird.Config{BaseURLs: []string{"http://" + n.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), "")})
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(64)
+	for i := range accounts {
+		work.Go(func() error {
+			_, err := api.As(fmt.Sprintf("did:plc:soak%s%d", n.Name, i)).GetBlocks(ctx, 1, "")
+			return err
+		})
+	}
+	return work.Wait()
 }
 
 // soakLoad sends requests to all nodes and measures their resource usage.

@@ -20,7 +20,7 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := SoakOptions{Binary: self, Duration: 2 * time.Second, Clients: 4, Conversations: 400, ActorMax: 50, Log: t.Output()}
+	o := SoakOptions{Binary: self, Duration: 2 * time.Second, Clients: 4, Accounts: 20, Conversations: 400, ActorMax: 50, Log: t.Output()}
 	r, err := Soak(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
