@@ -54,7 +54,7 @@ type Notice struct {
 	Admin     bool // the sender could delete the messages of others
 	Data      []byte
 	CreatedAt time.Time // set by the store
-	// PassedOnBy is the caller, if it stores a lost deletion again for Sender. Reads leave it empty.
+	// PassedOnBy is the caller, if it stores or announces a deletion for Sender. Reads leave it empty.
 	PassedOnBy string
 	// Late says that no message will follow, although Sender could send one. Reads leave it false.
 	Late bool

@@ -67,7 +67,7 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	return out, err
 }
 
-// passOnNotice stores a deletion again that a restore has lost. It has passed the quota of its sender before.
+// passOnNotice announces a deletion, and stores it again if a restore has lost it. It has passed the quota of its sender before.
 func (rt *Router) passOnNotice(r *request, convo string, in *putNoticeInput) error {
 	if conversation.NoticeKind(in.Kind) != conversation.NoticeDeletion {
 		return errBadStamp

@@ -24,8 +24,8 @@ WITH stored AS (
 		CASE WHEN m.left_at IS NULL THEN ` + currentSeq + ` ELSE coalesce(m.catbird_left_seq, 0) END,
 		@data::bytea, clock_timestamp(), @late::boolean, @passed_on::boolean, @sent_at::timestamptz
 	FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = @caller WHERE c.id = @convo
-	ON CONFLICT (convo_id, kind, id) DO UPDATE SET late = true, created_at = excluded.created_at
-	WHERE excluded.late AND NOT excluded.passed_on AND NOT catbird_notices.late RETURNING late
+	ON CONFLICT (convo_id, kind, id) DO UPDATE SET late = true, passed_on = excluded.passed_on, created_at = excluded.created_at
+	WHERE excluded.late AND NOT catbird_notices.late RETURNING late
 )
 UPDATE conversations SET catbird_rev = coalesce(catbird_rev, 0) + 1 WHERE id = @convo AND (SELECT late FROM stored) RETURNING catbird_rev`
 

@@ -16,8 +16,8 @@ const (
 
 	insertNotice = `INSERT INTO catbird_notices (convo_id, kind, id, sender_did, account, by_admin, seq, data, created_at, late, passed_on, sent_at)
 		VALUES (@convo, @kind, @id, @sender, @account, @admin, @seq, @data, @now, @late, @passed_on, @sent_at)
-		ON CONFLICT (convo_id, kind, id) DO UPDATE SET late = true, created_at = excluded.created_at
-		WHERE excluded.late AND NOT excluded.passed_on AND NOT catbird_notices.late RETURNING late`
+		ON CONFLICT (convo_id, kind, id) DO UPDATE SET late = true, passed_on = excluded.passed_on, created_at = excluded.created_at
+		WHERE excluded.late AND NOT catbird_notices.late RETURNING late`
 
 	trimTimers = `DELETE FROM catbird_notices WHERE rowid IN (SELECT rowid FROM catbird_notices INDEXED BY catbird_notices_account
 		WHERE account = ?2 AND convo_id = ?1 AND kind = 'timer' ORDER BY created_at DESC LIMIT -1 OFFSET ?3)`

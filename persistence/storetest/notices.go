@@ -136,6 +136,13 @@ func lostDeletionsArePassedOn(_ *testing.T, f *fixture) {
 	_, err = passOn(f.did("dave"), alice, "outsider")
 	f.failsWith(err, conversation.NotMember, "passed on by an outsider")
 
+	for i := range conversation.MaxLateNotices {
+		unsent := "unsent" + strconv.Itoa(i)
+		f.putNotice(convo, deletionNotice, bob, unsent)
+		equal(f, announces(alice, bob, unsent), true, "announced although it was stored")
+	}
+	equal(f, announces(carol, bob, "unsent0"), false, "a stored one announced again")
+
 	f.executeDirect(convo, bob, conversation.Leave{Target: bob})
 	for i := range conversation.MaxLateNotices + 1 {
 		announces(bob, bob, strconv.Itoa(i))

@@ -287,6 +287,35 @@ for (const by of ['author', 'admin'] as const) {
   })
 }
 
+test('a device that finds an unsent deletion tells the members who have missed nothing', async t => {
+  const { bob, aliceChat, id, target, returns, expectDeleted } = await withCarolAway(t)
+  const code = newRecoveryCode()
+  const backup = await new Response(exportHistory(bob, code)).blob()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, id)
+  await bob.close()
+
+  const stored = new Deferred<void>()
+  const ending = await open(t, {
+    ...bob.options,
+    fetch: async (input, init) => {
+      const response = await fetch(input, init)
+      if (methodOf(input) !== 'putNotice') return response
+      stored.resolve()
+      throw new TypeError('the response is lost')
+    },
+  })
+  const deleting = assert.rejects(ending.conversation(id).delete(target), { code: 'Closed' })
+  await stored.promise
+  await ending.close()
+  await deleting
+
+  await importHistory(phone, backup, code)
+  await showsMessages(phoneChat, '(deleted)', 'kept')
+  await showsMessages(aliceChat, '(deleted)', 'kept')
+  await expectDeleted((await returns()).conversation(id))
+})
+
 test('the notice of an unsent deletion takes a gap back, unless its key is not genuine', async t => {
   const { carol, id, target } = await withUnsentDeletion(t, 'author')
   const engine = await tsMls()

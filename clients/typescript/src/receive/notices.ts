@@ -221,6 +221,7 @@ export class Notices {
   async #applyDeletions(missed: Missed): Promise<boolean> {
     const { context, state } = this
     let isDecided = true
+    let announcedAt = state.current.lateDeletionAt
     const lost = new Map((await this.stamps.kept()).map(stamp => [noticeKey(stamp), stamp]))
     for await (const page of this.#pages('deletion')) {
       for (const { by, stamped } of page) lost.delete(noticeKey({ sender: by.did, ...stamped }))
@@ -232,11 +233,23 @@ export class Notices {
         const allowed = message && (await this.#mayDelete(entry, message, missed))
         if (message && allowed === undefined) isDecided = false
         if (!message || !allowed) continue
+        announcedAt = await this.#announce(entry, announcedAt)
         if (stored) await this.#storeDeletion(entry, target, entry.by.did !== message.sender)
         else await this.#excuse(target, message)
       }
     }
     return (await this.stamps.passOn([...lost.values()])) && isDecided
+  }
+
+  /**
+   * Makes all members read the notices, because the signer may have ended before it sent the deletion. They have been
+   * told of those up to `announcedAt`, whose next value it returns. A former member does not reveal that it is online.
+   */
+  async #announce({ by, stamped, createdAt }: Listed, announcedAt = ''): Promise<string> {
+    const isAnnounced = Date.parse(createdAt) <= Date.parse(announcedAt)
+    if (isAnnounced || this.state.current.info.status === 'removed') return announcedAt
+    await this.stamps.passOn([{ ...stamped, sender: by.did, createdAt }])
+    return createdAt
   }
 
   /** Describes a message that only a link names. The author of a reaction's parent can be any member. */

@@ -53,11 +53,11 @@ export class Stamps {
     return all.filter(stamp => !hasExpired(stamp))
   }
 
-  /** Stores notices again that the server has lost. Returns false if it has no room for them. */
-  async passOn(lost: Stamp[]): Promise<boolean> {
+  /** Makes the server announce notices, and store those that it has lost. Returns false if it has no room for them. */
+  async passOn(stamps: Stamp[]): Promise<boolean> {
     const { context, state } = this
     if (!context.api.session.features.includes('notices')) return true
-    for (const kept of lost) {
+    for (const kept of stamps) {
       const { sender, notice, stamp } = kept
       const input = {
         convoId: state.id,
