@@ -57,6 +57,14 @@ export async function observeWorker(context: BrowserContext, home: string) {
       if (first) resolve(first.registrationId)
     }),
   )
+  const history: string[] = []
+  cdp.on('ServiceWorker.workerVersionUpdated', ({ versions }) => history.push(...versions.map(v => v.runningStatus)))
+  cdp.on('ServiceWorker.workerErrorReported', ({ errorMessage }) => history.push(errorMessage.errorMessage))
+  /** Tells a worker that has shown nothing from a notification that the browser has lost. */
+  const explain = async (cause: unknown) => {
+    const record = await page.evaluate(async () => (await caches.match('catbird-recipients'))?.text())
+    throw new Error(`wrong notifications. The worker: ${history.join(', ')}. Its record: ${record}`, { cause })
+  }
   await cdp.send('ServiceWorker.enable')
   const registrationId = await found
   const shown = () =>
@@ -68,7 +76,7 @@ export async function observeWorker(context: BrowserContext, home: string) {
     })
   return {
     page,
-    shows: (...expected: string[]) => becomes(shown, expected),
+    shows: (...expected: string[]) => becomes(shown, expected).catch(explain),
     stop: () => cdp.send('ServiceWorker.stopAllWorkers'),
     deliver: (data: string) =>
       cdp.send('ServiceWorker.deliverPushMessage', { origin: new URL(home).origin, registrationId, data }),
