@@ -36,7 +36,7 @@ function watch(method: string) {
 test('a device with a wrong clock can be invited', async t => {
   shiftClock(t, 2 * DAY)
   const tablet = await open(t)
-  t.mock.restoreAll()
+  shiftClock(t, -2 * DAY)
   const chat = await (await open(t)).create({ members: [tablet.did] })
   await chat.send('hello')
   await assertTexts(await joined(tablet, chat.id), 'hello')

@@ -155,10 +155,15 @@ export function copyableStore(values = new Map<string, Uint8Array>()) {
   return { values, open: async () => opened, copy: () => copyableStore(new Map(values)) }
 }
 
+// Of two mocks of one method, node:test leaves the first in place for all later tests.
+let shiftMs = 0
+const unshifted = Date.now
+Date.now = () => unshifted() + shiftMs
+
 /** Moves Date.now for the rest of the test. The server's clock stays right. */
 export function shiftClock(t: TestContext, ms: number): void {
-  const now = Date.now
-  t.mock.method(Date, 'now', () => now() + ms)
+  shiftMs += ms
+  t.after(() => void (shiftMs -= ms))
 }
 
 export const methodOf = (url: unknown) => new URL(String(url)).pathname.split('.').at(-1)
