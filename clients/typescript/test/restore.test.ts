@@ -15,6 +15,7 @@ import {
   open,
   pair,
   reaches,
+  shiftClock,
   storedTexts,
   texts,
   until,
@@ -644,6 +645,18 @@ test('the database is restored from a backup', { concurrency: true }, async t =>
       ),
     ),
   )
+})
+
+test('a lost message that was read is not reported as unsent by a device whose clock is ahead', async t => {
+  shiftClock(t, 3_600_000)
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  await aliceChat.send('kept')
+  await assertTexts(bobChat, 'kept')
+  const backup = await cluster.backup()
+  await sendUnanswered(t, bob, aliceChat, 'read')
+  await cluster.restore(backup)
+  await aliceChat.remove(bob.did)
+  await assert.rejects((await reopen(t, bob, id)).send('read', { id: 'read' }), { code: 'OutcomeUnknown' })
 })
 
 test('a message survives an external commit for an epoch that a restore has replaced', async t => {

@@ -398,8 +398,9 @@ export class Requests {
       ...(missed.length > 0 && { missedBy: missed }),
       ...(partly.length > 0 && { partlyMissedBy: partly }),
     }
+    const dated = queue.writtenBy(this.state.current, key, this.state.now())
     // The message's key is used up, whether or not the server stores the message.
-    await this.state.update(keysUsed(after), numbered, queue.stage(pending), this.parts.guard.noteEncryption())
+    await this.state.update(keysUsed(after), numbered, dated, queue.stage(pending), this.parts.guard.noteEncryption())
   }
 
   /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */

@@ -15,6 +15,12 @@ export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
     outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince: since, ...change } : change)),
   })
 
+/** A message that was written before the first connection has the time of the device's clock, which may be ahead. */
+export function writtenBy({ outbox }: Snapshot, key: string, now: number): Patch {
+  const ahead = outbox.find(change => change.key === key && (change.queuedAt ?? 0) > now)
+  return ahead ? patchQueue({ outbox: outbox.map(c => (c === ahead ? { ...c, queuedAt: now } : c)) }) : []
+}
+
 /** Notes that a restore may have lost the message that was encrypted last, if it was written by the time `until`. */
 export function mayBeLost({ outbox, pending, trail }: Snapshot, until = Infinity): Patch {
   const wasEncrypted = ({ key }: Queued) => key === pending?.completes || key === trail?.attempt?.key

@@ -30,7 +30,7 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   eviction?: 'started' | 'done'
   /** Set if the user has deleted the message while the server may have stored it. It is not sent again. */
   canceled?: true
-  /** For a message, when it was written, by the server's clock. */
+  /** For a message, when it was written. Once it is encrypted, that time has come on the server's clock. */
   queuedAt?: number
   /** For an addition, the roster's time when the user asked for it, and the accounts that the state had then. */
   asOf?: { time: number; present: string[] }
