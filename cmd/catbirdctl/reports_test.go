@@ -81,6 +81,11 @@ func (m *moderated) content(part ...any) []byte {
 
 func (m *moderated) text(text string) []byte { return m.content(1, "", 1, "text/plain", []byte(text)) }
 
+func (m *moderated) poll(value, fallback string) []byte {
+	own := []any{1, "", 1, "application/vnd.com.example.poll+json", []byte(value)}
+	return m.content(1, "", 3, 0, []any{own, []any{1, "", 1, "text/plain", []byte(fallback)}})
+}
+
 // send sends a PrivateMessage with the report tag of content, and returns its seq.
 func (m *moderated) send(did string, content []byte, message catbird.SendMessage) int64 {
 	m.t.Helper()
@@ -106,8 +111,7 @@ func TestReportShowsCustomContent(t *testing.T) {
 	t.Parallel()
 	m := newModerated(t)
 	for _, fallback := range []string{"harmless", ""} {
-		own := []any{1, "", 1, "application/vnd.com.example.poll+json", []byte("[\"rude\",\n\"\x1b[2J\"]")}
-		said := m.content(1, "", 3, 0, []any{own, []any{1, "", 1, "text/plain", []byte(fallback)}})
+		said := m.poll("[\"rude\",\n\"\x1b[2J\"]", fallback)
 		id := m.report(m.reporter, m.send(m.sender, said, catbird.SendMessage{}), said, "", "custom content")
 		out := m.tool([]string{"reports", "show", id}, fallback, "Verified custom content", "\n  | com.example.poll\n  | [\"rude\",\n  | ")
 		if strings.Contains(out, "\x1b") || strings.Contains(out, "no text or file") {
@@ -337,4 +341,42 @@ func TestReportReachesTheWebhookAfterACrash(t *testing.T) {
 		startModerated(t, database, to("/works"))
 		await("/works " + id + " rude")
 	})
+}
+
+// A receiver that saw only the fallback text would miss what apps show.
+func TestWebhookHasCustomContent(t *testing.T) {
+	t.Parallel()
+	bodies := make(chan []byte, 1)
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		select {
+		case bodies <- body:
+		default:
+		}
+	}))
+	t.Cleanup(hook.Close)
+	m := newModerated(t, func(c *config.Config) {
+		c.Moderation.WebhookURL, c.Moderation.WebhookSecret = config.Secret(hook.URL), harness.ClusterSecret
+	})
+	first := m.sent(m.sender, m.poll(`["rude"]`, "harmless"))
+	m.claim(m.sent(m.sender, m.poll(`["nice"]`, "harmless")), first)
+	harness.Await(t, "the webhook's call", func() bool { return len(bodies) > 0 })
+
+	type shown struct{ Custom json.RawMessage }
+	var got struct {
+		Report struct {
+			shown
+			Versions []shown
+		}
+	}
+	body := <-bodies
+	m.expect(json.Unmarshal(body, &got), "", "decode")
+	customs := []string{string(got.Report.Custom)}
+	for _, v := range got.Report.Versions {
+		customs = append(customs, string(v.Custom))
+	}
+	const nice, rude = `[{"type":"com.example.poll","json":"[\"nice\"]"}]`, `[{"type":"com.example.poll","json":"[\"rude\"]"}]`
+	if want := []string{nice, nice, rude}; !slices.Equal(customs, want) {
+		t.Errorf("the webhook got %s, want the custom content %s", body, want)
+	}
 }
