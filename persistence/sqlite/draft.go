@@ -87,7 +87,7 @@ func openDraft(ctx context.Context, dir string, lock *os.File) (d *Draft, err er
 		return nil, err
 	}
 	// A draft is checked before it is used, and synced before it is published.
-	u := url.URL{Scheme: "file", Path: d.path, RawQuery: "_pragma=busy_timeout(5000)&_pragma=synchronous(OFF)&_pragma=secure_delete(ON)"}
+	u := url.URL{Scheme: "file", Path: d.path, RawQuery: "_pragma=busy_timeout(5000)&_pragma=synchronous(OFF)&_pragma=secure_delete(ON)&_pragma=temp_store(MEMORY)"}
 	if d.db, err = sql.Open("sqlite", u.String()); err != nil {
 		return nil, err
 	}
@@ -126,16 +126,17 @@ func (d *Draft) discard(ctx context.Context, failure error) error {
 	return errors.Join(err, d.lock.Close())
 }
 
-// These queries return statements. Indexes and triggers follow the rows, so no trigger runs.
+// These queries return statements. Indexes precede the rows, so SQLite copies them in order, and needs no space to
+// sort them. Triggers follow the rows, so none runs.
 const (
 	copiedObjects = ` tbl_name <> '` + filesTable + `' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' `
 
 	dropTablesSQL   = `SELECT format('DROP %s main."%w"', type, name) FROM main.sqlite_schema WHERE type IN ('table', 'view') AND` + copiedObjects
-	createTablesSQL = `SELECT sql FROM source.sqlite_schema WHERE type = 'table' AND` + copiedObjects + `ORDER BY rowid`
+	createTablesSQL = `SELECT sql FROM source.sqlite_schema WHERE type IN ('table', 'index') AND` + copiedObjects + `ORDER BY type = 'index', rowid`
 	copyRowsSQL     = `SELECT format('INSERT INTO main."%w" SELECT * FROM source."%w"', name, name) FROM source.sqlite_schema WHERE type = 'table' AND` + copiedObjects
 	copyCountersSQL = `SELECT 'DELETE FROM main.sqlite_sequence; INSERT INTO main.sqlite_sequence SELECT * FROM source.sqlite_sequence'
 		FROM source.sqlite_schema WHERE name = 'sqlite_sequence'`
-	createRestSQL = `SELECT sql FROM source.sqlite_schema WHERE type <> 'table' AND` + copiedObjects + `ORDER BY rowid`
+	createRestSQL = `SELECT sql FROM source.sqlite_schema WHERE type NOT IN ('table', 'index') AND` + copiedObjects + `ORDER BY rowid`
 )
 
 // copyTables copies one snapshot of a database, apart from its files. VACUUM INTO can neither leave a table out
