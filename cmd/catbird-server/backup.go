@@ -43,6 +43,9 @@ func (c *backupCmd) Run(ctx context.Context, s streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
+	if sqlite.IsTransferred(c.DataDir) {
+		warn(s, "the database in %s was transferred to PostgreSQL, so this backup lacks everything since then: use pg_dump", c.DataDir)
+	}
 	if c.WithoutFiles {
 		if err := sqlite.Backup(ctx, c.DataDir, c.File); err != nil {
 			return err

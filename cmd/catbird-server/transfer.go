@@ -11,6 +11,7 @@ import (
 	"catbird/persistence"
 	"catbird/persistence/blob"
 	"catbird/persistence/postgres/transfer"
+	"catbird/persistence/sqlite"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/server/decisions"
@@ -38,6 +39,9 @@ func (c *transferCmd) Run(ctx context.Context, s streams) error {
 	result, err := transfer.Run(ctx, transfer.Config{Dir: c.DataDir, URL: c.URL.Reveal(), Progress: printer.print})
 	if err != nil {
 		return err
+	}
+	if err := sqlite.MarkTransferred(c.DataDir); err != nil { // a full disk may be the reason for the transfer
+		warn(s, "catbird-server backup will not say that the embedded database is out of date: %v", err)
 	}
 	switch {
 	case result.AlreadyFinished:

@@ -21,6 +21,27 @@ func TestTransferNeedsATarget(t *testing.T) {
 	expectExit(t, nil, exitUsage, "DATABASE_URL", "transfer")
 }
 
+// A nightly job does not have the node's settings, so it cannot see DATABASE_URL.
+func TestBackupWarnsAfterATransfer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("transfers a database: make test-long")
+	}
+	dir := sqlitetest.Dir(t)
+	expectWarning := func(want bool, flags ...string) {
+		t.Helper()
+		code, _, stderr := runServer(t, nil, append([]string{"backup", "--data-dir", dir, filepath.Join(t.TempDir(), "a.db")}, flags...)...)
+		if code != exitOK || strings.Contains(stderr, "PostgreSQL") != want {
+			t.Errorf("got exit code %d and %q; want a warning: %t", code, stderr, want)
+		}
+	}
+	expectWarning(false)
+	expectExit(t, []string{"DATA_DIR=" + dir, "DATABASE_URL=" + servers.Postgres(t)}, exitOK, "Set DATABASE_URL", "transfer")
+	expectWarning(true)
+	expectWarning(true, "--without-files")
+	harness.Start(t, harness.DataDir(dir)) // The operator goes back.
+	expectWarning(false)
+}
+
 // A node is killed under load, and then the transfer of its database is killed again and again.
 // PostgreSQL still ends up with every acknowledged change.
 func TestTransferSurvivesSIGKILL(t *testing.T) {

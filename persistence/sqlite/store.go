@@ -77,6 +77,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err := refuseUnfinishedRestore(dir); err != nil {
 		return nil, fmt.Errorf("sqlite: %w", errors.Join(err, lock.Close()))
 	}
+	_ = os.Remove(filepath.Join(dir, transferredName)) // if it stays, backups only warn without need
 	log := cfg.Logger
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
