@@ -111,16 +111,26 @@ func (c *Config) validateSite() error {
 	case s.ProxyPort != 0 && s.ProxyPort == c.Server.Port:
 		return fmt.Errorf("BEHIND_PROXY_PORT: %d is also SERVER_PORT, which has the metrics; use another one, such as 8082", s.ProxyPort)
 	}
-	// A bucket serves what was uploaded to it without the headers that keep it from running.
-	a := c.Attachments
-	if u, err := url.Parse(strings.Replace(cmp.Or(a.S3PublicEndpoint, a.S3Endpoint), "{bucket}", a.S3Bucket, 1)); err == nil &&
-		u.Scheme == "https" && strings.EqualFold(strings.TrimSuffix(u.Host, ":443"), s.Domain) {
-		return errors.New("S3_PUBLIC_ENDPOINT: must not be the origin of the chat app, SERVICE_DOMAIN")
-	}
 	return cmp.Or(
+		c.checkBucketOrigin(),
 		checkPort("BEHIND_PROXY_PORT", s.ProxyPort),
 		checkPort("PUBLIC_HTTPS_PORT", s.HTTPSPort),
 		checkPort("PUBLIC_HTTP_PORT", s.HTTPPort),
 		checkHost("PUBLIC_HOST", s.Host),
 	)
+}
+
+// checkBucketOrigin refuses a bucket that the chat app cannot use safely, or at all.
+func (c *Config) checkBucketOrigin() error {
+	a := c.Attachments
+	u, _ := url.Parse(strings.Replace(cmp.Or(a.S3PublicEndpoint, a.S3Endpoint), "{bucket}", a.S3Bucket, 1))
+	switch {
+	case u == nil: // the check of the bucket's settings reports it
+	case u.Scheme == "https" && strings.EqualFold(strings.TrimSuffix(u.Host, ":443"), c.Site.Domain):
+		// A bucket serves what was uploaded to it without the headers that keep it from running.
+		return errors.New("S3_PUBLIC_ENDPOINT: must not be the origin of the chat app, SERVICE_DOMAIN")
+	case u.Scheme == "http" && (u.Hostname() != "localhost" || !bool(c.Auth.AllowPrivatePDS)):
+		return errors.New("S3_PUBLIC_ENDPOINT: must be an https URL with SERVICE_DOMAIN, because browsers load the chat app's files from it")
+	}
+	return nil
 }

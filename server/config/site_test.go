@@ -47,7 +47,15 @@ func TestSettingsFollowFromTheDomain(t *testing.T) {
 		t.Errorf("with explicit settings: %+v", c)
 	}
 
+	const bucket = "--behind-proxy-port=8082 --s3-bucket=files --s3-access-key-id=a --s3-secret-access-key=b --s3-endpoint="
+	must(strings.Fields(bucket + "http://s3:8333 --s3-public-endpoint=https://files.test")...)
+	must(strings.Fields(bucket + "http://localhost:8333 --allow-private-pds")...)
+
 	for args, want := range map[string]string{
+		bucket + "http://s3:8333 --allow-private-pds":                     "S3_PUBLIC_ENDPOINT",
+		bucket + "http://localhost:8333":                                  "S3_PUBLIC_ENDPOINT",
+		bucket + "https://s3.test --s3-public-endpoint=HTTP://files.test": "S3_PUBLIC_ENDPOINT",
+
 		"":                                 "ACME_CA",
 		"--acme-ca=http://127.0.0.1:1/dir": "ACME_CA",
 		"--acme-ca=letsencrpyt":            "ACME_CA",
