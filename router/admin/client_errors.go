@@ -42,7 +42,7 @@ func (e *UnreachableError) Unwrap() error { return e.Err }
 
 var (
 	errTimeout = errors.New("no response in time")
-	errSecret  = errors.New("its CLUSTER_SECRET is different")
+	errSecret  = errors.New("its CLUSTER_SECRET is different, or you have not set it")
 )
 
 // unreachable shortens an error of net/http to one line that contains the URL once.
