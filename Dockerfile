@@ -30,8 +30,8 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl && \
     ln -s catbirdctl /rootfs/usr/local/bin/catbird-load
 
-# The binaries need CA certificates, a user, and DATA_DIR for the embedded database.
-RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data \
+# The binaries need CA certificates, a user, DATA_DIR for the embedded database, and /tmp for `dev`.
+RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data && mkdir -m 1777 /rootfs/tmp \
     && cp /etc/ssl/certs/ca-certificates.crt /rootfs/etc/ssl/certs/ \
     && echo 'catbird:x:65532:65532:catbird:/nonexistent:/sbin/nologin' > /rootfs/etc/passwd \
     && echo 'catbird:x:65532:' > /rootfs/etc/group \
