@@ -153,7 +153,7 @@ s3Secret:
   # The value itself, instead of a Secret.
   value: ""
 
-# Serve the chat app and the API under this domain, in lowercase. The Ingress or HTTPRoute then forwards all paths to port 8082 of the Service, which has no metrics.
+# Serve the chat app and the API under this domain, in lowercase. The Ingress or HTTPRoute must match it, and forwards all paths to port 8082 of the Service, which has no metrics.
 domain: ""
 # Settings by name, such as MESSAGE_RETENTION. SERVICE_DID is required, except with domain or jwtSecret.
 config: {}
@@ -212,9 +212,9 @@ runtime:
   maxProcs: 0
 
 service:
-  # ClusterIP, NodePort or LoadBalancer.
+  # ClusterIP, NodePort or LoadBalancer. With domain, the last two lead only to the public port, which has no metrics and needs a proxy for HTTPS.
   type: ClusterIP
-  # Port for clients.
+  # Port for clients. With domain, it cannot be 8082.
   port: 80
   nodePort: 0
   annotations: {}

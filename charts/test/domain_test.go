@@ -36,3 +36,46 @@ func TestDomainServesTheApp(t *testing.T) {
 		}
 	}
 }
+
+func TestDomainMustFitTheRoutesAndTheService(t *testing.T) {
+	route := func(hosts string) string {
+		return "httpRoute: {enabled: true, parentRefs: [{name: a}], hostnames: [" + hosts + "]}\n"
+	}
+	ingress := func(hosts string) string { return "ingress: {enabled: true, hosts: [" + hosts + "]}\n" }
+	for _, test := range []struct{ values, refusal string }{
+		{route("other.test"), "httpRoute.hostnames"},
+		{route("'*.chat.example.test'"), "httpRoute.hostnames"},
+		{route("'*.ample.test'"), "httpRoute.hostnames"},
+		{route("other.test, chat.example.test"), ""},
+		{route("'*.test'"), ""},
+		{route(""), ""},
+		{ingress("other.test"), "ingress.hosts"},
+		{ingress("'*.test'"), "ingress.hosts"},
+		{ingress("'*.example.test'"), ""},
+		{ingress("''"), ""},
+		{ingress("other.test") + route("chat.example.test"), ""},
+		{ingress("chat.example.test") + route("other.test"), ""},
+		{"httpRoute: {hostnames: [other.test]}", ""},
+		{"service: {port: 8082}", "service.port"},
+	} {
+		checkRefusal(t, "domain: chat.example.test\n"+test.values, test.refusal)
+	}
+	checkRefusal(t, "service: {port: 8082}", "")
+}
+
+func TestDomainKeepsMetricsInsideTheCluster(t *testing.T) {
+	for _, kind := range []string{"NodePort", "LoadBalancer"} {
+		for domain, want := range map[string]string{"chat.test": "public", "''": "http"} {
+			objects := render(t, "domain: "+domain+"\nservice: {type: "+kind+"}").Objects
+			smoke := asJSON(t, find[corev1.Pod](t, objects, "catbird-test-smoke").Spec.Containers[0].Args)
+			if strings.Contains(smoke, "--without-health") != (want == "public") {
+				t.Errorf("the smoke test of the port %s has the arguments %s", want, smoke)
+			}
+			for _, port := range find[corev1.Service](t, objects, "catbird").Spec.Ports {
+				if port.TargetPort.StrVal != want {
+					t.Errorf("%s with the domain %s publishes %s", kind, domain, asJSON(t, port))
+				}
+			}
+		}
+	}
+}

@@ -261,3 +261,34 @@ func TestLint(t *testing.T) {
 		}
 	}
 }
+
+// checkRefusal checks that the values result in an error that contains refusal, or in none if that is empty.
+func checkRefusal(t *testing.T, values, refusal string) {
+	t.Helper()
+	_, err := openChart(t).Render(parseValues(t, values), chart.Options{})
+	if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+		t.Errorf("%q: got %v, want %q", values, err, refusal)
+	}
+}
+
+func TestPrivateServiceNeedsAContact(t *testing.T) {
+	const private = "config: {PRIVATE_SERVICE: true}\n"
+	for _, values := range []string{
+		private,
+		"config: {PRIVATE_SERVICE: 1, OPERATOR_CONTACT: ' '}",
+		"canary: {enabled: true, config: {PRIVATE_SERVICE: true}}",
+	} {
+		checkRefusal(t, values, "config.OPERATOR_CONTACT")
+	}
+	for _, values := range []string{
+		"config: {PRIVATE_SERVICE: 'false'}",
+		"config: {PRIVATE_SERVICE: true, OPERATOR_CONTACT: a.test}",
+		"config: {OPERATOR_CONTACT: a.test}\ncanary: {enabled: true, config: {PRIVATE_SERVICE: true}}",
+		private + "extraEnv: [{name: OPERATOR_CONTACT, valueFrom: {secretKeyRef: {name: a, key: b}}}]",
+		private + "extraEnv: [{name: PRIVATE_SERVICE, value: 'false'}]",
+		private + "extraEnvFrom: [{secretRef: {name: a}}]",
+		private + "extraArgs: [--operator-contact=a.test]",
+	} {
+		checkRefusal(t, values, "")
+	}
+}

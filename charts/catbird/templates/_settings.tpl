@@ -19,6 +19,11 @@
 {{- end }}
 {{- end }}
 
+{{/* "true" if service.port leads to the public port, so that /metrics and /health stay inside the cluster. */}}
+{{- define "catbird.serviceIsPublic" -}}
+{{- if and .Values.domain (ne .Values.service.type "ClusterIP") }}true{{ end }}
+{{- end }}
+
 {{/* Settings of a set of nodes, except secrets: (dict "root" $ "config" …). */}}
 {{- define "catbird.settings" -}}
 {{- $v := .root.Values }}

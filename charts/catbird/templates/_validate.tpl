@@ -2,7 +2,7 @@
 Rejects values that contradict each other. The schema has already checked each value on its own.
 */}}
 {{- define "catbird.validate" -}}
-{{- range $part := list "Names" "Servers" "Bucket" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Monitoring" }}
+{{- range $part := list "Names" "Servers" "Bucket" "Shutdown" "Scale" "Updates" "Extras" "Resources" "Service" "Domain" "Contact" "Monitoring" }}
 {{- include (printf "catbird.validate%s" $part) $ }}
 {{- end }}
 {{- end }}
@@ -265,6 +265,49 @@ JWT_SECRET: jwtSecret
 {{- end }}
 {{- if $s.externalTrafficPolicy }}
 {{- fail "service.externalTrafficPolicy: requires service.type NodePort or LoadBalancer" }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The domain needs its port of the Service, and one of the chart's routes, if there are any. */}}
+{{- define "catbird.validateDomain" -}}
+{{- $v := .Values }}
+{{- with $domain := $v.domain }}
+{{- if eq (int $v.service.port) 8082 }}
+{{- fail "service.port: with domain, the Service already has port 8082: use another one, such as 80" }}
+{{- end }}
+{{- $lists := list }}
+{{- $routed := false }}
+{{- if $v.httpRoute.enabled }}
+{{- $lists = append $lists "httpRoute.hostnames" }}
+{{- range $v.httpRoute.hostnames | default (list $domain) }}
+{{- if or (eq . $domain) (and (hasPrefix "*." .) (hasSuffix (trimPrefix "*" .) $domain)) }}{{ $routed = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if $v.ingress.enabled }}
+{{- $lists = append $lists "ingress.hosts" }}
+{{- range $v.ingress.hosts }}
+{{- /* In an Ingress, a wildcard matches only one label. */}}
+{{- if has . (list "" $domain (regexReplaceAll "^[^.]+" $domain "*")) }}{{ $routed = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if and $lists (not $routed) }}
+{{- fail (printf "domain: no route matches %s: add it to %s" $domain (join " or " $lists)) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A private service needs a contact, unless one of the two settings may come from outside config. */}}
+{{- define "catbird.validateContact" -}}
+{{- $v := .Values }}
+{{- $inEnv := or (include "catbird.inExtraEnv" (list . "OPERATOR_CONTACT")) (include "catbird.inExtraEnv" (list . "PRIVATE_SERVICE")) }}
+{{- $inArgs := regexMatch "--(operator-contact|private-service)" (join " " $v.extraArgs) }}
+{{- if not (or $v.extraEnvFrom $inEnv $inArgs) }}
+{{- range list dict (ternary $v.canary.config dict $v.canary.enabled) }}
+{{- $settings := include "catbird.settings" (dict "root" $ "config" .) | fromYaml }}
+{{- if and (has (get $settings "PRIVATE_SERVICE") (list "true" "1")) (not (trim (get $settings "OPERATOR_CONTACT"))) }}
+{{- fail "config.OPERATOR_CONTACT: is required with PRIVATE_SERVICE: set it to your handle or email address" }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -21,7 +21,7 @@ spec:
   ports:
     - name: http
       port: {{ $v.port }}
-      targetPort: http
+      targetPort: {{ if include "catbird.serviceIsPublic" . }}public{{ else }}http{{ end }}
       protocol: TCP
       appProtocol: http
       {{- if gt (int $v.nodePort) 0 }}

@@ -21,6 +21,9 @@ spec:
       args:
         - smoke
         - --url=http://{{ include "catbird.fullname" . }}:{{ .Values.service.port }}
+        {{- if include "catbird.serviceIsPublic" . }}
+        - --without-health
+        {{- end }}
         {{- if $file }}
         - --{{ $file }}=/accounts/file
         {{- else if not $signs }}
