@@ -71,5 +71,8 @@ function signedInDid(agent: unknown): string {
 
 function defaultStore(did: string): Store {
   if ('indexedDB' in globalThis) return indexedDBStore(did)
-  throw new CatbirdError('InvalidRequest', 'outside a browser, pass a store, such as fileStore(directory)')
+  throw new CatbirdError(
+    'InvalidRequest',
+    'outside a browser, pass a store, such as fileStore(directory) in Node or sqliteStore(name, driver) in React Native',
+  )
 }

@@ -46,7 +46,7 @@ test('the audience is the one that the PDS and the scope permit', async () => {
 
   const agent = agentWith(() => false)
   await assert.rejects(optionsFor(agent, published('did:web:other.example')), /pass serviceDid/)
-  await assert.rejects(optionsFor(agent, { service: SERVICE }), /pass a store/)
+  await assert.rejects(optionsFor(agent, { service: SERVICE }), /pass a store.*fileStore.*sqliteStore/)
   await assert.rejects(optionsFor({ ...agent, did: undefined }, published(SERVICE_DID)), { code: 'SignedOut' })
 })
 
