@@ -168,6 +168,8 @@ test('invalid arguments are refused and change nothing, and pasted ones work', a
   ]
   for (const call of calls) await assert.rejects(call(), { code: 'InvalidRequest' }, String(call))
   await assert.rejects(aliceChat.send(new Uint8Array(10 << 20)), { code: 'MessageTooLarge' })
+  // @ts-expect-error JavaScript lets this mistake through.
+  await assert.rejects(aliceChat.add([newDid()]), { code: 'InvalidRequest', message: /separate arguments/ })
   await assert.rejects(aliceChat.add(...Array.from({ length: 51 }, newDid)), { code: 'TooManyDids' })
 
   const did = newDid()

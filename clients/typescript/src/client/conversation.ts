@@ -359,6 +359,8 @@ export class Conversation {
 
   /** Adds up to 50 accounts with all their devices. Existing members are skipped. */
   async add(...dids: string[]): Promise<void> {
+    if (dids.some(did => Array.isArray(did)))
+      throw new CatbirdError('InvalidRequest', 'pass accounts as separate arguments, not as an array: add(...accounts)')
     const { members } = this.#info
     await this.#changeFor(dids, found => ({ kind: 'add', dids: checkDids(found, MAX_ADDED, members) }))
   }
