@@ -18,7 +18,7 @@ export function exportHistory(me: Catbird, code: string, options: ExportOptions 
   const secret = secretOf(code)
   let container: Container | undefined
   let position: WritePosition | undefined
-  return new ReadableStream<Uint8Array>({
+  const stream = new ReadableStream<Uint8Array>({
     async pull(controller) {
       container ??= await Container.create(secret, newSalt())
       position ??= await startWriting(me, options)
@@ -30,6 +30,23 @@ export function exportHistory(me: Catbird, code: string, options: ExportOptions 
         if (position.ended) controller.close()
         return
       }
+    },
+  })
+  return guardAgainstResponse(stream)
+}
+
+/**
+ * React Native's Response is the package whatwg-fetch, which replaces a stream with the text "[object ReadableStream]".
+ * It gets that from Object.prototype.toString, so only the stream's tag can stop it.
+ */
+function guardAgainstResponse(stream: ReadableStream<Uint8Array>): ReadableStream<Uint8Array> {
+  if (typeof Response === 'undefined' || !('_initBody' in Response.prototype)) return stream
+  return Object.defineProperty(stream, Symbol.toStringTag, {
+    get() {
+      throw new CatbirdError(
+        'PlatformUnsupported',
+        'in React Native, a backup cannot become a Response or a string: save it with pipeTo(file.writableStream())',
+      )
     },
   })
 }

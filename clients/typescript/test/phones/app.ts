@@ -91,12 +91,21 @@ const commands = {
 
   async exportHistory() {
     const code = archive.newRecoveryCode()
-    const reader = archive.exportHistory(me, code, { files: true }).getReader()
-    const chunks = []
-    for (let next = await reader.read(); !next.done; next = await reader.read()) chunks.push(next.value)
+    const chunks: Uint8Array[] = []
+    const file = new WritableStream<Uint8Array>({ write: chunk => void chunks.push(chunk) })
+    await archive.exportHistory(me, code, { files: true }).pipeTo(file)
     return { code, chunks }
   },
+  exportToResponse: async () => (await new Response(archive.exportHistory(me, archive.newRecoveryCode())).blob()).size,
   importHistory: (bytes: Uint8Array, code: string) => archive.importHistory(me, bytes, code),
+  /** Reads a stream of the kind that expo-file-system returns. */
+  importStream(bytes: Uint8Array, code: string) {
+    const start = (controller: ReadableByteStreamController) => {
+      controller.enqueue(new Uint8Array(bytes))
+      controller.close()
+    }
+    return archive.importHistory(me, () => new ReadableStream({ type: 'bytes', start }), code)
+  },
   requestHistory: async () => void (request = await archive.requestHistory(me)),
   transferCode: async () => (await request.code()).code,
   confirmTransfer: () => request.confirm(),

@@ -40,6 +40,15 @@ test('Expo', async t => {
   await t.test('download() names its replacement', async () => {
     await assert.rejects(app.call('download', photoId), { code: 'PlatformUnsupported', message: /downloadBytes/ })
   })
+
+  await t.test('a backup cannot become the body of a Response, which would lose it', async () => {
+    await assert.rejects(app.call('exportToResponse'), { code: 'PlatformUnsupported', message: /pipeTo/ })
+  })
+
+  await t.test('a backup goes through streams, as in the manual', async () => {
+    const { code, chunks } = await app.call('exportHistory')
+    await assert.doesNotReject(app.call('importStream', new Uint8Array(Buffer.concat(chunks)), code))
+  })
   assert.deepEqual(app.logs, [])
 })
 
