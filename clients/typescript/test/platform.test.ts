@@ -23,9 +23,10 @@ const AVAILABLE = words(`
   Math.abs Math.ceil Math.floor Math.imul Math.max Math.min Math.random Math.round Math.sqrt
   RegExp String String.fromCharCode
   Number Number.isFinite Number.isInteger Number.isNaN Number.isSafeInteger Number.MAX_SAFE_INTEGER
-  Object Object.assign Object.entries Object.freeze Object.fromEntries Object.hasOwn Object.keys Object.values
+  Object Object.assign Object.defineProperty Object.entries Object.freeze
+  Object.fromEntries Object.hasOwn Object.keys Object.values
   Promise Promise.all Promise.allSettled Promise.race Promise.reject Promise.resolve Reflect.apply
-  Reflect.deleteProperty console.warn Symbol Symbol.asyncIterator Symbol.iterator
+  Reflect.deleteProperty console.warn Symbol Symbol.asyncIterator Symbol.iterator Symbol.toStringTag
   setTimeout clearTimeout setInterval clearInterval queueMicrotask performance.now structuredClone atob btoa
   TextDecoder TextEncoder AbortController AbortSignal.timeout DOMException URL URL.canParse URLSearchParams
   fetch Headers Request XMLHttpRequest WebSocket ReadableStream Blob Blob.prototype FileReader
@@ -41,6 +42,7 @@ const EXCEPTIONS: Record<string, string[] | undefined> = {
   'account/accountdata.ts': ['new Blob'], // of strings
   'account/portrait.ts': ['OffscreenCanvas', 'createImageBitmap', 'new Blob', '.arrayBuffer'],
   'account/subscription.ts': ['addEventListener', 'removeEventListener'],
+  'archive/backup.ts': ['Response', 'Response.prototype'],
   'archive/gzip.ts': ['CompressionStream', 'DecompressionStream'],
   'atproto/deviceid.ts': ['navigator.locks'],
   'base/binary.ts': ['new Blob', '.arrayBuffer'],
