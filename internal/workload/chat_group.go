@@ -55,26 +55,26 @@ func (e *Engine) createProtected(ctx context.Context, c *convo) error {
 	roles := conversation.Roles{Admins: c.Members[:1]}
 	commit := mlstest.NewGroup(c.group, creator.device).Commit(creator.device, mlstest.Change{Add: packages, Extensions: roles.Extensions()})
 	serial, before := c.ledger.begin(Commit, c.creator(), 0, commit.Message, true)
-	out, err := creator.as.CreateConvo(ctx, catbird.CreateConvo{
+	epoch, err := e.requestConvo(ctx, c, catbird.CreateConvo{
 		GroupID: c.ID, CipherSuite: suite, InitialMembers: first, IdempotencyKey: "create",
 		Commit: commit.Message, Welcome: commit.Welcome, GroupInfo: commit.Next.GroupInfo(true), KeyPackageHashes: hashes,
 	})
 	if err != nil {
 		return err
 	}
-	c.ledger.recordResponse(serial, before, ack{seq: 1, epoch: out.Epoch}, nil, false)
+	c.ledger.recordResponse(serial, before, ack{seq: 1, epoch: epoch}, nil, false)
 	c.mls = commit.Next
-	epoch := out.Epoch
 	for some := range slices.Chunk(others[len(first):], conversation.MaxAddMembers) {
 		packages, hashes := e.chat.lastResorts(some)
 		var o Operation
 		r := request{op: AddMembers, as: creator.as, dids: some, keyPackages: hashes}
-		if err := e.commitGroup(ctx, c, &o, r, mlstest.Change{Add: packages}); err != nil {
+		add := func(ctx context.Context) error { return e.commitGroup(ctx, c, &o, r, mlstest.Change{Add: packages}) }
+		if err := e.step(ctx, add); err != nil {
 			return fmt.Errorf("add members: %w", err)
 		}
 	}
 	for i, did := range others {
-		if err := e.client.As(did).AcceptConvo(ctx, c.ID); err != nil {
+		if err := e.step(ctx, func(ctx context.Context) error { return e.client.As(did).AcceptConvo(ctx, c.ID) }); err != nil {
 			return fmt.Errorf("accept: %w", err)
 		}
 		if i >= len(first) && (i-len(first))%conversation.MaxAddMembers == 0 {
@@ -82,8 +82,10 @@ func (e *Engine) createProtected(ctx context.Context, c *convo) error {
 		}
 		c.join(did, epoch)
 	}
-	_, err = c.ledger.readEpoch(ctx, creator.as) // loads the conversation into the memory of a node
-	return err
+	return e.step(ctx, func(ctx context.Context) error {
+		_, err := c.ledger.readEpoch(ctx, creator.as) // loads the conversation into the memory of a node
+		return err
+	})
 }
 
 // commitGroup completes r with a commit of change, and requests it. The caller has c.committing,

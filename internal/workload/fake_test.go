@@ -68,6 +68,8 @@ func (f *fakeServer) respond(endpoint string, r *http.Request, body []byte) any 
 		}
 		f.logs[in.ConvoID] = append(log, m)
 		return catbird.SendResult{MessageID: m.ID, Seq: m.Seq}
+	case "addMembers":
+		return map[string]bool{"success": true}
 	case "getMessages":
 		since, _ := strconv.Atoi(q.Get("sinceSeq"))
 		limit, _ := strconv.Atoi(q.Get("limit"))

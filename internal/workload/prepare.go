@@ -87,18 +87,35 @@ func (e *Engine) forEachAccount(ctx context.Context, f func(ctx context.Context,
 	g.SetLimit(min(createConcurrency, e.cfg.Clients))
 	for _, did := range e.cfg.DIDs {
 		g.Go(func() error {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if e.stopped() {
-				return ErrStopped
-			}
-			ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
-			defer cancel()
-			return f(ctx, did)
+			return e.step(ctx, func(ctx context.Context) error { return f(ctx, did) })
 		})
 	}
 	return g.Wait()
+}
+
+// step runs one operation of the preparation within Config.Timeout, unless the run has ended.
+func (e *Engine) step(ctx context.Context, f func(context.Context) error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if e.stopped() {
+		return ErrStopped
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
+	defer cancel()
+	return f(ctx)
+}
+
+// requestConvo is the step that creates c.
+func (e *Engine) requestConvo(ctx context.Context, c *convo, in catbird.CreateConvo) (epoch int64, err error) {
+	err = e.step(ctx, func(ctx context.Context) error {
+		out, err := e.client.As(c.creator()).CreateConvo(ctx, in)
+		if err == nil {
+			epoch = out.Epoch
+		}
+		return err
+	})
+	return epoch, err
 }
 
 // newConvo returns conversation number i. Only its creator is a member so far.
@@ -146,8 +163,6 @@ func (e *Engine) maxMembers() int { return min(max(2*e.cfg.Members, e.cfg.Member
 // create creates c with its founders, in several steps if the API does not accept all of them in
 // one request.
 func (e *Engine) create(ctx context.Context, c *convo) error {
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
-	defer cancel()
 	if e.chat != nil {
 		return e.createProtected(ctx, c)
 	}
@@ -160,12 +175,12 @@ func (e *Engine) create(ctx context.Context, c *convo) error {
 		in.Commit, in.Welcome = e.payloads.commit(rand.New(rand.NewPCG(0, 0)), c.group, 0), e.payloads.welcome
 		serial, before = c.ledger.begin(Commit, c.creator(), 0, in.Commit, false)
 	}
-	out, err := e.client.As(c.creator()).CreateConvo(ctx, in)
+	epoch, err := e.requestConvo(ctx, c, in)
 	if err != nil {
 		return err
 	}
 	if e.cfg.Payload == MLS {
-		c.ledger.recordResponse(serial, before, ack{seq: 1, epoch: out.Epoch}, nil, false)
+		c.ledger.recordResponse(serial, before, ack{seq: 1, epoch: epoch}, nil, false)
 	}
 	for _, did := range first {
 		c.join(did, 0)
@@ -173,17 +188,22 @@ func (e *Engine) create(ctx context.Context, c *convo) error {
 	for others = others[len(first):]; len(others) > 0; {
 		some := others[:min(len(others), conversation.MaxAddMembers)]
 		others = others[len(some):]
-		m := c.acquireCreator()
-		var o Operation
-		e.add(ctx, rand.New(rand.NewPCG(0, 0)), c, m, some, &o)
-		c.release(m)
-		if o.Err != nil {
-			return fmt.Errorf("add members: %w", o.Err)
+		err := e.step(ctx, func(ctx context.Context) error {
+			m := c.acquireCreator()
+			defer c.release(m)
+			var o Operation
+			e.add(ctx, rand.New(rand.NewPCG(0, 0)), c, m, some, &o)
+			return o.Err
+		})
+		if err != nil {
+			return fmt.Errorf("add members: %w", err)
 		}
 	}
 	// The first request to a conversation loads it into the memory of a node. That is not
 	// part of the load.
-	read := Operation{Op: GetEpoch}
-	e.getEpoch(ctx, rand.New(rand.NewPCG(e.cfg.Seed, uint64(c.index))), c, &read)
-	return read.Err
+	return e.step(ctx, func(ctx context.Context) error {
+		read := Operation{Op: GetEpoch}
+		e.getEpoch(ctx, rand.New(rand.NewPCG(e.cfg.Seed, uint64(c.index))), c, &read)
+		return read.Err
+	})
 }

@@ -1,8 +1,11 @@
 package workload
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -27,5 +30,24 @@ func TestLargeRunStaysWithinTheLimitsOfInvitations(t *testing.T) {
 		if invited[c.creator()] += int64(len(c.Members) - 1); invited[c.creator()] > conversation.DefaultInvitationLimits().Inviter {
 			t.Fatalf("%s invites %d accounts", c.creator(), invited[c.creator()])
 		}
+	}
+}
+
+func TestTimeoutLimitsEachRequestOfALargeConversation(t *testing.T) {
+	for delay, want := range map[time.Duration]error{time.Second: nil, 3 * time.Second: context.DeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeServer()
+			f.before = func(string) { time.Sleep(delay) }
+			cfg := f.config()
+			cfg.Members, cfg.Timeout = 500, 2*time.Second
+			e, err := New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer e.Close()
+			if err := e.Prepare(t.Context()); !errors.Is(err, want) {
+				t.Errorf("with responses after %v: got %v, want %v", delay, err, want)
+			}
+		})
 	}
 }
