@@ -37,10 +37,10 @@ func (s *Store) PresentDevices(ctx context.Context, dids []string) (devices []pe
 
 // recordAbsencesSQL makes the trigger catbird_note_absence record a change in the conversations of absent devices.
 const recordAbsencesSQL = `
-UPDATE catbird_devices SET absent_since = last_seen_at WHERE (did, id) IN (
-	SELECT did, id FROM catbird_devices
+UPDATE catbird_devices SET absent_since = last_seen_at WHERE ctid = ANY(ARRAY(
+	SELECT ctid FROM catbird_devices
 	WHERE last_seen_at <= now() - make_interval(secs => @seconds) AND absent_since IS DISTINCT FROM last_seen_at
-	ORDER BY last_seen_at LIMIT @limit FOR UPDATE SKIP LOCKED)`
+	ORDER BY last_seen_at LIMIT @limit FOR UPDATE SKIP LOCKED))`
 
 func buildAbsenceIndex(ctx context.Context, db *sql.DB) error {
 	conn, err := db.Conn(ctx)

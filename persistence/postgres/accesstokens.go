@@ -27,8 +27,8 @@ WHERE expires_at > now()`
 
 	deleteAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE account = $1 AND ($2::bytea IS NULL OR hash = $2) RETURNING hash, did`
 
-	deleteExpiredAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE hash IN (SELECT hash FROM catbird_access_tokens
-	WHERE expires_at <= now() ORDER BY expires_at LIMIT $1)`
+	deleteExpiredAccessTokensSQL = `DELETE FROM catbird_access_tokens WHERE hash = ANY(ARRAY(SELECT hash FROM catbird_access_tokens
+	WHERE expires_at <= now() ORDER BY expires_at LIMIT $1))`
 )
 
 // AddAccessToken stores a token. Tokens that are added concurrently may exceed the

@@ -48,7 +48,7 @@ WITH batch AS MATERIALIZED (
 			-- begin changes
 			OR b.n = ANY(ARRAY(SELECT p.batch FROM unnest(@package_batch::int[], @package_did::text[], @package_hash::text[]) p (batch, did, hash)
 				WHERE (SELECT true FROM {key_packages} k
-					WHERE k.did = p.did AND {same_hash} AND k.consumed IS NOT TRUE AND k.expires_at > now() LIMIT 1) IS NULL))
+					WHERE k.did = p.did AND {same_hash} AND ` + keyPackageUsable + ` LIMIT 1) IS NULL))
 			-- end changes
 		AS package_gone,
 		-- The caller would use too many key packages of one account.

@@ -109,10 +109,11 @@ func (c *cleanup) updateUnread(convos []string) error {
 }
 
 const (
-	deleteRequestsSQL = `DELETE FROM catbird_requests WHERE id IN (SELECT id FROM catbird_requests
-	WHERE created_at <= now() - make_interval(secs => $1) ORDER BY created_at LIMIT $2)`
-	deleteKeyPackageUsesSQL = `DELETE FROM catbird_key_package_uses WHERE id IN (SELECT id FROM catbird_key_package_uses
-	WHERE used_at <= now() - make_interval(secs => $1) ORDER BY used_at LIMIT $2)`
+	// With IN in place of an array, the planner may join a batch with the whole table.
+	deleteRequestsSQL = `DELETE FROM catbird_requests WHERE id = ANY(ARRAY(SELECT id FROM catbird_requests
+	WHERE created_at <= now() - make_interval(secs => $1) ORDER BY created_at LIMIT $2))`
+	deleteKeyPackageUsesSQL = `DELETE FROM catbird_key_package_uses WHERE id = ANY(ARRAY(SELECT id FROM catbird_key_package_uses
+	WHERE used_at <= now() - make_interval(secs => $1) ORDER BY used_at LIMIT $2))`
 	deleteSessionsSQL = `DELETE FROM catbird_sessions WHERE id IN (SELECT id FROM catbird_sessions
 	WHERE ended AND ended_at <= now() - make_interval(secs => $1) LIMIT $2)`
 	deleteReleaseRequestsSQL = `DELETE FROM catbird_wants WHERE (session, convo_id) IN (SELECT w.session, w.convo_id FROM catbird_wants w

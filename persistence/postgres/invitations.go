@@ -11,12 +11,13 @@ import (
 const lockInviterSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird invitations by ' || $1, 0))`
 
 // checkInvitationsSQL applies [conversation.InvitationLimits] to the members that a batch has added.
+// IS TRUE keeps the planner from using the index of times, which would read every recent invitation for each invitee.
 const checkInvitationsSQL = `
 WITH added AS MATERIALIZED (
 	-- An invitation is fresh unless it carries a member of the predecessor over.
 	SELECT split_part(j.did, '#', 1) AS invitee, count(*) AS n,
 		bool_or(c.catbird_replaces IS NULL OR catbird_has_accepted(c.catbird_replaces, j.did) IS NULL
-			OR EXISTS (SELECT FROM catbird_periods p WHERE p.convo_id = c.id AND p.member_did = j.did)) AS fresh
+			OR EXISTS (SELECT FROM catbird_periods p WHERE p.convo_id = c.id AND p.member_did = j.did OFFSET 0)) AS fresh
 	FROM conversations c CROSS JOIN unnest(@dids::text[]) j (did)
 	WHERE c.id = @convo AND ` + convoWritten + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, j.did))
 	GROUP BY 1
@@ -29,7 +30,7 @@ WITH added AS MATERIALIZED (
 			count(*) FILTER (WHERE i.inviter = @inviter AND i.ended) AS ended,
 			count(*) FILTER (WHERE NOT i.ended
 				AND (SELECT true FROM catbird_blocks b WHERE b.account = i.invitee AND b.blocked = i.inviter) IS NULL) AS pending
-		FROM catbird_invitations i WHERE i.invitee = a.invitee AND i.created_at > @since
+		FROM catbird_invitations i WHERE i.invitee = a.invitee AND (i.created_at > @since) IS TRUE
 	) e
 	WHERE e.pair + a.n > @max_pair::bigint OR a.fresh AND (e.ended >= @max_ended::bigint OR e.pending + a.n > @max_invitee::bigint
 		OR e.pending >= @crowded::bigint AND e.pair - e.ended + a.n > 1)
@@ -47,9 +48,8 @@ WHERE c.id = @convo AND ` + convoWritten + ` AND (c.catbird_replaces IS NULL OR 
 ON CONFLICT DO NOTHING`
 
 const deleteInvitationsSQL = `
-DELETE FROM catbird_invitations WHERE (invitee, convo_id, member_did, joined_seq) IN (
-	SELECT invitee, convo_id, member_did, joined_seq FROM catbird_invitations
-	WHERE created_at <= now() - make_interval(secs => @seconds) ORDER BY created_at LIMIT @limit)`
+DELETE FROM catbird_invitations WHERE ctid = ANY(ARRAY(SELECT ctid FROM catbird_invitations
+	WHERE created_at <= now() - make_interval(secs => @seconds) ORDER BY created_at LIMIT @limit))`
 
 // inviterOf returns the account that invites in a batch, or "".
 func inviterOf(wb *conversation.WriteBatch) string {

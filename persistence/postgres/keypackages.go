@@ -18,7 +18,8 @@ func accountOf(did string) string { return "split_part(" + did + ", '#', 1)" }
 // SQL expressions over k, a row of the key package table.
 const (
 	keyPackageDevice = `coalesce(k.catbird_device, '')`
-	keyPackageUsable = `k.consumed IS NOT TRUE AND k.expires_at > now()`
+	// IS TRUE keeps the planner from using the index of expiries, which would read every valid key package.
+	keyPackageUsable = `k.consumed IS NOT TRUE AND (k.expires_at > now()) IS TRUE`
 	keyPackageHash   = `sha256(k.key_data)` // computed, because legacy rows may have no hash
 )
 
@@ -208,9 +209,9 @@ func (s *Store) FindKeyPackages(ctx context.Context, q persistence.KeyPackagesQu
 func (sch schema) deleteKeyPackagesSQL() string {
 	return fill(`
 WITH gone AS (
-	DELETE FROM {key_packages} k WHERE id IN (
+	DELETE FROM {key_packages} k WHERE id = ANY(ARRAY(
 		(SELECT id FROM {key_packages} WHERE expires_at <= now() ORDER BY expires_at LIMIT $1)
-		UNION ALL (SELECT id FROM {key_packages} WHERE consumed LIMIT $1) LIMIT $1)
+		UNION ALL (SELECT id FROM {key_packages} WHERE consumed LIMIT $1) LIMIT $1))
 	RETURNING k.did, k.consumed, {hash} AS hash
 ), kept AS (
 	INSERT INTO catbird_used_key_packages (did, hash)
@@ -220,8 +221,8 @@ SELECT FROM gone`, "key_packages", sch.keyPackages, "hash", keyPackageHash)
 }
 
 const deleteUsedKeyPackagesSQL = `
-DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (
-	SELECT did, hash FROM catbird_used_key_packages WHERE deleted_at <= now() - make_interval(secs => @seconds) ORDER BY deleted_at LIMIT @limit)`
+DELETE FROM catbird_used_key_packages WHERE ctid = ANY(ARRAY(
+	SELECT ctid FROM catbird_used_key_packages WHERE deleted_at <= now() - make_interval(secs => @seconds) ORDER BY deleted_at LIMIT @limit))`
 
 // useColumns are the uses of key packages in a batch.
 type useColumns struct {

@@ -19,8 +19,8 @@ WHERE (m.member_did = @account OR strpos(m.member_did, '#') > 0 AND split_part(m
 	addUsageSQL = `
 INSERT INTO catbird_usage AS u (account, estimate)
 SELECT w.account, w.bytes FROM unnest(@accounts::text[], @bytes::bigint[]) w (account, bytes)
-WHERE (SELECT true FROM members m
-	WHERE m.member_did = w.account OR strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = w.account LIMIT 1)
+WHERE (SELECT true FROM members m WHERE m.member_did = w.account LIMIT 1)
+	OR (SELECT true FROM members m WHERE strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = w.account LIMIT 1)
 ORDER BY w.account COLLATE "C"
 ON CONFLICT (account) DO UPDATE SET estimate = u.estimate + excluded.estimate`
 

@@ -162,7 +162,7 @@ func (s *Store) ConfirmWelcome(ctx context.Context, convo, caller, device string
 // deleteWelcomesSQL deletes recipients of welcomes: those who consumed them $1 seconds
 // ago, and those whose welcomes are $2 seconds old and not consumed, unless $2 is 0.
 const deleteWelcomesSQL = `
-DELETE FROM welcome_messages WHERE id IN (
+DELETE FROM welcome_messages WHERE id = ANY(ARRAY(
 	(SELECT id FROM welcome_messages
 		WHERE consumed AND consumed_at <= now() - make_interval(secs => $1) ORDER BY consumed_at LIMIT $3)
 	UNION ALL
@@ -171,7 +171,7 @@ DELETE FROM welcome_messages WHERE id IN (
 	UNION ALL
 	(SELECT id FROM welcome_messages
 		WHERE catbird_past AND created_at <= now() - make_interval(secs => nullif($2, 0)) ORDER BY created_at LIMIT $3)
-	LIMIT $3)`
+	LIMIT $3))`
 
 // A welcome and its recipients are stored in the same transaction, so data without recipients never
 // gets any and can be deleted at any time.

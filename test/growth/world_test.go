@@ -102,17 +102,26 @@ func startSQLite(t *testing.T, s size, dir string) *world {
 	return w
 }
 
-// startPostgres copies the embedded database in dir.
-func startPostgres(t *testing.T, s size, dir string) *world {
-	postgres := must(servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements", "fsync=off", "autovacuum=off"))
+// copyToPostgres copies the embedded database in dir to a new server, and connects to it.
+func copyToPostgres(t *testing.T, dir string, settings ...string) *pgx.Conn {
+	postgres := must(servers.StartPostgresWith(append(settings, "shared_preload_libraries=pg_stat_statements", "fsync=off", "autovacuum=off")...))
 	t.Cleanup(postgres.Close)
 	must(transfer.Run(t.Context(), transfer.Config{Dir: dir, URL: postgres.URL()}))
 	db := must(pgx.Connect(t.Context(), postgres.URL()))
 	t.Cleanup(func() { db.Close(context.Background()) })
 	must(db.Exec(t.Context(), "CREATE EXTENSION pg_stat_statements"))
 	must(db.Exec(t.Context(), "VACUUM ANALYZE"))
+	return db
+}
+
+func startPostgres(t *testing.T, s size, dir string) *world {
+	return startOn(t, s, copyToPostgres(t, dir))
+}
+
+// startOn starts a node on the database of db.
+func startOn(t *testing.T, s size, db *pgx.Conn) *world {
 	// With one connection in each pool, the first round fills all caches of the catalog.
-	w := start(t, s, harness.Postgres(postgres.URL()), harness.DataDir(t.TempDir()), func(c *config.Config) { c.Database.MaxConnections = 3 })
+	w := start(t, s, harness.Postgres(db.Config().ConnString()), harness.DataDir(t.TempDir()), func(c *config.Config) { c.Database.MaxConnections = 3 })
 	w.age = func(did string) {
 		must(db.Exec(t.Context(), "UPDATE catbird_devices SET last_seen_at = $1 WHERE did = $2 AND id = 'phone'", time.Now().AddDate(-2, 0, 0), did))
 	}
