@@ -37,7 +37,7 @@ func TestTimeoutLimitsEachRequestOfALargeConversation(t *testing.T) {
 	for delay, want := range map[time.Duration]error{time.Second: nil, 3 * time.Second: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeServer()
-			f.before = func(string) { time.Sleep(delay) }
+			f.before = func(string) { time.Sleep(delay) } //nolint:forbidigo // advances the clock of synctest
 			cfg := f.config()
 			cfg.Members, cfg.Timeout = 500, 2*time.Second
 			e, err := New(cfg)
