@@ -55,7 +55,7 @@ func (e *Engine) createProtected(ctx context.Context, c *convo) error {
 	roles := conversation.Roles{Admins: c.Members[:1]}
 	commit := mlstest.NewGroup(c.group, creator.device).Commit(creator.device, mlstest.Change{Add: packages, Extensions: roles.Extensions()})
 	serial, before := c.ledger.begin(Commit, c.creator(), 0, commit.Message, true)
-	epoch, err := e.requestConvo(ctx, c, catbird.CreateConvo{
+	epoch, err := e.sendCreateConvo(ctx, c, catbird.CreateConvo{
 		GroupID: c.ID, CipherSuite: suite, InitialMembers: first, IdempotencyKey: "create",
 		Commit: commit.Message, Welcome: commit.Welcome, GroupInfo: commit.Next.GroupInfo(true), KeyPackageHashes: hashes,
 	})

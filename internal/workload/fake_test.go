@@ -14,7 +14,7 @@ import (
 	catbird "catbird/clients/go"
 )
 
-// fakeServer implements sendMessage, getMessages and getEpoch in memory. It needs no network, so
+// fakeServer implements sendMessage, getMessages, getEpoch and addMembers in memory. It needs no network, so
 // that tests can use a fake clock.
 type fakeServer struct {
 	mu     sync.Mutex

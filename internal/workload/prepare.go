@@ -106,8 +106,8 @@ func (e *Engine) step(ctx context.Context, f func(context.Context) error) error 
 	return f(ctx)
 }
 
-// requestConvo is the step that creates c.
-func (e *Engine) requestConvo(ctx context.Context, c *convo, in catbird.CreateConvo) (epoch int64, err error) {
+// sendCreateConvo sends the createConvo request for c, with its own timeout.
+func (e *Engine) sendCreateConvo(ctx context.Context, c *convo, in catbird.CreateConvo) (epoch int64, err error) {
 	err = e.step(ctx, func(ctx context.Context) error {
 		out, err := e.client.As(c.creator()).CreateConvo(ctx, in)
 		if err == nil {
@@ -175,7 +175,7 @@ func (e *Engine) create(ctx context.Context, c *convo) error {
 		in.Commit, in.Welcome = e.payloads.commit(rand.New(rand.NewPCG(0, 0)), c.group, 0), e.payloads.welcome
 		serial, before = c.ledger.begin(Commit, c.creator(), 0, in.Commit, false)
 	}
-	epoch, err := e.requestConvo(ctx, c, in)
+	epoch, err := e.sendCreateConvo(ctx, c, in)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 const lockInviterSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird invitations by ' || $1, 0))`
 
 // checkInvitationsSQL applies [conversation.InvitationLimits] to the members that a batch has added.
-// IS TRUE keeps the planner from using the index of times, which would read every recent invitation for each invitee.
+// IS TRUE keeps the planner from using the index on created_at, which would read every recent invitation for each invitee.
 const checkInvitationsSQL = `
 WITH added AS MATERIALIZED (
 	-- An invitation is fresh unless it carries a member of the predecessor over.
