@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"catbird/conversation"
 )
 
 // databaseControls lets tests back up and restore the embedded database, expire messages, age devices, and ban accounts.
@@ -101,7 +103,7 @@ func replaceDatabase(file, backup string) error {
 }
 
 // expire ends the retention of a conversation's application messages up to a sequence number, and of their files.
-// A message that has yet to disappear leaves no tombstone.
+// A message that has yet to disappear leaves no tombstone. Proposals stay with their commits.
 func (d *databaseControls) expire(ctx context.Context, query url.Values) (string, error) {
 	seq, err := strconv.ParseInt(query.Get("seq"), 10, 64)
 	if err != nil {
@@ -113,8 +115,8 @@ func (d *databaseControls) expire(ctx context.Context, query url.Values) (string
 		WHERE id IN (SELECT upload_id FROM catbird_attachments WHERE convo_id = ?2 AND seq <= ?3);
 		UPDATE messages SET expires_at = min(expires_at, ?1),
 			catbird_kept_until = iif(expires_at > ?1, min(catbird_kept_until, ?1), catbird_kept_until)
-		WHERE convo_id = ?2 AND seq <= ?3 AND message_type = 'app' AND expires_at IS NOT NULL`,
-		time.Now().UnixMicro(), query.Get("convo"), seq)
+		WHERE convo_id = ?2 AND seq <= ?3 AND message_type = 'app' AND expires_at < ?4`,
+		time.Now().UnixMicro(), query.Get("convo"), seq, conversation.ExpiresWithCommit.UnixMicro())
 }
 
 // age makes a device look as if it was last seen a number of days ago.

@@ -35,9 +35,9 @@ async function forge(state: mls.ClientState, how: { before?: Secret; after?: Sec
 }
 
 /** Mallory's access to one conversation. She keeps no state, and joins anew for each attack. */
-class Target {
+export class Target {
   constructor(
-    private readonly world: World,
+    private readonly world: Pick<World, 'cluster'>,
     private readonly signer: Signer,
     readonly accomplice: string,
     private readonly convoId: string,
@@ -100,7 +100,7 @@ async function chatter(target: Target, count: number, change = (message: Uint8Ar
 
 const damage = (message: Uint8Array) => message.map((byte, i) => (i === message.length - 1 ? byte ^ 1 : byte))
 
-const attacks: Record<string, (target: Target, random: Random) => Promise<unknown>> = {
+export const attacks: Record<string, (target: Target, random: Random) => Promise<unknown>> = {
   async filler(target) {
     const header = (await target.prepareJoin()).message.subarray(0, 40)
     return target.call('commit', { commit: toBase64(Buffer.concat([header, randomBytes(200)])) })

@@ -1,7 +1,7 @@
 // Faults that the simulation has found.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Commit } from '@catbird/client'
+import { tsMls, type Commit } from '@catbird/client'
 import { Deferred } from '../../src/base/async.js'
 import { fromBase64, toBase64 } from '../../src/base/bytes.js'
 import {
@@ -24,6 +24,8 @@ import { forgeJoin } from '../support/mls.js'
 import { Network } from '../support/network.js'
 import { showsMessages } from '../support/timeline.js'
 import { Clock } from './clock.js'
+import { attacks, Target } from './hostile.js'
+import { Random } from './random.js'
 import { Browser } from './tabs.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
@@ -538,3 +540,19 @@ test(
     assert.equal(bobChat.info.unconfirmed, undefined)
   },
 )
+
+test('an absent device follows a commit of a proposal although the messages have expired', async t => {
+  const { bob, aliceChat, id } = await pair(t)
+  const [mallory, carol] = await Promise.all([open(t), open(t)])
+  await aliceChat.add(mallory.did)
+  await joined(mallory, id)
+  await Promise.all([mallory.close(), bob.close()])
+  const signer = await (await tsMls()).createSigner(mallory.did, mallory.deviceId)
+  await attacks.commitProposal!(new Target({ cluster }, signer, '', id), new Random('unused'))
+  await aliceChat.add(carol.did)
+  await cluster.expire(id, 100)
+
+  const chat = (await open(t, bob.options)).conversation(id)
+  await chat.send('back')
+  assert.equal(chat.info.unconfirmed, undefined)
+})
