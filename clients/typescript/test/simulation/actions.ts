@@ -160,7 +160,7 @@ export function setMember(world: World, { device, chat }: Choice, membership: Me
     usual(code) ||
     (code === 'NotAuthorized' && (lacked() || ((mayBeBehind || wasRestoredSince()) && seemsOvertaken))) ||
     // A restore may lose the addition before the removal arrives.
-    (joining ? ofInvitation(code) : code === 'TargetNotMember' && world.wasRestored)
+    (joining ? ofInvitation(code) : code === 'TargetNotMember' && (world.wasRestored || membership.wasRemovedAgain))
   const add = async () => {
     await chat.add(account.did).catch((error: unknown) => {
       seemsOvertaken = String(error).includes('was removed in the meantime')

@@ -177,7 +177,9 @@ export class Device {
     const givesUp = this.release === '0.2' && outcome === 'IdentityUnavailable'
     message.outcome = givesUp || (outcome === 'DeviceRemoved' && mayStop) ? 'abandoned' : outcome
     message.to = this.world.ledger.now()
+    // A device may have come and lost its store since the last list, which the client fetches again to send.
     const isBack = (account: Account) =>
+      !this.traffic.of(convo).deviceless.includes(account.did) ||
       devices.some(device => device.account === account && (!device.retired || device.installedAt > message.from))
     // An attempt that was interrupted may have encrypted the message earlier.
     if (isFirst) message.deviceless = gone.filter(account => !isBack(account)).map(({ name }) => name)
@@ -320,6 +322,11 @@ export class Device {
       const { groupId, convoId: convo = groupId, initialMembers, didList = initialMembers } = JSON.parse(input)
       const added = this.#namesOf(didList)
       ledger.grants.push({ device: this.name, convo, added, at: ledger.now() })
+    }
+    if (method === 'leaveConvo' && status === 200) {
+      const { convoId, targetDid } = JSON.parse(input)
+      for (const membership of this.world.groups.get(convoId)?.memberships.values() ?? [])
+        if (membership.account.did === targetDid) membership.removedBy(this)
     }
     if (!process.env.TRACE) return
     const shorten = (json: string) => json.replace(/"[\w+/=]{40,}"/g, '…').slice(0, 600)

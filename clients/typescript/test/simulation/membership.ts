@@ -12,6 +12,8 @@ const LAST_REQUEST_MS = 5000
 export class Membership {
   /** Undefined while the membership is uncertain. */
   period?: Period
+  /** Set once an interrupted removal has also ended a later membership. */
+  wasRemovedAgain = false
   #intended = false
   #calling = false
   #unknowable = false
@@ -75,6 +77,17 @@ export class Membership {
   rolledBack(device: Device, since: number): void {
     const queued = [...this.#changes, ...this.#refused] // The second attempt may succeed.
     if (queued.some(change => change.by === device && change.from < since && change.to > since)) this.giveUp()
+  }
+
+  /** Records a device's request that has ended the membership. It repeats that until it has committed the removal. */
+  removedBy(device: Device): void {
+    const { grants, removals } = this.world.ledger
+    const { convo, account } = this
+    const call = removals.findLast(r => r.device === device.name && r.convo === convo && r.removed === account.name)
+    if (!call || call.done) return
+    if (!grants.some(g => g.convo === convo && g.added.includes(account.name) && g.at > call.from)) return
+    this.wasRemovedAgain = true
+    this.giveUp()
   }
 
   /** Leaves the membership uncertain for the rest of the run. */
