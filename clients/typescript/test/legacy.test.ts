@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import * as current from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
-import { cluster, copyableStore, identity, joined, newDid, open, texts } from './support/clients.js'
+import { cluster, copyableStore, identity, joined, newDid, open, shiftClock, texts, until } from './support/clients.js'
 import { LONG } from './support/cluster.js'
+import { Network } from './support/network.js'
 import { importClient, RELEASES, releasedUrl } from './support/released.js'
 import { describeEntry, messagesIn, recordsWith, when } from './support/timeline.js'
 
@@ -87,4 +88,43 @@ for (const isMigrated of [true, false]) {
       await showsAll(phoneChat, ...left.toSpliced(4, 1))
     },
   )
+}
+
+for (const erased of ['a reaction', 'a late reaction', 'a message']) {
+  test(`a deletion by the id of release 0.2 causes no gap for ${erased} that goes with it`, long, async t => {
+    const [alice, carol] = [installation(t), installation(t)]
+    const network = new Network()
+    const [bob, away] = [await open(t, { fetch: network.fetch }), await carol.run()]
+    let aliceChat = await (await alice.run('0.2')).create({ members: [bob.did, carol.did] })
+    const { id } = aliceChat
+    const bobChat = await joined(bob, id)
+    await joined(away, id)
+    await away.close()
+    await (erased === 'a message' ? bobChat : aliceChat).send('regret')
+    await texts(aliceChat, 'regret')
+    await showsAll(bobChat, 'regret')
+    const target = await idOf(bobChat, 'regret')
+    const updated = await alice.run()
+    aliceChat = updated.conversation(id)
+    await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
+    await showsAll(aliceChat, 'regret')
+
+    const isLate = erased === 'a late reaction'
+    if (isLate) network.cut()
+    const reacting = erased === 'a message' ? undefined : bobChat.react(target, '👍')
+    if (!isLate) await reacting
+    const sending = bobChat.send('next')
+    if (!isLate) await sending
+    await aliceChat.delete(await idOf(aliceChat, 'regret'))
+    network.mend()
+    await Promise.all([reacting, sending])
+    await showsAll(bobChat, '(deleted)', 'next')
+    await bobChat.send('last')
+
+    const carolChat = (await carol.run()).conversation(id)
+    await texts(carolChat, 'last')
+    shiftClock(t, 60_000) // A missing message waits for its deletion.
+    for (const text of ['one', 'two']) await carolChat.send(text)
+    assert.deepEqual(carolChat.info.gaps, [])
+  })
 }

@@ -4,6 +4,7 @@ import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry, Sending } from '../model/types.js'
 import { patchPosition } from '../state/patch.js'
+import { retract } from '../state/retraction.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
@@ -136,8 +137,11 @@ export class Erasures {
   }
 
   /** Makes eraseQueued() delete a message, unless the server has already done that. */
-  queue(position: number): Promise<void> {
-    return this.state.update(patchPosition({ erasing: [...(this.state.current.erasing ?? []), position] }))
+  async queue(position: number): Promise<void> {
+    const { state } = this
+    const item = await state.readMessage(position)
+    const erasing = [...(state.current.erasing ?? []), position]
+    await state.update(patchPosition({ erasing }), retract(state.current, item, state.now()))
   }
 
   /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */

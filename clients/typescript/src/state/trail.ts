@@ -41,6 +41,15 @@ function deletionsIn(item: Content): Deletion[] {
   return [{ target: shortId(target), ...(!item.byAdmin && { by: item.sender }) }]
 }
 
+/** Returns the short ids by which a deletion can cover the message. */
+export function namesOf(item: Item, convoId: string): Pick<Earlier, 'subject' | 'parent'> {
+  const { kind, target = '' } = meaningOf(item, 0)
+  return {
+    subject: shortId(kind === 'edit' ? target : idOf(item, convoId)),
+    parent: kind === 'reaction' ? shortId(target) : 0,
+  }
+}
+
 /** A reaction goes with its parent, whose author a device that lacks the parent cannot know. */
 export const isDeleted = (
   { subject, parent }: Pick<Earlier, 'subject' | 'parent'>,
@@ -86,11 +95,10 @@ export function linkFor(before: Snapshot, change: Queued, message: Content, now:
 export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   const { attempt, stored } = trailOf(before)
   if (attempt?.key !== key) return []
-  const { kind, target = '', expiresAt } = meaningOf(withTimer(before, item), 0)
+  const { expiresAt } = meaningOf(withTimer(before, item), 0)
   const sent = {
     ...attempt,
-    subject: shortId(kind === 'edit' ? target : idOf(item, before.info.id)),
-    parent: kind === 'reaction' ? shortId(target) : 0,
+    ...namesOf(item, before.info.id),
     expires: expiresAt === undefined ? 0 : Math.floor(Date.parse(expiresAt) / 1000),
   }
   const deletions = deletionsIn(item)
