@@ -90,41 +90,83 @@ for (const isMigrated of [true, false]) {
   )
 }
 
-for (const erased of ['a reaction', 'a late reaction', 'a message']) {
-  test(`a deletion by the id of release 0.2 causes no gap for ${erased} that goes with it`, long, async t => {
-    const [alice, carol] = [installation(t), installation(t)]
-    const network = new Network()
-    const [bob, away] = [await open(t, { fetch: network.fetch }), await carol.run()]
-    let aliceChat = await (await alice.run('0.2')).create({ members: [bob.did, carol.did] })
-    const { id } = aliceChat
-    const bobChat = await joined(bob, id)
-    await joined(away, id)
-    await away.close()
-    await (erased === 'a message' ? bobChat : aliceChat).send('regret')
-    await texts(aliceChat, 'regret')
-    await showsAll(bobChat, 'regret')
-    const target = await idOf(bobChat, 'regret')
-    const updated = await alice.run()
-    aliceChat = updated.conversation(id)
-    await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
-    await showsAll(aliceChat, 'regret')
+/** Alice has stored `author`'s message with release 0.2, and so deletes it by another id. Carol is away. */
+async function regretted(t: TestContext, author: 'alice' | 'bob') {
+  const [alice, carol, network] = [installation(t), installation(t), new Network()]
+  const [bob, away] = [await open(t, { fetch: network.fetch }), await carol.run()]
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const oldChat = await (await alice.run('0.2')).create({ members: [bob.did, carol.did] })
+  const { id } = oldChat
+  const [bobChat, phoneChat] = [await joined(bob, id), await joined(phone, id), await joined(away, id)]
+  await away.close()
+  await (author === 'bob' ? bobChat : oldChat).send('regret')
+  await texts(oldChat, 'regret')
+  const updated = await alice.run()
+  const aliceChat = updated.conversation(id)
+  await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
+  for (const chat of [aliceChat, bobChat, phoneChat]) await showsAll(chat, 'regret')
+  const [target, oldId] = [await idOf(bobChat, 'regret'), await idOf(aliceChat, 'regret')]
 
-    const isLate = erased === 'a late reaction'
-    if (isLate) network.cut()
-    const reacting = erased === 'a message' ? undefined : bobChat.react(target, '👍')
-    if (!isLate) await reacting
-    const sending = bobChat.send('next')
-    if (!isLate) await sending
-    await aliceChat.delete(await idOf(aliceChat, 'regret'))
-    network.mend()
-    await Promise.all([reacting, sending])
-    await showsAll(bobChat, '(deleted)', 'next')
-    await bobChat.send('last')
-
-    const carolChat = (await carol.run()).conversation(id)
-    await texts(carolChat, 'last')
+  const gapsAfter = async (sender: current.Conversation) => {
+    const timeline = await sender.timeline({ limit: 200 })
+    await when(timeline, () => messagesIn(timeline).map(describeEntry)[0] === '(deleted)')
+    timeline.close()
+    await sender.send('last')
+    const chat = (await carol.run()).conversation(id)
+    await texts(chat, 'last')
     shiftClock(t, 60_000) // A missing message waits for its deletion.
-    for (const text of ['one', 'two']) await carolChat.send(text)
-    assert.deepEqual(carolChat.info.gaps, [])
-  })
+    for (const text of ['one', 'two']) await chat.send(text)
+    return chat.info.gaps
+  }
+  return { aliceChat, bob, bobChat, phoneChat, network, target, gapsAfter, remove: () => aliceChat.delete(oldId) }
 }
+
+test('a deletion by the id of release 0.2 leaves no gap for a reaction', long, async t => {
+  const { bobChat, target, remove, gapsAfter } = await regretted(t, 'alice')
+  await bobChat.react(target, '👍')
+  await bobChat.send('next')
+  await remove()
+  assert.deepEqual(await gapsAfter(bobChat), [])
+})
+
+test('a deletion by the id of release 0.2 leaves no gap for a reaction that comes after it', long, async t => {
+  const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 'alice')
+  network.cut()
+  const queued = Promise.all([bobChat.react(target, '👍'), bobChat.send('next')])
+  await remove()
+  network.mend()
+  await queued
+  assert.deepEqual(await gapsAfter(bobChat), [])
+})
+
+test(
+  'a deletion by the id of release 0.2 leaves no gap for a reaction of a device with a full outbox',
+  long,
+  async t => {
+    const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 'alice')
+    await bobChat.react(target, '👍')
+    network.cut()
+    const queued = Promise.all(Array.from({ length: 100 }, (_, i) => bobChat.send(String(i))))
+    await remove()
+    network.mend()
+    await queued
+    assert.deepEqual(await gapsAfter(bobChat), [])
+  },
+)
+
+test('a deletion by the id of release 0.2 leaves no gap if the author has left', long, async t => {
+  const { aliceChat, bobChat, remove, gapsAfter } = await regretted(t, 'bob')
+  await bobChat.send('next')
+  await bobChat.leave()
+  await remove()
+  assert.deepEqual(await gapsAfter(aliceChat), [])
+})
+
+test('a deletion by the id of release 0.2 leaves no gap for an edit on another device', long, async t => {
+  const { bob, phoneChat, target, remove, gapsAfter } = await regretted(t, 'bob')
+  await bob.close()
+  await phoneChat.edit(target, 'worse')
+  await phoneChat.send('next')
+  await remove()
+  assert.deepEqual(await gapsAfter(phoneChat), [])
+})

@@ -16,7 +16,7 @@ export interface Earlier {
   epoch: number
   /** The short id of the message whose deletion by the author or an admin covers this one. */
   subject: number
-  /** For a reaction, the short id of the message that it reacts to. */
+  /** For a reaction, the short id of the message that it reacts to. For a message, that of release 0.2. */
   parent: number
   /** When it disappears, in Unix seconds. */
   expires: number

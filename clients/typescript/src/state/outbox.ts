@@ -10,7 +10,7 @@ import { hasUnsentFiles, Renamer, type Rename } from './renames.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
 import type { State } from './state.js'
 
-export const MAX_QUEUED = 100
+const MAX_QUEUED = 100
 const MAX_FINISHED = 200
 
 export const isDeletion = (change?: Queued): change is Outgoing =>

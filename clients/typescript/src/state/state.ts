@@ -81,7 +81,7 @@ export class State {
   watcher?: Watcher
   /** Where the log ends, according to the last page that this process has read. */
   logEnd = 0
-  /** Called before a message that this device has sent is erased because it was deleted. */
+  /** Called before a message of this account is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
   #current: Snapshot
   readonly #parts: Parts
@@ -279,7 +279,9 @@ export class State {
     return this.mailbox.request(async () => {
       const message = await this.readMessage(position)
       if (message.erased) return
-      if (message.repeatable && why === 'deleted') await this.onOwnDeleted?.(position)
+      // This device may have edited what another has sent, and the deletion may name only the id of release 0.2.
+      const isOwn = message.repeatable === true || (message.plain && message.sender === this.self)
+      if (isOwn && why === 'deleted') await this.onOwnDeleted?.(position)
       await this.#messages.replace(position, this.#erased(message, why))
     })
   }

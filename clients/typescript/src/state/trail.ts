@@ -1,4 +1,5 @@
 // The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
+import { legacyId } from '../content/legacy.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import type { Group } from '../mls/engine.js'
 import { MAX_JOINS, shortKey, type Join } from '../mls/header.js'
@@ -99,6 +100,9 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   const sent = {
     ...attempt,
     ...namesOf(item, before.info.id),
+    // An admin who has stored it with release 0.2 knows only this id.
+    ...(!item.typed &&
+      !isNeverPlain(before) && { parent: shortId(legacyId(item.sender, item.createdAt, before.info.id)) }),
     expires: expiresAt === undefined ? 0 : Math.floor(Date.parse(expiresAt) / 1000),
   }
   const deletions = deletionsIn(item)
