@@ -556,3 +556,53 @@ test('an absent device follows a commit of a proposal although the messages have
   await chat.send('back')
   assert.equal(chat.info.unconfirmed, undefined)
 })
+
+test('a removal that was interrupted before its commit also ends a later membership', async t => {
+  const stopped = new Deferred()
+  let hasLost = false
+  const { alice, bob, aliceChat, id } = await pair(t, {
+    async fetch(url, init) {
+      if (methodOf(url) === 'commit' && hasLost) {
+        stopped.resolve()
+        throw new TypeError('offline')
+      }
+      if (methodOf(url) !== 'leaveConvo' || hasLost) return fetch(url, init)
+      hasLost = true
+      return Response.json({ error: 'EpochMismatch' }, { status: 409 })
+    },
+  })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  const interrupted = assert.rejects(aliceChat.remove(bob.did), { code: 'Closed' })
+  await stopped.promise
+  await alice.close()
+  await interrupted
+  await until(carol, 'change', () => !carolChat.info.members.includes(bob.did))
+  await carolChat.add(bob.did)
+  await carolChat.send('again')
+  assert(carolChat.info.members.includes(bob.did))
+
+  await open(t, { ...alice.options, fetch })
+  await until(carol, 'change', () => !carolChat.info.members.includes(bob.did))
+})
+
+test('a device that joins and loses its store counts as a reader, and the next one shows a gap', async t => {
+  const network = new Network()
+  const { alice, bob, aliceChat, id } = await pair(t, { fetch: network.fetch })
+  await bob.signOut()
+  await until(alice, 'change', () => aliceChat.info.unreachable?.includes(bob.did))
+  assert.deepEqual((await aliceChat.entry(await aliceChat.post('first')))?.missedBy, [bob.did])
+  network.cut()
+  const lost = await open(t, { did: bob.did, deviceId: 'lost' })
+  await joined(lost, id)
+  await lost.close()
+  assert.deepEqual(aliceChat.info.unreachable, [bob.did])
+  const posted = aliceChat.post('second')
+  network.mend()
+  const entry = await aliceChat.entry(await posted)
+  assert.deepEqual([entry?.text, entry?.missedBy], ['second', undefined])
+
+  const next = await open(t, { did: bob.did, deviceId: 'next' })
+  assert.deepEqual(gapsOf(await joined(next, id)), ['newDevice'])
+})
