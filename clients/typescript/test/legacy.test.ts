@@ -170,3 +170,23 @@ test('a deletion by the id of release 0.2 leaves no gap for an edit on another d
   await remove()
   assert.deepEqual(await gapsAfter(phoneChat), [])
 })
+
+test('a device reports a deletion for which its outbox has no room', long, async t => {
+  const [alice, network] = [installation(t), new Network()]
+  const bob = await open(t, { fetch: network.fetch })
+  const oldChat = await (await alice.run('0.2')).create({ members: [bob.did] })
+  const bobChat = await joined(bob, oldChat.id)
+  for (let i = 0; i <= 500; i++) await bobChat.send(String(i))
+  await texts(oldChat, '500')
+  const updated = await alice.run()
+  const aliceChat = updated.conversation(oldChat.id)
+  await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
+  await bob.close()
+  const timeline = await aliceChat.timeline({ limit: 600 })
+  await when(timeline, () => messagesIn(timeline).length > 500)
+  timeline.close()
+  for (const { id } of messagesIn(timeline)) await aliceChat.delete(id)
+  network.refuses = method => method === 'sendMessage'
+  const back = await open(t, bob.options)
+  await until(back, 'error', () => back.errors.includes('QueueFull'))
+})

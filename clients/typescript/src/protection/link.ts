@@ -9,6 +9,8 @@ export const LINK_PLACES = 6
 const NUMBER_BYTES = 6
 const WORD_BYTES = 4
 const PLACE_BYTES = NUMBER_BYTES + 4 * WORD_BYTES
+/** This bit of a place's number says that it has an alias instead of a parent. */
+const HAS_ALIAS = 2 ** 47
 
 /** A message that the server has stored for a device. Zero means none in all fields but `number`. */
 export interface Earlier {
@@ -16,7 +18,9 @@ export interface Earlier {
   epoch: number
   /** The short id of the message whose deletion by the author or an admin covers this one. */
   subject: number
-  /** For a reaction, the short id of the message that it reacts to. For a message, that of release 0.2. */
+  /** The short id that the subject has in a store of release 0.2. A reaction has none. */
+  alias?: number
+  /** For a reaction, the short id of the message that it reacts to. */
   parent: number
   /** When it disappears, in Unix seconds. */
   expires: number
@@ -43,9 +47,9 @@ const integer = (value: number, length: number) =>
   Array.from({ length }, (_, i) => Math.floor(value / 256 ** (length - 1 - i)) % 256)
 
 export async function sealLink(group: Group, link: Link): Promise<Uint8Array> {
-  const places = link.earlier.flatMap(({ number, epoch, subject, parent, expires }) => [
-    integer(number, NUMBER_BYTES),
-    ...[epoch, subject, parent, expires].map(value => integer(value, WORD_BYTES)),
+  const places = link.earlier.flatMap(({ number, epoch, subject, alias, parent, expires }) => [
+    integer(alias === undefined ? number : number + HAS_ALIAS, NUMBER_BYTES),
+    ...[epoch, subject, alias ?? parent, expires].map(value => integer(value, WORD_BYTES)),
   ])
   const unused = new Uint8Array((LINK_PLACES - link.earlier.length) * PLACE_BYTES)
   return seal(await importKey(await keyOf(group)), '', concat([integer(link.number, NUMBER_BYTES), ...places, unused]))
@@ -59,8 +63,15 @@ export async function openLink(group: Group, sealed: Uint8Array): Promise<Link |
     const word = () => reader.integer(WORD_BYTES)
     const link: Link = { number: reader.integer(NUMBER_BYTES), earlier: [] }
     while (!reader.done) {
-      const number = reader.integer(NUMBER_BYTES)
-      const place = { number, epoch: word(), subject: word(), parent: word(), expires: word() }
+      const [head, epoch, subject, other, expires] = [reader.integer(NUMBER_BYTES), word(), word(), word(), word()]
+      const number = head % HAS_ALIAS
+      const place = {
+        number,
+        epoch,
+        subject,
+        expires,
+        ...(head < HAS_ALIAS ? { parent: other } : { alias: other, parent: 0 }),
+      }
       if (number > 0 && number < link.number) link.earlier.push(place)
     }
     return link

@@ -3,8 +3,8 @@ import { sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry, Sending } from '../model/types.js'
-import { patchPosition } from '../state/patch.js'
-import { retract } from '../state/retraction.js'
+import { patchPosition, patchQueue } from '../state/patch.js'
+import { retractionOf } from '../state/retraction.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
@@ -13,6 +13,8 @@ import { duplicateKey, keyOf } from './rewind.js'
 
 const MAX_COPIES = 20
 const MAX_DELETED_AT_ONCE = 100
+/** More than the user can queue, so that a full outbox still takes a retraction. */
+const MAX_QUEUED_WITH_RETRACTIONS = 500
 
 const tryAgain = (message: string) => new CatbirdError('Unavailable', message, { temporary: true })
 
@@ -136,12 +138,22 @@ export class Erasures {
     await this.context.wait(({ api }) => deleteEntries(api, this.state.id, marks))
   }
 
-  /** Makes eraseQueued() delete a message, unless the server has already done that. */
+  /** Makes eraseQueued() delete a message if the server still has it, and queues its retraction if it needs one. */
   async queue(position: number): Promise<void> {
     const { state } = this
     const item = await state.readMessage(position)
-    const erasing = [...(state.current.erasing ?? []), position]
-    await state.update(patchPosition({ erasing }), retract(state.current, item, state.now()))
+    const { outbox, erasing = [] } = state.current
+    const retraction = retractionOf(state.current, item, state.now())
+    const hasRoom = outbox.length < MAX_QUEUED_WITH_RETRACTIONS
+    await state.update(
+      patchPosition({ erasing: [...erasing, position] }),
+      retraction && hasRoom && patchQueue({ outbox: [...outbox, retraction] }),
+    )
+    if (retraction && !hasRoom)
+      this.context.report(
+        new CatbirdError('QueueFull', 'a deletion was not sent, so other devices may show a gap'),
+        state.id,
+      )
   }
 
   /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */

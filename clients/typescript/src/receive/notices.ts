@@ -30,7 +30,7 @@ import { inheritsFrom, isNeverPlain, isUndecided } from '../state/standing.js'
 import type { Deletable, State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, timersForSuccessor, type Timer } from '../state/timers.js'
-import { addDeletions } from '../state/trail.js'
+import { addDeletions, hasSubject } from '../state/trail.js'
 import type { Holds } from '../trust/holds.js'
 import { NO_ACCESS, putDeletion, putNotice, withNotices } from './putnotice.js'
 import type { Stamps } from './stamps.js'
@@ -258,7 +258,7 @@ export class Notices {
     const hole = holeFor(current, shortId(target))
     if (!hole) return undefined
     const isMember = current.info.members.includes(signer) && !current.info.unconfirmed?.members.includes(signer)
-    const sender = hole.subject !== shortId(target) && isMember ? signer : hole.sender
+    const sender = !hasSubject(hole, shortId(target)) && isMember ? signer : hole.sender
     return { sender, typed: false, imported: false }
   }
 

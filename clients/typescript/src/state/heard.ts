@@ -8,7 +8,7 @@ import type { Earlier, Link } from '../protection/link.js'
 import { gapId } from './gaps.js'
 import { patchMessages, patchTrails, type Patch } from './patch.js'
 import type { Snapshot } from './snapshot.js'
-import { hasDisappeared, isDeleted, resumeTrail } from './trail.js'
+import { hasDisappeared, hasSubject, isDeleted, resumeTrail } from './trail.js'
 
 const MAX_SENDERS = 200
 const MAX_RANGES = 8
@@ -138,7 +138,7 @@ export function reviewHoles(before: Snapshot, now: number, patience: number): { 
 /** Returns the missing message that a deletion of `target` would cover, or else a reaction to it. */
 export function holeFor({ heard, holes = [] }: Snapshot, target: number): Hole | undefined {
   const all = [...(heard?.waiting ?? []), ...holes]
-  return all.find(hole => hole.subject === target) ?? all.find(hole => hole.parent > 0 && hole.parent === target)
+  return all.find(hole => hasSubject(hole, target)) ?? all.find(hole => hole.parent > 0 && hole.parent === target)
 }
 
 /** An author deletes all but the latest edits without saying so. A gap stays when its message disappears. */

@@ -42,8 +42,10 @@ function deletionsIn(item: Content): Deletion[] {
   return [{ target: shortId(target), ...(!item.byAdmin && { by: item.sender }) }]
 }
 
-/** Returns the short ids by which a deletion can cover the message. */
-export function namesOf(item: Item, convoId: string): Pick<Earlier, 'subject' | 'parent'> {
+type ShortIds = Pick<Earlier, 'subject' | 'alias' | 'parent'>
+
+/** Returns the subject and the parent of a message, as in a link. */
+export function shortIdsOf(item: Item, convoId: string): ShortIds {
   const { kind, target = '' } = meaningOf(item, 0)
   return {
     subject: shortId(kind === 'edit' ? target : idOf(item, convoId)),
@@ -51,14 +53,13 @@ export function namesOf(item: Item, convoId: string): Pick<Earlier, 'subject' | 
   }
 }
 
+export const hasSubject = ({ subject, alias }: ShortIds, target: number) => target === subject || target === alias
+
 /** A reaction goes with its parent, whose author a device that lacks the parent cannot know. */
-export const isDeleted = (
-  { subject, parent }: Pick<Earlier, 'subject' | 'parent'>,
-  author: string,
-  deletions: readonly Deletion[] = [],
-) =>
+export const isDeleted = (ids: ShortIds, author: string, deletions: readonly Deletion[] = []) =>
   deletions.some(
-    ({ target, by = author }) => (target === subject && by === author) || (parent > 0 && target === parent),
+    ({ target, by = author }) =>
+      (hasSubject(ids, target) && by === author) || (ids.parent > 0 && target === ids.parent),
   )
 
 export const hasDisappeared = ({ expires }: Earlier, now: number) =>
@@ -99,10 +100,10 @@ export function noteSent(before: Snapshot, key: string, item: Item): Patch {
   const { expiresAt } = meaningOf(withTimer(before, item), 0)
   const sent = {
     ...attempt,
-    ...namesOf(item, before.info.id),
+    ...shortIdsOf(item, before.info.id),
     // An admin who has stored it with release 0.2 knows only this id.
     ...(!item.typed &&
-      !isNeverPlain(before) && { parent: shortId(legacyId(item.sender, item.createdAt, before.info.id)) }),
+      !isNeverPlain(before) && { alias: shortId(legacyId(item.sender, item.createdAt, before.info.id)) }),
     expires: expiresAt === undefined ? 0 : Math.floor(Date.parse(expiresAt) / 1000),
   }
   const deletions = deletionsIn(item)
