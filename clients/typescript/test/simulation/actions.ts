@@ -221,8 +221,12 @@ const replace: Action = (world, random) => {
 export function replaceGroup(world: World, device: Device, group: Group, chat: Conversation, without?: string[]) {
   const memberships = [...group.memberships.values()]
   const members = memberships.filter(m => m.period?.member).map(m => m.account)
-  const uncertain = memberships.filter(m => !m.period).map(m => m.account)
+  const periods = memberships.map(m => m.period)
   const from = world.ledger.now()
+  // A restore during the call can undo a change of the members before they are moved.
+  const wasRestoredSince = () => world.ledger.causes.some(cause => cause.kind === 'restore' && cause.to > from)
+  const uncertain = () =>
+    memberships.filter((m, i) => !periods[i] || (m.period !== periods[i] && wasRestoredSince())).map(m => m.account)
   const [usual, lacked] = [refusals(world, device, chat), lacksRight(world, device, chat)]
   const wasPlain = !chat.info.protected
   const cause = { kind: 'replace', convo: group.id } as const
@@ -237,7 +241,7 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
     return isOvertaken || lacked()
   }
   return world.call(device, `replaces ${chat.id}`, isRefusal, async () =>
-    world.addGroup((await chat.replace({ without })).id, device, members, from, uncertain),
+    world.addGroup((await chat.replace({ without })).id, device, members, from, uncertain()),
   )
 }
 
