@@ -19,7 +19,7 @@ import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
-import { moveBack, moveOn, movesOn, replace } from '../send/replacement.js'
+import { moveBack, moveOn, movesOn, replace, type Movable } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -28,7 +28,7 @@ import { repairBy } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
-import type { Outgoing, Queued } from '../state/snapshot.js'
+import type { Queued } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
@@ -318,7 +318,8 @@ export class Worker {
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced')) {
       if (!this.state.current.info.replacedBy) this.host.refetch(this.state.id)
-      if (change?.kind === 'send' && (await movesOn(this.context, this.state, change)))
+      const isMovable = change?.kind === 'send' || change?.kind === 'remove'
+      if (isMovable && (await movesOn(this.context, this.state, this.roster, change)))
         return this.#moveOn(change, error)
     } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
       await this.outbox.finish(change) // Another device has created it again.
@@ -330,7 +331,7 @@ export class Worker {
       this.context.report(error, this.state.id)
   }
 
-  async #moveOn(change: Outgoing, refusal: CatbirdError): Promise<void> {
+  async #moveOn(change: Movable, refusal: CatbirdError): Promise<void> {
     if (this.state.current.info.replacedBy) await this.#sync() // The successor waits for the end of this log.
     const error = await moveOn(this.context, this.state, this.host, change).then(
       () => undefined,

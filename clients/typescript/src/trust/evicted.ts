@@ -1,6 +1,8 @@
 import type { Member } from '../api/api.js'
+import { randomId } from '../base/bytes.js'
 import { ignore, toError } from '../base/errors.js'
 import * as membership from '../state/membership.js'
+import * as queue from '../state/queue.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 
@@ -24,8 +26,13 @@ export async function evictAgain(context: TaskContext, state: State, members: Me
       const error = toError(cause)
       if (error.temporary) throw error
       if (error.code === 'NotAccepted') continue // The restore has also lost this account's consent.
-      await state.update(membership.evicted(state.current, did, undefined))
-      context.report(error, state.id)
+      const isReplaced = error.code === 'ConvoReplaced' // The outbox moves a lost removal to the successor.
+      const removal = { kind: 'remove', id: randomId(), key: randomId(), did, lostAt: joinedAt } as const
+      await state.update(
+        membership.evicted(state.current, did, undefined),
+        isReplaced && queue.repeat(state.current, [removal], 'first'),
+      )
+      if (!isReplaced) context.report(error, state.id)
     }
   }
   return hasEvicted

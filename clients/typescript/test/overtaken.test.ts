@@ -1,0 +1,114 @@
+// A restore brings a removed member back, and the conversation is replaced before the removal is repeated.
+import assert from 'node:assert/strict'
+import { test, type TestContext } from 'node:test'
+import { Deferred } from '../src/base/async.js'
+import { toBase64 } from '../src/base/bytes.js'
+import { cluster, joined, methodOf, open, pair, reaches, texts, until } from './support/clients.js'
+import { engine, joinFromServer } from './support/mls.js'
+
+/** Carol removes Bob after a backup, and goes offline. */
+async function removedAfterBackup(t: TestContext, protection: 'off' | 'preferred') {
+  const [alice, bob, carol] = await Promise.all([
+    open(t, { protection }),
+    open(t, { protection }),
+    open(t, { protection }),
+  ])
+  const chat = await alice.create({ members: [bob.did, carol.did] })
+  const [, carolChat] = [await joined(bob, chat.id), await joined(carol, chat.id)]
+  await carolChat.send('before')
+  await texts(chat, 'before')
+  await alice.close()
+  const backup = await cluster.backup()
+  await carolChat.remove(bob.did)
+  await carol.close()
+  return { alice, bob, carol, backup, id: chat.id }
+}
+
+for (const protection of ['off', 'preferred'] as const) {
+  for (const replacements of [1, 2]) {
+    test(`a lost removal is repeated in successor ${String(replacements)}, with protection ${protection}`, async t => {
+      const { alice, bob, carol, backup, id } = await removedAfterBackup(t, protection)
+      await cluster.restore(backup)
+      const admin = await open(t, alice.options)
+      let next = admin.conversation(id)
+      for (let i = 0; i < replacements; i++) next = await next.replace()
+      assert(next.info.members.includes(bob.did))
+
+      const back = await open(t, carol.options)
+      await until(admin, 'change', () => !next.info.members.includes(bob.did))
+      await (await joined(back, next.id)).send('without bob')
+      await texts(next, 'without bob')
+      assert.deepEqual(back.errors, [])
+    })
+  }
+}
+
+test('a lost removal from a broken group is repeated in its successor', async t => {
+  const [{ alice, bob, aliceChat, bobChat, id }, mallory] = await Promise.all([pair(t, { protection: 'off' }), open(t)])
+  await mallory.close()
+  await aliceChat.add(mallory.did)
+  const { message } = await joinFromServer(await engine.createSigner(mallory.did, 'x'), mallory.did, id)
+  await cluster.call(mallory.did, 'commit', { convoId: id, commit: toBase64(message.slice(0, 40)) })
+  await reaches(bob, id, 'broken')
+  await alice.close()
+  const backup = await cluster.backup()
+  await bobChat.remove(mallory.did)
+  await bob.close()
+  await cluster.restore(backup)
+  const admin = await open(t, alice.options)
+  const next = await admin.conversation(id).replace()
+  assert(next.info.members.includes(mallory.did))
+
+  await open(t, bob.options)
+  await until(admin, 'change', () => !next.info.members.includes(mallory.did))
+})
+
+test('a lost removal spares an account that was added again before the replacement', async t => {
+  const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'off')
+  await cluster.restore(backup)
+  const chat = (await open(t, alice.options)).conversation(id)
+  await chat.remove(bob.did)
+  await chat.add(bob.did)
+  const next = await chat.replace()
+  const back = await open(t, carol.options)
+  await until(back, 'error', () => back.errors.includes('ConvoReplaced'))
+  await (await joined(back, next.id)).send('with bob')
+  await texts(await joined(bob, next.id), 'with bob')
+})
+
+test('a lost removal that the successor forbids leaves the member unconfirmed', async t => {
+  const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'preferred')
+  await cluster.restore(backup)
+  const next = await (await open(t, alice.options)).conversation(id).replace()
+  await next.setPolicy({ remove: 'admins' })
+  const back = await open(t, carol.options)
+  const chat = await joined(back, next.id)
+  await until(back, 'change', () => chat.info.unconfirmed?.members.includes(bob.did))
+  await assert.rejects(chat.send('secret'), { code: 'UnconfirmedMembers' })
+})
+
+for (const approves of [false, true]) {
+  test(`a lost removal ${approves ? 'with' : 'without'} an approval decides whom a waiting replace() moves`, async t => {
+    const { alice, bob, backup, id } = await removedAfterBackup(t, 'preferred')
+    const stopped = new Deferred()
+    let mayLink = false
+    const admin = await open(t, {
+      ...alice.options,
+      async fetch(url, init) {
+        if (mayLink || methodOf(url) !== 'replaceConvo') return fetch(url, init)
+        stopped.resolve()
+        throw new TypeError('offline')
+      },
+    })
+    const chat = admin.conversation(id)
+    await until(admin, 'change', () => !chat.info.members.includes(bob.did))
+    await chat.setPolicy({ add: 'admins' }) // To repeat this, the device joins again and sees Bob.
+    const replacing = chat.replace()
+    await stopped.promise
+    await cluster.restore(backup)
+    const unconfirmed = await until(admin, 'change', () => chat.info.unconfirmed)
+    if (approves) await chat.approve(unconfirmed)
+    mayLink = true
+    assert.equal((await replacing).info.members.includes(bob.did), approves)
+  })
+}
