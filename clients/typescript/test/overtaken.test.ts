@@ -4,22 +4,25 @@ import { test, type TestContext } from 'node:test'
 import { Deferred } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { cluster, joined, methodOf, open, pair, reaches, texts, until } from './support/clients.js'
+import { LONG } from './support/cluster.js'
 import { engine, joinFromServer } from './support/mls.js'
 
-/** Carol removes Bob after a backup, and goes offline. */
-async function removedAfterBackup(t: TestContext, protection: 'off' | 'preferred') {
+const long = { skip: !LONG && 'runs in make test-long' }
+
+/** Carol removes Bob and then the others after a backup, and goes offline. */
+async function removedAfterBackup(t: TestContext, protection: 'off' | 'preferred', others: string[] = []) {
   const [alice, bob, carol] = await Promise.all([
     open(t, { protection }),
     open(t, { protection }),
     open(t, { protection }),
   ])
-  const chat = await alice.create({ members: [bob.did, carol.did] })
+  const chat = await alice.create({ members: [bob.did, carol.did, ...others] })
   const [, carolChat] = [await joined(bob, chat.id), await joined(carol, chat.id)]
   await carolChat.send('before')
   await texts(chat, 'before')
   await alice.close()
   const backup = await cluster.backup()
-  await carolChat.remove(bob.did)
+  for (const did of [bob.did, ...others]) await carolChat.remove(did)
   await carol.close()
   return { alice, bob, carol, backup, id: chat.id }
 }
@@ -63,17 +66,62 @@ test('a lost removal from a broken group is repeated in its successor', async t 
   await until(admin, 'change', () => !next.info.members.includes(mallory.did))
 })
 
-test('a lost removal spares an account that was added again before the replacement', async t => {
-  const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'off')
+const decisions = {
+  'added again before the replacement': ['remove', 'add', 'replace'],
+  'removed before the replacement and added after it': ['remove', 'replace', 'add'],
+  'added again in the successor': ['replace', 'remove', 'add'],
+  'added again between two replacements': ['replace', 'remove', 'add', 'replace'],
+  'removed by somebody else': ['replace', 'remove'],
+} as const
+
+for (const [name, steps] of Object.entries(decisions)) {
+  test(`a lost removal does nothing to an account that was ${name}`, async t => {
+    const dave = await open(t)
+    const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'off', [dave.did])
+    await cluster.restore(backup)
+    const admin = await open(t, alice.options)
+    let chat = admin.conversation(id)
+    for (const step of steps) {
+      if (step === 'replace') chat = await chat.replace()
+      else await chat[step](bob.did)
+    }
+    const expected = chat.info.members.filter(did => did !== dave.did)
+    const back = await open(t, carol.options)
+    await until(admin, 'change', () => !chat.info.members.includes(dave.did))
+    assert.deepEqual([[...chat.info.members].sort(), back.errors], [expected.sort(), []])
+  })
+}
+
+test('a lost removal is repeated if another device of the account has replaced the conversation', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off' })
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', protection: 'off' })
+  await (await joined(phone, id)).send('before')
+  await phone.close()
+  const backup = await cluster.backup()
+  await aliceChat.remove(bob.did)
+  await alice.close()
   await cluster.restore(backup)
-  const chat = (await open(t, alice.options)).conversation(id)
-  await chat.remove(bob.did)
-  await chat.add(bob.did)
-  const next = await chat.replace()
-  const back = await open(t, carol.options)
-  await until(back, 'error', () => back.errors.includes('ConvoReplaced'))
-  await (await joined(back, next.id)).send('with bob')
-  await texts(await joined(bob, next.id), 'with bob')
+  const admin = await open(t, phone.options)
+  const next = await admin.conversation(id).replace()
+  assert(next.info.members.includes(bob.did))
+  await open(t, alice.options)
+  await until(admin, 'change', () => !next.info.members.includes(bob.did))
+})
+
+test('a lost removal is repeated in a successor that has taken two additions', long, async t => {
+  const others = []
+  for (let i = 0; i < 50; i++) {
+    const other = await open(t)
+    await other.close()
+    others.push(other.did)
+  }
+  const { alice, carol, backup, id } = await removedAfterBackup(t, 'off', others)
+  await cluster.restore(backup)
+  const admin = await open(t, alice.options)
+  const next = await admin.conversation(id).replace()
+  assert.equal(next.info.members.length, 53)
+  await open(t, carol.options)
+  await until(admin, 'change', () => next.info.members.length === 2)
 })
 
 test('a lost removal that the successor forbids leaves the member unconfirmed', async t => {
@@ -84,6 +132,7 @@ test('a lost removal that the successor forbids leaves the member unconfirmed', 
   const back = await open(t, carol.options)
   const chat = await joined(back, next.id)
   await until(back, 'change', () => chat.info.unconfirmed?.members.includes(bob.did))
+  await until(back, 'error', () => back.errors.includes('NotAuthorized'))
   await assert.rejects(chat.send('secret'), { code: 'UnconfirmedMembers' })
 })
 

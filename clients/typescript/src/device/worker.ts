@@ -19,7 +19,8 @@ import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
-import { moveBack, moveOn, movesOn, replace, type Movable } from '../send/replacement.js'
+import { removeFromSuccessor } from '../send/lostremoval.js'
+import { moveBack, moveOn, movesOn, replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -318,9 +319,10 @@ export class Worker {
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced')) {
       if (!this.state.current.info.replacedBy) this.host.refetch(this.state.id)
-      const isMovable = change?.kind === 'send' || change?.kind === 'remove'
-      if (isMovable && (await movesOn(this.context, this.state, this.roster, change)))
-        return this.#moveOn(change, error)
+      if (change?.kind === 'send' && (await movesOn(this.context, this.state, change)))
+        return this.#moveOn(change, error, () => moveOn(this.context, this.state, this.host, change))
+      if (change?.kind === 'remove' && change.lostAt)
+        return this.#moveOn(change, error, () => removeFromSuccessor(this.context, this.state, this.host, change))
     } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
       await this.outbox.finish(change) // Another device has created it again.
       return this.checkMembers()
@@ -331,9 +333,9 @@ export class Worker {
       this.context.report(error, this.state.id)
   }
 
-  async #moveOn(change: Movable, refusal: CatbirdError): Promise<void> {
+  async #moveOn(change: Queued, refusal: CatbirdError, move: () => Promise<void>): Promise<void> {
     if (this.state.current.info.replacedBy) await this.#sync() // The successor waits for the end of this log.
-    const error = await moveOn(this.context, this.state, this.host, change).then(
+    const error = await move().then(
       () => undefined,
       (cause: unknown) => toError(cause),
     )

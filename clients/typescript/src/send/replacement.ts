@@ -8,16 +8,13 @@ import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { erasedEntries } from '../receive/erasures.js'
 import { lackedHashIn } from '../state/profiles.js'
-import type { Queued, Snapshot } from '../state/snapshot.js'
+import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import * as membership from '../state/membership.js'
-import type { Roster } from '../trust/roster.js'
 
-const MAX_ADDED_AT_ONCE = 50
-
-export type Movable = Extract<Queued, { kind: 'send' | 'remove' }>
+export const MAX_ADDED_AT_ONCE = 50
 
 /**
  * Returns the hash of a profile that the device lacks. One that has no keys, or has never been in the protected group,
@@ -83,15 +80,7 @@ export async function replace(
  * Reports whether a change that the replacement has overtaken belongs in the successor. A message becomes a failed
  * entry instead, which the user can retry. The other changes would be lost unseen.
  */
-export async function movesOn(
-  context: TaskContext,
-  { watcher }: State,
-  roster: Roster,
-  change: Movable,
-): Promise<boolean> {
-  // The caller of remove() gets the refusal, but nobody waits for a repetition. An addition since the restore stands.
-  if (change.kind === 'remove')
-    return change.lostAt !== undefined && ((await roster.fetchJoinedAt(change.did)) ?? '') <= change.lostAt
+export async function movesOn(context: TaskContext, { watcher }: State, change: Outgoing): Promise<boolean> {
   if (!change.typed) return false
   const { kind, target = '' } = meaningOf({ data: change.data, typed: true, createdAt: '' }, 0)
   if (kind === 'edit') return (await context.wait(async () => watcher?.has(target))) === true
@@ -99,7 +88,7 @@ export async function movesOn(
 }
 
 /** Returns the conversation's successor, that one's successor, and so on, as far as the device has them. */
-function successorsOf(state: StateView, stateOf: (convoId: string) => StateView | undefined): StateView[] {
+export function successorsOf(state: StateView, stateOf: (convoId: string) => StateView | undefined): StateView[] {
   const chain = [state]
   let next = stateOf(state.current.info.replacedBy ?? '')
   for (; next && !chain.includes(next); next = stateOf(next.current.info.replacedBy ?? next.current.successor ?? ''))
@@ -133,17 +122,11 @@ export async function moveBack(
 export async function moveOn(
   context: TaskContext,
   state: State,
-  device: { change(convoId: string, change: Change): Promise<void>; stateOf(convoId: string): StateView | undefined },
-  change: Movable,
+  device: { change(convoId: string, change: Change): Promise<void> },
+  { data, typed: { erases = [], ...typed } = {} }: Outgoing,
 ): Promise<void> {
   const { replacedBy } = state.current.info
   if (replacedBy === undefined) throw new CatbirdError('ConvoNotFound', 'the successor is not known yet')
-  if (change.kind === 'remove') {
-    const writable = successorsOf(state, id => device.stateOf(id)).find(({ current }) => !current.info.replacedBy)
-    const removal = { kind: 'remove', id: randomId(), did: change.did } as const
-    return context.wait(() => device.change(writable?.id ?? replacedBy, removal))
-  }
-  const { data, typed: { erases = [], ...typed } = {} } = change
   const erasesElsewhere = await erasedEntries(context.records, state, { ...typed, erases })
   const author = { did: context.signer.did, convoId: replacedBy }
   const moved = compose(author, decodeContent(data), { ...typed, erasesElsewhere })

@@ -1,0 +1,51 @@
+// After a restore, a replacement can move a removed account to the successor before the removal is repeated.
+import type { Member } from '../api/api.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { randomId } from '../base/bytes.js'
+import type { Change } from '../model/types.js'
+import type { Queued } from '../state/snapshot.js'
+import type { StateView } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import { MAX_ADDED_AT_ONCE, successorsOf } from './replacement.js'
+
+interface Device {
+  change(convoId: string, change: Change): Promise<void>
+  stateOf(convoId: string): StateView | undefined
+}
+
+/** Returns when the last of `count` members was moved to a successor, or undefined if some may still follow. */
+function movedUntil(members: Member[], count: number): string | undefined {
+  const additions = members.filter(({ did, addedBy = did }) => addedBy !== did).map(({ joinedAt }) => joinedAt)
+  return [...new Set(additions)].sort()[Math.ceil(count / MAX_ADDED_AT_ONCE) - 1]
+}
+
+/** Removes the account from the latest successor, unless somebody has left it out or added it on purpose. */
+export async function removeFromSuccessor(
+  context: TaskContext,
+  state: StateView,
+  device: Device,
+  { did, lostAt }: Extract<Queued, { kind: 'remove' }>,
+): Promise<void> {
+  let count: number | undefined
+  for (const { id, current } of [state, ...successorsOf(state, convoId => device.stateOf(convoId))]) {
+    const { members } = await context.api.call('getMembers', { convoId: id })
+    const until = count === undefined ? lostAt : movedUntil(members, count)
+    const joinedAt = members.find(member => member.did === did)?.joinedAt
+    if (joinedAt && until && joinedAt > until) return
+    count = members.length
+    if (id === state.id || current.info.replacedBy) continue
+    if (joinedAt) return remove(context, device, id, did)
+    if (until) return
+    break
+  }
+  throw new CatbirdError('ConvoNotFound', 'the successor or its members are not known yet')
+}
+
+async function remove(context: TaskContext, device: Device, convoId: string, did: string): Promise<void> {
+  try {
+    await context.wait(() => device.change(convoId, { kind: 'remove', id: randomId(), did }))
+  } catch (error) {
+    if (!hasCode(error, 'NotAuthorized')) throw error
+    context.report(toError(error), convoId)
+  }
+}
