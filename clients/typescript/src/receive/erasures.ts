@@ -3,7 +3,8 @@ import { sha256, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry, Sending } from '../model/types.js'
-import { patchPosition, patchQueue } from '../state/patch.js'
+import { patchPosition } from '../state/patch.js'
+import { append } from '../state/queue.js'
 import { retractionOf } from '../state/retraction.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { State, StateView } from '../state/state.js'
@@ -147,7 +148,7 @@ export class Erasures {
     const hasRoom = outbox.length < MAX_QUEUED_WITH_RETRACTIONS
     await state.update(
       patchPosition({ erasing: [...erasing, position] }),
-      retraction && hasRoom && patchQueue({ outbox: [...outbox, retraction] }),
+      retraction && hasRoom && append(state.current, retraction),
     )
     if (retraction && !hasRoom)
       this.context.report(

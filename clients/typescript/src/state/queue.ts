@@ -1,4 +1,4 @@
-// The changes of what a device has yet to send, other than queuing and finishing a change, which the Outbox does.
+// The changes of what a device has yet to send, other than queuing and finishing a call, which the Outbox does.
 import type { Loss } from '../mls/header.js'
 import { patchQueue, type Patch } from './patch.js'
 import type { Mark, Noticed, Pending, Queued, Snapshot } from './snapshot.js'
@@ -8,6 +8,9 @@ export const stage = (pending: Pending) => patchQueue({ pending })
 
 /** The outcome of the pending request is known, or no longer matters. */
 export const unstage = () => patchQueue({ pending: undefined })
+
+/** Queues a change of the device's own, for which no caller waits. */
+export const append = ({ outbox }: Snapshot, change: Queued) => patchQueue({ outbox: [...outbox, change] })
 
 /** Marks the queued messages, because a copy of this device's store may have sent them at `since` or later. */
 export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
