@@ -17,6 +17,7 @@ import {
 } from './support/clients.js'
 import { Cluster, LONG } from './support/cluster.js'
 import { crowd, registerDevice } from './support/crowd.js'
+import { messagesIn, when } from './support/timeline.js'
 
 const DAY = 86_400_000
 /** A wait fails if the device has sent nothing for this long. */
@@ -120,6 +121,31 @@ for (const size of SIZES) {
     assert.deepEqual([...laptop.errors, ...phone.errors], [])
   })
 }
+
+test('background work waits for a post although the connection takes two seconds', async t => {
+  const first = await open(t, { identity })
+  const { id } = await first.create()
+  await first.close()
+  shiftClock(t, 7 * DAY)
+  const now = performance.now.bind(performance)
+  let delay = 0
+  t.mock.method(performance, 'now', () => now() + delay)
+  const posted = new Deferred()
+  const wire = recorder(async (url, init) => {
+    await posted.promise
+    delay = 2000
+    return fetch(url, init)
+  })
+  const laptop = await open(t, { ...first.options, fetch: wire.fetch })
+  const chat = laptop.conversation(id)
+  const timeline = await chat.timeline()
+  const waited = during(wire.all, chat)
+  await when(timeline, () => messagesIn(timeline).length > 0)
+  timeline.close()
+  posted.resolve()
+  assert.doesNotMatch(countsOf(await waited), /listKeyPackages/)
+  await wire.reach(1, 'listKeyPackages')
+})
 
 test('conversations share one backoff while the server refuses them', async t => {
   const first = await open(t, { identity })

@@ -22,6 +22,10 @@ export type Origin = { priority: Priority; convoId?: string }
 /** The changes of one conversation that the user waits for. */
 type Awaited = { count: number; since: number; pauseUntil: number }
 
+function extendPause(awaited: Awaited): void {
+  awaited.pauseUntil = Math.min(performance.now() + PAUSE_MS, awaited.since + MAX_PAUSE_MS)
+}
+
 /**
  * Decides when the requests of a device and the steps of its conversations run.
  *
@@ -104,6 +108,8 @@ export class Pace {
       this.lifetime.throwIfEnded()
       return await send()
     } finally {
+      // Every change waits for the requests with which the device connects.
+      if (priority === 'user' && convoId === undefined) this.#awaited.forEach(extendPause)
       this.#noteProgress(convoId)
       turn.end()
     }
@@ -154,7 +160,7 @@ export class Pace {
   #noteProgress(convoId = ''): void {
     const awaited = this.#awaited.get(convoId)
     if (!awaited) return
-    awaited.pauseUntil = Math.min(performance.now() + PAUSE_MS, awaited.since + MAX_PAUSE_MS)
+    extendPause(awaited)
     if (++this.#streak < USER_STREAK) return
     this.#advance()
     this.#streak = 0
