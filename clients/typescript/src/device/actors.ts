@@ -3,11 +3,11 @@ import { CatbirdError } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { ArchivedConversation, Change } from '../model/types.js'
 import { checkEquals } from '../protection/pair.js'
+import type { Host } from '../send/host.js'
 import { readRemnant, type Remnant } from '../state/remnant.js'
 import type { Follower } from '../timeline/follower.js'
 import { Actor } from './actor.js'
 import { Forgetting } from './forget.js'
-import type { Host } from './worker.js'
 
 /** The conversations of a device, and their stored index. */
 export class Actors implements Host {

@@ -1,5 +1,5 @@
 import type { WorkerContext } from '../account/context.js'
-import { backoff, type Task } from '../base/async.js'
+import type { Task } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Group } from '../mls/engine.js'
@@ -17,10 +17,11 @@ import { Copies } from '../send/copies.js'
 import { Departure } from '../send/departure.js'
 import { evict } from '../send/evictions.js'
 import { Handover } from '../send/handover.js'
+import type { Host } from '../send/host.js'
 import { Invitation, type Listed, type Preview } from '../send/invitation.js'
 import { Latecomers } from '../send/latecomers.js'
-import { removeFromSuccessor } from '../send/lostremoval.js'
-import { moveBack, moveOn, movesOn, replace } from '../send/replacement.js'
+import { Refusals } from '../send/refusals.js'
+import { moveBack, replace } from '../send/replacement.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -31,7 +32,7 @@ import { Outbox } from '../state/outbox.js'
 import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.js'
 import type { Queued } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
-import type { State, StateView } from '../state/state.js'
+import type { State } from '../state/state.js'
 import { taskContext, type TaskContext } from '../state/taskcontext.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
@@ -42,24 +43,10 @@ import { Trust } from '../trust/trust.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
-/** The limit for conflicts in a row that reading the log does not explain. */
-const MAX_CONFLICTS = 100
-const CONFLICTS_UNTIL_REJOIN = 5
 /** How often one message waits for other devices to rejoin. */
 const MAX_DELAYS = 3
-/** How long a change waits for the successor of a replaced conversation. */
-const SUCCESSOR_PATIENCE_MS = 20_000
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
-
-/** What a conversation needs from the other conversations of its device. */
-export interface Host {
-  change(convoId: string, change: Change): Promise<void>
-  reportLoss(convoId: string, loss: Loss): Promise<void>
-  /** Fetches the conversation's entry of getConvos in the background. */
-  refetch(convoId: string): void
-  stateOf(convoId: string): StateView | undefined
-}
 
 /**
  * Decides what the task of a conversation does next. A change takes three steps:
@@ -90,15 +77,14 @@ export class Worker {
   readonly #latecomers: Latecomers
   readonly #requests: Requests
   readonly #submitter: Submitter
+  readonly #refusals: Refusals
   readonly #uploads: Uploads
   readonly #copies: Copies
   #checkMembers = false
   /** Whether an event has left it to getMembers to show if the entry of getConvos has changed. */
   #checkListing = false
   #checkReplacement = false
-  #conflicts = { total: 0, unexplained: 0, seq: 0 }
   #delayed = 0
-  #movingSince?: number
   #repairAt?: number
 
   constructor(
@@ -132,6 +118,16 @@ export class Worker {
     this.#upkeep = new Upkeep(context, state, { ...parts, requests: this.#requests }, task)
     const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
     this.#departure = new Departure(context, state, { ...parts, holds, starts, log, task, joiner, trust, reportLoss })
+    this.#refusals = new Refusals(context, state, {
+      ...parts,
+      departure: this.#departure,
+      host,
+      log,
+      notices,
+      task,
+      checkMembers: () => this.checkMembers(),
+      sync: () => this.#sync(),
+    })
     this.#uploads = new Uploads(device, state.id, outbox, task)
     this.#copies = new Copies(state, notices)
     this.#submitter = new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps)
@@ -214,7 +210,7 @@ export class Worker {
         await this.invitation.accept().catch(notMember)
       } catch (error) {
         if (!change || change.lostAt || !hasCode(error, 'QuotaExceeded')) throw error
-        await this.#fail(toError(error), change)
+        await this.#refusals.fail(toError(error), change)
         return this.task.wake()
       }
       if (state.current.locked && state.current.info.replacedBy) await this.#refuseLocked(change)
@@ -252,7 +248,7 @@ export class Worker {
     await this.#holds.review()
     const { group, repair, info, outbox } = state.current
     const obstructed =
-      this.#conflicts.total > 0 || !group || repair === 'rejoin' || outbox.some(c => c.eviction === 'started')
+      this.#refusals.hasConflicts || !group || repair === 'rejoin' || outbox.some(c => c.eviction === 'started')
     if (obstructed && info.accepted && !info.replacedBy) await evict(this.context, state, this.outbox, this.roster)
     const { pending } = state.current
     // A removal can overtake the change that is being sent.
@@ -267,19 +263,19 @@ export class Worker {
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
       if (pending?.next) this.#requests.commitRefused()
-      if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#retryAfterConflict())) return
+      if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#refusals.retryAfterConflict())) return
       if (pending && this.#uploads.mayHaveExpired(error, change)) return this.task.wake()
       const refused = pending?.next && hasCode(error, 'InvalidCommit', 'NotAuthorized')
       const mayBeStale = group ? this.guard.charter() : pending?.request.method === 'commit'
       if (refused && mayBeStale && (await this.roster.mayExplainRefusal())) return this.task.wake()
-      await this.#fail(error, change)
+      await this.#refusals.fail(error, change)
     } finally {
       if (!this.context.lifetime.reason) await this.#holds.review()
       if (!this.context.lifetime.reason) await this.log.reviewMissing(this.task)
     }
     const moved = change !== this.outbox.first
     if (moved) this.#delayed = 0
-    if (moved) this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
+    if (moved) this.#refusals.resetConflicts()
     if (this.#isBehind || (!waiting && (pending || change || moved || state.current.pending))) this.task.wake()
     else await this.#notices.review()
   }
@@ -288,63 +284,6 @@ export class Worker {
   get #isBehind(): boolean {
     const { group, info, seq } = this.state.current
     return group !== undefined && info.status === 'active' && seq < this.log.lastSeq
-  }
-
-  /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
-  async #retryAfterConflict(): Promise<boolean> {
-    const { state } = this
-    this.log.doubt()
-    await this.log.catchUp()
-    const { total, unexplained, seq } = this.#conflicts
-    const { group, seq: now } = state.current
-    this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
-    if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
-    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update(repairBy('rejoin'))
-    if (total > 0) await this.#sleep(backoff(total, 5000))
-    this.task.wake()
-    return true
-  }
-
-  async #fail(error: CatbirdError, change?: Queued): Promise<void> {
-    if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
-      if (!(await this.#departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
-      if (change && (await this.#notices.deleteLate(change))) return void (await this.outbox.finish(change))
-    } else if (hasCode(error, 'GroupBroken')) {
-      await this.state.ensure(membership.broken())
-      if (change?.kind === 'remove' && !change.lostAt) {
-        await evict(this.context, this.state, this.outbox, this.roster)
-        if (this.outbox.find(change.key)?.eviction)
-          return void (await this.outbox.finish(change, this.guard.noteRemovalOnce(change.did)))
-      }
-      if (change?.lostAt || change?.kind === 'leave') return
-    } else if (hasCode(error, 'ConvoReplaced')) {
-      if (!this.state.current.info.replacedBy) this.host.refetch(this.state.id)
-      if (change?.kind === 'send' && (await movesOn(this.context, this.state, change)))
-        return this.#moveOn(change, error, () => moveOn(this.context, this.state, this.host, change))
-      if (change?.kind === 'remove' && change.lostAt)
-        return this.#moveOn(change, error, () => removeFromSuccessor(this.context, this.state, this.host, change))
-    } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
-      await this.outbox.finish(change) // Another device has created it again.
-      return this.checkMembers()
-    } else if (!change) {
-      throw error
-    }
-    if (change && this.outbox.find(change.key) && !(await this.outbox.finish(change, [], error)))
-      this.context.report(error, this.state.id)
-  }
-
-  async #moveOn(change: Queued, refusal: CatbirdError, move: () => Promise<void>): Promise<void> {
-    if (this.state.current.info.replacedBy) await this.#sync() // The successor waits for the end of this log.
-    const error = await move().then(
-      () => undefined,
-      (cause: unknown) => toError(cause),
-    )
-    // The device may not know the successor yet, or the account is still to be added to it.
-    const isOverdue = performance.now() - (this.#movingSince ??= performance.now()) > SUCCESSOR_PATIENCE_MS
-    if (error && (error.temporary || !isOverdue))
-      throw new CatbirdError('Unavailable', error.message, { cause: error, temporary: true })
-    const failure = error && !(await this.#notices.deleteLate(change)) ? refusal : undefined
-    if (!(await this.outbox.finish(change, [], failure)) && failure) this.context.report(failure, this.state.id)
   }
 
   async #submit(): Promise<void> {
@@ -492,7 +431,7 @@ export class Worker {
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? this.#rejoins.takeGrace() : 0
     if (grace > 0) {
       this.#delayed++
-      return this.#sleep(grace).then(() => true)
+      return this.context.wait(({ lifetime }) => lifetime.sleep(grace)).then(() => true)
     }
     switch (change.kind) {
       case 'send':
@@ -533,9 +472,5 @@ export class Worker {
     await this.#departure.readToEnd()
     await this.#departure.end('replaced')
     await this.outbox.finish(change)
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return this.context.wait(({ lifetime }) => lifetime.sleep(ms))
   }
 }

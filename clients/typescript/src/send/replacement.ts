@@ -12,6 +12,7 @@ import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import type { Host } from './host.js'
 import * as membership from '../state/membership.js'
 
 export const MAX_ADDED_AT_ONCE = 50
@@ -31,7 +32,7 @@ function lackedHash(snapshot: Snapshot, self: string): string | undefined {
 export async function replace(
   context: TaskContext,
   state: State,
-  device: { change(convoId: string, change: Change): Promise<void> },
+  device: Host,
   { id, successor, without = [] }: Extract<Queued, { kind: 'replace' }>,
 ): Promise<void> {
   const change = (next: Change) => context.wait(() => device.change(successor, next))
@@ -122,7 +123,7 @@ export async function moveBack(
 export async function moveOn(
   context: TaskContext,
   state: State,
-  device: { change(convoId: string, change: Change): Promise<void> },
+  device: Host,
   { data, typed: { erases = [], ...typed } = {} }: Outgoing,
 ): Promise<void> {
   const { replacedBy } = state.current.info

@@ -1,0 +1,118 @@
+import { backoff, type Task } from '../base/async.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import type { Log } from '../receive/log.js'
+import type { Notices } from '../receive/notices.js'
+import { repairBy } from '../state/epochs.js'
+import type { Outbox } from '../state/outbox.js'
+import type { Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import type { TaskContext } from '../state/taskcontext.js'
+import type { Guard } from '../trust/guard.js'
+import type { Roster } from '../trust/roster.js'
+import type { Departure } from './departure.js'
+import { evict } from './evictions.js'
+import type { Host } from './host.js'
+import { removeFromSuccessor } from './lostremoval.js'
+import { moveOn, movesOn } from './replacement.js'
+import * as membership from '../state/membership.js'
+
+/** The limit for conflicts in a row that reading the log does not explain. */
+const MAX_CONFLICTS = 100
+const CONFLICTS_UNTIL_REJOIN = 5
+/** How long a change waits for the successor of a replaced conversation. */
+const SUCCESSOR_PATIENCE_MS = 20_000
+
+interface Parts {
+  departure: Departure
+  guard: Guard
+  host: Host
+  log: Log
+  notices: Notices
+  outbox: Outbox
+  roster: Roster
+  task: Task
+  checkMembers(): void
+  sync(): Promise<void>
+}
+
+/** Decides what becomes of a refused change: it is tried again, moves to the successor, or fails. */
+export class Refusals {
+  #conflicts = { total: 0, unexplained: 0, seq: 0 }
+  #movingSince?: number
+
+  constructor(
+    private readonly context: TaskContext,
+    private readonly state: State,
+    private readonly parts: Parts,
+  ) {}
+
+  /** Whether the current change has lost a race. */
+  get hasConflicts(): boolean {
+    return this.#conflicts.total > 0
+  }
+
+  /** Starts the count for the next change. */
+  resetConflicts(): void {
+    this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
+  }
+
+  /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
+  async retryAfterConflict(): Promise<boolean> {
+    const { state } = this
+    this.parts.log.doubt()
+    await this.parts.log.catchUp()
+    const { total, unexplained, seq } = this.#conflicts
+    const { group, seq: now } = state.current
+    this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
+    if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
+    if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update(repairBy('rejoin'))
+    if (total > 0) await this.context.wait(({ lifetime }) => lifetime.sleep(backoff(total, 5000)))
+    this.parts.task.wake()
+    return true
+  }
+
+  /** Ends the change with the error, unless there is another way to make it. */
+  async fail(error: CatbirdError, change?: Queued): Promise<void> {
+    const { departure, guard, host, notices, outbox, roster } = this.parts
+    if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
+      if (!(await departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
+      if (change && (await notices.deleteLate(change))) return void (await outbox.finish(change))
+    } else if (hasCode(error, 'GroupBroken')) {
+      await this.state.ensure(membership.broken())
+      if (change?.kind === 'remove' && !change.lostAt) {
+        await evict(this.context, this.state, outbox, roster)
+        if (outbox.find(change.key)?.eviction)
+          return void (await outbox.finish(change, guard.noteRemovalOnce(change.did)))
+      }
+      if (change?.lostAt || change?.kind === 'leave') return
+    } else if (hasCode(error, 'ConvoReplaced')) {
+      if (!this.state.current.info.replacedBy) host.refetch(this.state.id)
+      if (change?.kind === 'send' && (await movesOn(this.context, this.state, change)))
+        return this.#moveOn(change, error, () => moveOn(this.context, this.state, host, change))
+      if (change?.kind === 'remove' && change.lostAt)
+        return this.#moveOn(change, error, () => removeFromSuccessor(this.context, this.state, host, change))
+    } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
+      await outbox.finish(change) // Another device has created it again.
+      return this.parts.checkMembers()
+    } else if (!change) {
+      throw error
+    }
+    if (change && outbox.find(change.key) && !(await outbox.finish(change, [], error)))
+      this.context.report(error, this.state.id)
+  }
+
+  async #moveOn(change: Queued, refusal: CatbirdError, move: () => Promise<void>): Promise<void> {
+    const { notices, outbox } = this.parts
+    if (this.state.current.info.replacedBy) await this.parts.sync() // The successor waits for the end of this log.
+    const error = await move().then(
+      () => undefined,
+      (cause: unknown) => toError(cause),
+    )
+    // The device may not know the successor yet, or the account is still to be added to it.
+    const isOverdue = performance.now() - (this.#movingSince ??= performance.now()) > SUCCESSOR_PATIENCE_MS
+    if (error && (error.temporary || !isOverdue))
+      throw new CatbirdError('Unavailable', error.message, { cause: error, temporary: true })
+    const failure = error && !(await notices.deleteLate(change)) ? refusal : undefined
+    if (!(await outbox.finish(change, [], failure)) && failure) this.context.report(failure, this.state.id)
+  }
+}
