@@ -108,7 +108,7 @@ export class Pace {
       this.lifetime.throwIfEnded()
       return await send()
     } finally {
-      // Every change waits for the requests with which the device connects.
+      // Any change may be waiting for a request without a conversation, such as those with which the device connects.
       if (priority === 'user' && convoId === undefined) this.#awaited.forEach(extendPause)
       this.#noteProgress(convoId)
       turn.end()

@@ -1,4 +1,4 @@
-// The changes of what a device has yet to send, other than queuing and finishing a call, which the Outbox does.
+// Patches for what a device has yet to send. The Outbox adds the user's changes, and removes finished ones.
 import type { Loss } from '../mls/header.js'
 import { patchQueue, type Patch } from './patch.js'
 import type { Mark, Noticed, Pending, Queued, Snapshot } from './snapshot.js'
