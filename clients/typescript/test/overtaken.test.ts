@@ -108,21 +108,28 @@ test('a lost removal is repeated if another device of the account has replaced t
   await until(admin, 'change', () => !next.info.members.includes(bob.did))
 })
 
-test('a lost removal is repeated in a successor that has taken two additions', long, async t => {
-  const others = []
-  for (let i = 0; i < 50; i++) {
-    const other = await open(t)
-    await other.close()
-    others.push(other.did)
-  }
-  const { alice, carol, backup, id } = await removedAfterBackup(t, 'off', others)
-  await cluster.restore(backup)
-  const admin = await open(t, alice.options)
-  const next = await admin.conversation(id).replace()
-  assert.equal(next.info.members.length, 53)
-  await open(t, carol.options)
-  await until(admin, 'change', () => next.info.members.length === 2)
-})
+for (const leavers of [0, 51]) {
+  test(
+    `a lost removal is repeated after a move in two additions, if ${String(leavers)} have left the predecessor`,
+    long,
+    async t => {
+      const others = []
+      for (let i = 0; i < 50; i++) {
+        const other = await open(t)
+        await other.close()
+        others.push(other.did)
+      }
+      const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'off', others)
+      await cluster.restore(backup)
+      const admin = await open(t, alice.options)
+      const next = await admin.conversation(id).replace()
+      assert.equal(next.info.members.length, 53)
+      for (const did of [bob.did, ...others].slice(0, leavers)) await cluster.call(did, 'leaveConvo', { convoId: id })
+      await open(t, carol.options)
+      await until(admin, 'change', () => next.info.members.length === 2)
+    },
+  )
+}
 
 test('a lost removal that the successor forbids leaves the member unconfirmed', async t => {
   const { alice, bob, carol, backup, id } = await removedAfterBackup(t, 'preferred')
@@ -137,7 +144,7 @@ test('a lost removal that the successor forbids leaves the member unconfirmed', 
 })
 
 for (const approves of [false, true]) {
-  test(`a lost removal ${approves ? 'with' : 'without'} an approval decides whom a waiting replace() moves`, async t => {
+  test(`after a lost removal, a waiting replace() ${approves ? 'moves an approved' : 'leaves out an unconfirmed'} member`, async t => {
     const { alice, bob, backup, id } = await removedAfterBackup(t, 'preferred')
     const stopped = new Deferred()
     let mayLink = false

@@ -215,6 +215,8 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
     redo.unshift(...changes)
   }
   const profileHash = profileHashIn(before, self)
+  const removals = redo.filter(change => change.kind === 'remove')
+  for (const removal of removals) removal.groupSize = new Set([self, ...members]).size + removals.length
   return { journal: kept, redo: redo.map(change => (change.kind === 'create' ? { ...change, profileHash } : change)) }
 }
 

@@ -2,16 +2,11 @@
 import type { Member } from '../api/api.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { randomId } from '../base/bytes.js'
-import type { Change } from '../model/types.js'
 import type { Queued } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import type { Host } from './host.js'
 import { MAX_ADDED_AT_ONCE, successorsOf } from './replacement.js'
-
-interface Device {
-  change(convoId: string, change: Change): Promise<void>
-  stateOf(convoId: string): StateView | undefined
-}
 
 /** Returns when the last of `count` members was moved to a successor, or undefined if some may still follow. */
 function movedUntil(members: Member[], count: number): string | undefined {
@@ -23,27 +18,27 @@ function movedUntil(members: Member[], count: number): string | undefined {
 export async function removeFromSuccessor(
   context: TaskContext,
   state: StateView,
-  device: Device,
-  { did, lostAt }: Extract<Queued, { kind: 'remove' }>,
+  host: Host,
+  { did, lostAt, groupSize = 0 }: Extract<Queued, { kind: 'remove' }>,
 ): Promise<void> {
   let count: number | undefined
-  for (const { id, current } of [state, ...successorsOf(state, convoId => device.stateOf(convoId))]) {
+  for (const { id, current } of [state, ...successorsOf(state, convoId => host.stateOf(convoId))]) {
     const { members } = await context.api.call('getMembers', { convoId: id })
     const until = count === undefined ? lostAt : movedUntil(members, count)
     const joinedAt = members.find(member => member.did === did)?.joinedAt
     if (joinedAt && until && joinedAt > until) return
-    count = members.length
+    count = Math.max(members.length, groupSize) // Moved members may have left the predecessor since.
     if (id === state.id || current.info.replacedBy) continue
-    if (joinedAt) return remove(context, device, id, did)
+    if (joinedAt) return remove(context, host, id, did)
     if (until) return
     break
   }
   throw new CatbirdError('ConvoNotFound', 'the successor or its members are not known yet')
 }
 
-async function remove(context: TaskContext, device: Device, convoId: string, did: string): Promise<void> {
+async function remove(context: TaskContext, host: Host, convoId: string, did: string): Promise<void> {
   try {
-    await context.wait(() => device.change(convoId, { kind: 'remove', id: randomId(), did }))
+    await context.wait(() => host.change(convoId, { kind: 'remove', id: randomId(), did }))
   } catch (error) {
     if (!hasCode(error, 'NotAuthorized')) throw error
     context.report(toError(error), convoId)

@@ -24,6 +24,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   key: string
   /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
   lostAt?: string
+  /** For a lost removal, how many members the device knew, including those whom it had removed. */
+  groupSize?: number
   /** Set if entries since this time have expired unread. A copy of the store may have sent the message among them. */
   mayRepeatSince?: number
   /** For a removal, whether the server was asked to end the membership without a commit. */

@@ -1,6 +1,7 @@
 import type { Member } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { ignore, toError } from '../base/errors.js'
+import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 import type { State } from '../state/state.js'
@@ -11,8 +12,9 @@ import type { TaskContext } from '../state/taskcontext.js'
  * An eviction has no entry in the log, so only the list shows that a restore has lost it.
  */
 export async function evictAgain(context: TaskContext, state: State, members: Member[]): Promise<boolean> {
+  const { evicted = [] } = state.current
   let hasEvicted = false
-  for (const [did, joinedAt] of state.current.evicted ?? []) {
+  for (const [did, joinedAt] of evicted) {
     const member = members.find(listed => listed.did === did)
     if (!member) continue
     if (member.joinedAt > joinedAt) {
@@ -27,7 +29,8 @@ export async function evictAgain(context: TaskContext, state: State, members: Me
       if (error.temporary) throw error
       if (error.code === 'NotAccepted') continue // The restore has also lost this account's consent.
       const isReplaced = error.code === 'ConvoReplaced' // The outbox moves a lost removal to the successor.
-      const removal = { kind: 'remove', id: randomId(), key: randomId(), did, lostAt: joinedAt } as const
+      const groupSize = listedIn(state.current).length + evicted.length
+      const removal = { kind: 'remove', id: randomId(), key: randomId(), did, lostAt: joinedAt, groupSize } as const
       await state.update(
         membership.evicted(state.current, did, undefined),
         isReplaced && queue.repeat(state.current, [removal], 'first'),
