@@ -76,13 +76,18 @@ export class Refusals {
     const { departure, guard, host, notices, outbox, roster } = this.parts
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
       if (!(await departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
-      if (change && (await notices.deleteLate(change))) return void (await outbox.finish(change))
+      if (change && (await notices.deleteLate(change))) {
+        await outbox.finish(change)
+        return
+      }
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.ensure(membership.broken())
       if (change?.kind === 'remove' && !change.lostAt) {
         await evict(this.context, this.state, outbox, roster)
-        if (outbox.find(change.key)?.eviction)
-          return void (await outbox.finish(change, guard.noteRemovalOnce(change.did)))
+        if (outbox.find(change.key)?.eviction) {
+          await outbox.finish(change, guard.noteRemovalOnce(change.did))
+          return
+        }
       }
       if (change?.lostAt || change?.kind === 'leave') return
     } else if (hasCode(error, 'ConvoReplaced')) {
@@ -93,7 +98,8 @@ export class Refusals {
         return this.#moveOn(change, error, () => removeFromSuccessor(this.context, this.state, host, change))
     } else if (hasCode(error, 'ConvoAlreadyExists') && change?.lostAt) {
       await outbox.finish(change) // Another device has created it again.
-      return this.parts.checkMembers()
+      this.parts.checkMembers()
+      return
     } else if (!change) {
       throw error
     }
