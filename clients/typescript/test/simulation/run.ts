@@ -162,7 +162,7 @@ async function expel(world: World, hostile: Hostile): Promise<void> {
   })
 }
 
-async function removeFrom(world: World, id: string, { accounts }: Hostile): Promise<void> {
+async function removeFrom(world: World, id: string, { accounts, accomplice }: Hostile): Promise<void> {
   const members = []
   for (const device of world.remaining) if (await world.isMember(device.account, id)) members.push(device)
   const admin = members.find(device => device.chat(id)?.info.admins.includes(device.account.did))
@@ -173,7 +173,9 @@ async function removeFrom(world: World, id: string, { accounts }: Hostile): Prom
   for (const account of admin ? accounts : []) {
     if (!(await world.isMember(account, id))) continue
     const isRefusal = refusals(world, device, chat)
-    const mayFail = (code: string) => code !== 'GroupBroken' && isRefusal(code)
+    // A user who is asked about the accomplice may remove it first.
+    const mayFail = (code: string) =>
+      (code === 'TargetNotMember' && account === accomplice) || (code !== 'GroupBroken' && isRefusal(code))
     void world.call(device, `removes ${account.name} from ${id}`, mayFail, () => chat.remove(account.did))
     await until(world, () => unfinished(world))
   }
