@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { Catbird, type Identity, type Signer } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { fromBase64, toBase64, toUtf8 } from '../src/base/bytes.js'
@@ -161,6 +161,43 @@ test('an invitee whose PDS is down holds up messages only for seconds', { skip: 
   await (await open(t, bob.options)).conversation(id).send('through')
   await assertTexts(aliceChat, 'through')
   assert(aliceChat.info.members.includes(mallory.did))
+})
+
+/** Bob learns of the invitee Carol, whose key he cannot look up while `isDown` says so. */
+async function withUnverifiedInvitee(t: TestContext, isDown: (asksForOwnKey: boolean) => boolean) {
+  const [{ bob, aliceChat, id }, carol] = await Promise.all([pair(t), open(t)])
+  await bob.close()
+  await aliceChat.add(carol.did)
+  const real = bob.options.identity
+  const verify: Identity['verify'] = (key, store) =>
+    isDown(key.did === bob.did) && key.did === carol.did
+      ? Promise.reject(new TypeError('down'))
+      : real.verify(key, store)
+  const back = await open(t, { ...bob.options, identity: { ...real, verify } })
+  const chat = back.conversation(id)
+  await chat.updateKeys()
+  return { carol, chat }
+}
+
+test('a device stays in the group if its PDS has come back since the last lookup', { skip: !LONG }, async t => {
+  let isSending = false
+  let isBack = false
+  // A sender looks up its own key just before it gives up on another.
+  const { carol, chat } = await withUnverifiedInvitee(t, own => !(isBack ||= own && isSending))
+  isSending = true
+  await chat.send('hello')
+  assert.equal(chat.info.unreachable, undefined)
+  await assertTexts(await joined(carol, chat.id), 'hello')
+})
+
+test('an invitee who has just accepted is awaited as long as any member', { skip: !LONG }, async t => {
+  let backAt = Infinity
+  const { carol, chat } = await withUnverifiedInvitee(t, () => performance.now() < backAt)
+  await cluster.call(carol.did, 'acceptConvo', { convoId: chat.id })
+  backAt = performance.now() + 6000
+  await chat.send('hello')
+  assert(performance.now() >= backAt, 'the message has not waited')
+  await assertTexts(await joined(carol, chat.id), 'hello')
 })
 
 test('an invitation from a device that turns out to be stolen takes nobody', { skip: !LONG }, async t => {

@@ -103,6 +103,14 @@ export class Lookups {
     return Math.min(Math.max(0, retryAt - performance.now()), MAX_RETRY_MS)
   }
 
+  /** Lets a failed lookup be repeated at once, and reports whether there was one. */
+  endBackoff(device: DeviceKey): boolean {
+    const lookup = this.#lookups.get(fingerprint(device))
+    if (!lookup || lookup.retryAt === Infinity) return false
+    lookup.retryAt = 0
+    return true
+  }
+
   /** Reports whether the key's lookup is running or has failed. */
   isOpen(device: DeviceKey): boolean {
     return this.#lookups.has(fingerprint(device))

@@ -211,7 +211,7 @@ export class Roster {
     const stalling = group.extension && doubts?.unknown.length !== 0 ? await this.#stalling(group) : []
     if (stalling.length > 0) return stalling
     if (!doubts) return undefined
-    if (doubts.unknown.length > 0) return this.#giveUpOn(doubts.unknown)
+    if (doubts.unknown.length > 0) return this.#giveUpOn(group, doubts.unknown)
     this.#stalls.end()
     this.#blockedHereSince = undefined
     if (this.state.current.blockedSince !== undefined)
@@ -222,9 +222,13 @@ export class Roster {
   /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */
   async #stalling({ peers }: Group): Promise<Leaf[]> {
     const open = peers.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
-    const overdue = this.#stalls.note(open, did => this.#members.find(m => m.did === did)?.accepted === false)
+    const overdue = (members: Member[]) =>
+      this.#stalls.note(open, did => members.find(m => m.did === did)?.accepted === false)
     this.task.wakeWithin(STALL_CHECK_MS)
-    return overdue.length > 0 && (await this.#canLookUp()) ? overdue : []
+    if (overdue(this.#members).length === 0 || !(await this.#canLookUp())) return []
+    this.invalidate() // No event says that an invitee has accepted.
+    const { members } = await this.context.wait(() => this.trust.members.current())
+    return this.trust.stillUnknown(peers, overdue(members))
   }
 
   /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
@@ -237,7 +241,7 @@ export class Roster {
     )
   }
 
-  async #giveUpOn(unknown: Leaf[]): Promise<Leaf[] | undefined> {
+  async #giveUpOn({ peers }: Group, unknown: Leaf[]): Promise<Leaf[] | undefined> {
     const { context, state } = this
     // A removal must not wait behind a message that waits for the same account.
     const doomed = unknown.filter(leaf => state.current.outbox.some(c => c.kind === 'remove' && c.did === leaf.did))
@@ -248,7 +252,8 @@ export class Roster {
     const overdue =
       Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
       performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
-    if (overdue && (await this.#canLookUp())) return unknown
+    const failing = overdue && (await this.#canLookUp()) ? await this.trust.stillUnknown(peers, unknown) : []
+    if (failing.length > 0) return failing
     this.task.wakeWithin(
       unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),
     )

@@ -122,6 +122,15 @@ export class Trust implements KeyHolder {
     return mailbox.wait(within<Doubts | undefined>(patience, round.result, () => undefined))
   }
 
+  /** Returns those of `leaves` that still cannot be looked up. Their last failure may be a minute old. */
+  async stillUnknown(peers: Leaf[], leaves: Leaf[]): Promise<Leaf[]> {
+    const { lookups } = this.context
+    const failed = leaves.filter(leaf => lookups.endBackoff(leaf))
+    if (failed.length > 0) this.#start(peers)
+    await this.checkPeers(peers)
+    return leaves.filter(leaf => !this.has(leaf) && lookups.isOpen(leaf))
+  }
+
   /** Forgets all keys, because the device has left the group. The caller stores the patch. */
   clear(): Patch {
     this.#accepted = new Set()
