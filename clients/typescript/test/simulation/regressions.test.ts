@@ -26,6 +26,7 @@ import { showsMessages } from '../support/timeline.js'
 import { Clock } from './clock.js'
 import { attacks, Target } from './hostile.js'
 import { Random } from './random.js'
+import { recordsWith } from './records.js'
 import { Browser } from './tabs.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
@@ -68,6 +69,31 @@ test('a restored store sends its queued messages again after they have expired, 
   await cluster.expire(id, 100)
   await (await open(t, { ...alice.options, store: copy })).conversation(id).send('end')
   await assertTexts(bobChat, 'pending', 'queued', 'end')
+})
+
+test('the restored store of a removed account keeps a queued message only as a failed entry', async t => {
+  const store = copyableStore()
+  let copy = store
+  const [alice, bob, carol] = await Promise.all([open(t), open(t, { store }), open(t)])
+  const chat = await alice.create({ members: [bob.did, carol.did] })
+  const bobChat = await joined(bob, chat.id)
+  await bobChat.post(
+    { text: 'door code', expiresIn: 60 },
+    {
+      onStored: () => {
+        copy = store.copy()
+      },
+    },
+  )
+  await bob.close()
+  await cluster.expire(chat.id, 100)
+  await chat.remove(bob.did)
+  const back = await open(t, { ...bob.options, store: copy })
+  await until(back, 'error', () => back.errors.includes('NotMember'))
+  await back.close()
+  const [only = '', ...others] = recordsWith(copy.values, 'door code')
+  assert.match(only, /\/f\./)
+  assert.deepEqual(others, [])
 })
 
 test('replace() succeeds although a restore loses the successor halfway', async t => {

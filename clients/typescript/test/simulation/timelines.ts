@@ -4,6 +4,7 @@ import { hasReceived } from './archives.js'
 import { codeOf, type Device } from './device.js'
 import type { Sent } from './ledger.js'
 import type { Amendment } from './posts.js'
+import { recordsWith } from './records.js'
 import type { World } from './world.js'
 
 type Shown = { device: Device; chat: Conversation; entry: MessageEntry }
@@ -112,9 +113,9 @@ function* checkStores(world: World, sent: Sent, shown: Shown[]): Generator<strin
     // A store that was rolled back may not know that the message was sent. If it fails now, the user decides.
     const mayHaveFailed =
       name === sent.device && world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name)
-    for (const [key, value] of values) {
+    for (const key of recordsWith(values, sent.text)) {
       if (mayHaveFailed && key.includes('/f.')) continue
-      if (Buffer.from(value).includes(sent.text)) yield `${name} still has ${sent.text} in the record ${key}`
+      yield `${name} still has ${sent.text} in the record ${key}`
     }
   }
 }
