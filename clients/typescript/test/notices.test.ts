@@ -22,6 +22,7 @@ import {
   reaches,
   shiftClock,
   texts,
+  unreachable,
   until,
   type Client,
 } from './support/clients.js'
@@ -71,6 +72,34 @@ test('a deletion outlasts the erasure of its author, who does not wait for it, o
   await showsMessages(chat, '(deleted)', 'kept')
   await erase(phone)
   await expectDeleted((await returns()).conversation(id))
+})
+
+test("a deletion that waits for its signer's PDS takes effect although a message has also waited for it", async t => {
+  const { alice, bob, id, target, returns, expectDeleted } = await withCarolAway(t, 'bob', 'off')
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', protection: 'off' })
+  const chat = await joined(phone, id)
+  const code = newRecoveryCode()
+  await importHistory(phone, await new Response(exportHistory(alice, code)).blob(), code)
+  await chat.delete(target)
+  await Promise.all([alice.close(), phone.close(), bob.close()])
+  await cluster.expire(id, ALL)
+
+  unreachable.add(alice.did)
+  const asked = new Deferred()
+  let reviews = 0
+  const carol = await returns({
+    async fetch(url, init) {
+      const response = await fetch(url, init)
+      if (methodOf(url) === 'getNotices' && response.url.includes('kind=deletion') && ++reviews === 3) asked.resolve()
+      return response
+    },
+  })
+  await asked.promise // By now, the next review is due later than the next lookup.
+  const sent = carol.conversation(id).setTimer(3600)
+  await next(carol, 'error')
+  unreachable.delete(alice.did)
+  await sent
+  await expectDeleted(carol.conversation(id))
 })
 
 for (const protection of ['preferred', 'off'] as const) {

@@ -113,7 +113,10 @@ export class Task {
     if (!this.#stopped) this.#retry = setTimeout(() => this.wake(), ms)
   }
 
-  /** Runs the work after at most `ms` milliseconds. Other runs do not cancel that, but an earlier alarm replaces it. */
+  /**
+   * Runs the work after at most `ms` milliseconds. Other runs do not cancel that, but an earlier alarm replaces it. So
+   * work that finds itself too early must call this again.
+   */
   wakeWithin(ms: number): void {
     const at = performance.now() + ms
     if (this.#stopped || (this.#alarm && this.#alarm.at <= at)) return

@@ -128,7 +128,11 @@ export class Notices {
     await this.#settleTimer()
     const held = state.current.holds.length
     const last = this.#postponed
-    if (!missed || (last?.missed === missed && last.held === held && performance.now() < last.until)) return
+    if (!missed) return
+    if (last?.missed === missed && last.held === held && performance.now() < last.until) {
+      this.task.wakeWithin(last.until - performance.now())
+      return
+    }
     if (this.#mayRead) await this.#fetchTimers()
     await this.#settleTimer()
     const isDecided = !mayHaveHistory(state.current) || (await this.#applyDeletions(missed))
@@ -137,7 +141,7 @@ export class Notices {
     const failures = (last?.failures ?? 0) + 1
     const wait = isDecided ? MAX_RETRY_MS : backoff(failures + 3, MAX_RETRY_MS)
     this.#postponed = { missed, held, failures, until: performance.now() + wait }
-    this.task.wakeWithin(wait + 1)
+    this.task.wakeWithin(wait)
   }
 
   /** Makes a former member read the notices from time to time, because the server announces nothing to it. */
