@@ -29,7 +29,7 @@ export async function evictAgain(context: TaskContext, state: State, members: Me
       if (error.temporary) throw error
       if (error.code === 'NotAccepted') continue // The restore has also lost this account's consent.
       const isReplaced = error.code === 'ConvoReplaced' // The outbox moves a lost removal to the successor.
-      const groupSize = listedIn(state.current).length + evicted.length
+      const groupSize = new Set([...listedIn(state.current), ...evicted.map(([other]) => other)]).size
       const removal = { kind: 'remove', id: randomId(), key: randomId(), did, lostAt: joinedAt, groupSize } as const
       await state.update(
         membership.evicted(state.current, did, undefined),
