@@ -7,6 +7,7 @@ import { Guest } from './guest.js'
 import type { Sent } from './ledger.js'
 import { amend, type Amendment } from './posts.js'
 import type { Random } from './random.js'
+import { recordsWith } from './records.js'
 import { waitFor, WAIT_MS, type Steps } from './steps.js'
 import { isLasting, isMemberSince } from './timelines.js'
 import type { World } from './world.js'
@@ -235,8 +236,11 @@ function hasMissedRole(world: World, device: Device, { by, target }: Amendment):
 async function undeleted(world: World): Promise<string[]> {
   const problems: string[] = []
   const check = async ({ convo, text }: { convo: string; text: string }, devices = world.remaining) => {
-    for (const device of devices.filter(other => other.hasText(text)))
-      if (await world.isMember(device.account, convo)) problems.push(`${device.name} has the deleted ${text}`)
+    for (const device of devices.filter(other => other.hasText(text))) {
+      const records = recordsWith(device.values, text)
+      if (await world.isMember(device.account, convo))
+        problems.push(`${device.name} has the deleted ${text} in ${records.join(', ')}`)
+    }
   }
   for (const amendment of world.amendments) {
     const { kind, resolved, by, target } = amendment
