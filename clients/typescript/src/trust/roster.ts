@@ -228,7 +228,7 @@ export class Roster {
     if (overdue(this.#members).length === 0 || !(await this.#canLookUp())) return []
     this.invalidate() // No event says that an invitee has accepted.
     const { members } = await this.context.wait(() => this.trust.members.current())
-    return this.trust.stillUnknown(peers, overdue(members))
+    return this.trust.lookUpAgain(peers, overdue(members))
   }
 
   /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
@@ -252,7 +252,7 @@ export class Roster {
     const overdue =
       Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
       performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
-    const failing = overdue && (await this.#canLookUp()) ? await this.trust.stillUnknown(peers, unknown) : []
+    const failing = overdue && (await this.#canLookUp()) ? await this.trust.lookUpAgain(peers, unknown) : []
     if (failing.length > 0) return failing
     this.task.wakeWithin(
       unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),

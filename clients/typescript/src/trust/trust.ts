@@ -122,8 +122,8 @@ export class Trust implements KeyHolder {
     return mailbox.wait(within<Doubts | undefined>(patience, round.result, () => undefined))
   }
 
-  /** Returns those of `leaves` that still cannot be looked up. Their last failure may be a minute old. */
-  async stillUnknown(peers: Leaf[], leaves: Leaf[]): Promise<Leaf[]> {
+  /** Looks up `leaves` at once, because their last failure may be a minute old. Returns those that are still unknown. */
+  async lookUpAgain(peers: Leaf[], leaves: Leaf[]): Promise<Leaf[]> {
     const { lookups } = this.context
     const failed = leaves.filter(leaf => lookups.endBackoff(leaf))
     if (failed.length > 0) this.#start(peers)
