@@ -75,6 +75,28 @@ test('a deletion that cannot be sent outlasts its device', { concurrency: true }
   ])
 })
 
+test('a deletion outlasts a restart and the removal of its author, and leaves only the ciphertext', async t => {
+  const [network, store] = [new Network(), copyableStore()]
+  const [alice, bob] = await Promise.all([open(t, { store }), open(t, { fetch: network.fetch })])
+  const chat = await alice.create({ members: [bob.did] })
+  const bobChat = await joined(bob, chat.id)
+  const target = await bobChat.post('regretted')
+  await showsMessages(chat, 'regretted')
+  const { seq } = (await chat.entry(target))!
+  network.cut()
+  const interrupted = assert.rejects(bobChat.delete(target), { code: 'Closed' })
+  await showsMessages(bobChat, '(deleted)')
+  await Promise.all([bob.close(), interrupted])
+  await chat.remove(bob.did)
+
+  await open(t, { ...bob.options, fetch })
+  await showsMessages(chat, '(deleted)')
+  await chat.delete(target)
+  assert.deepEqual(recordsWith(store, 'regretted'), [])
+  const log = await cluster.call<{ messages: { seq: number }[] }>(alice.did, 'getMessages', { convoId: chat.id })
+  assert(log.messages.some(message => message.seq === seq))
+})
+
 test('a device that was away for a whole membership keeps no edit of an earlier message', async t => {
   const store = copyableStore()
   const [alice, bob] = await Promise.all([open(t), open(t)])
