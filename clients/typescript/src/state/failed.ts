@@ -4,7 +4,7 @@ import { composeMessage } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, decodeContent, roomUri } from '../content/mimi.js'
 import { patchQueue, type Patch } from './patch.js'
-import { Renamer } from './renames.js'
+import { idsOfCopies, Renamer } from './renames.js'
 import type { Outgoing, Snapshot } from './snapshot.js'
 
 const MAX_FAILED = 100
@@ -15,6 +15,16 @@ interface Failure {
   /** Whether a caller gets the error. It still has the text. */
   isAwaited: boolean
 }
+
+/** Reports whether others may have a failed message, and so may delete it. */
+export const mayHaveArrived = ({ error, mayRepeatSince }: Outgoing) =>
+  error?.code === 'OutcomeUnknown' || mayRepeatSince !== undefined
+
+/** Returns the ids of the messages whose deletion also ends a failed entry: its own, and the one that it edits. */
+export const subjectsOf = (change: Outgoing, self: string, convoId: string): string[] => [
+  ...(mayHaveArrived(change) ? idsOfCopies(change, self, convoId) : []),
+  ...(change.editOf === undefined ? [] : [change.editOf]),
+]
 
 /** The change must have left the outbox of `before`. */
 export function noteFailure(before: Snapshot, self: string, { change, error, isAwaited }: Failure): Patch {

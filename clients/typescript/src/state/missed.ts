@@ -3,6 +3,7 @@ import { toBase64 } from '../base/bytes.js'
 import { minus, union } from '../protection/extension.js'
 import { adminsIn, standingOf } from '../protection/grants.js'
 import type { Stamped } from '../protection/notice.js'
+import { mayHaveArrived } from './failed.js'
 import { listedIn } from './info.js'
 import { patchNoted, type Fields, type Patch } from './patch.js'
 import type { Item, Snapshot } from './snapshot.js'
@@ -81,8 +82,8 @@ export const reviewed = (): Patch => patchNoted({ missed: undefined })
 /** Records the `timerAt` of getConvos up to which the device has read the timers. */
 export const timersRead = (timersAt?: string): Patch => patchNoted({ timersAt })
 
-export const mayHaveHistory = ({ info, hasImports }: Snapshot) =>
-  info.messageCount > 0 || info.replaces !== undefined || hasImports === true
+export const mayHaveHistory = ({ info, hasImports, failed }: Snapshot) =>
+  info.messageCount > 0 || info.replaces !== undefined || hasImports === true || failed.some(mayHaveArrived)
 
 /**
  * Returns `missed` after an update. The device may have missed something in a gap, before it joined, and in a successor

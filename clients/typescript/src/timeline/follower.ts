@@ -1,11 +1,12 @@
 import type { WorkerContext } from '../account/context.js'
 import { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
+import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { StateView } from '../state/state.js'
 import { BATCH, History } from './history.js'
 import { countToSendAgain, ownNamed } from './lacked.js'
-import { findDeletable, locate } from './indexer.js'
+import { findDeletable, isOwnErased, locate } from './indexer.js'
 import { Cache } from './rows.js'
 import { lastMessageOf } from './view.js'
 
@@ -170,17 +171,17 @@ export class Follower {
     this.context.lifetime.throwIfEnded()
     const done = await history.step()
     if (done) this.#noteOverdue(history)
-    if (done) await this.#discardEditsOfErased(history)
+    if (done) await this.#discardErased(history)
     await this.#settle(history, done)
     return done
   }
 
-  /** The text of a refused edit must not outlast its message. */
-  async #discardEditsOfErased(history: History): Promise<void> {
+  /** The text of a failed entry must not outlast its message. */
+  async #discardErased(history: History): Promise<void> {
     for (const owner of history.chain()) {
       for (const change of owner.state.current.failed) {
-        const found = change.editOf === undefined ? undefined : await locate(owner, change.editOf)
-        if (found?.row.kind === 'message' && found.row.erased) await this.outboxOf(owner.id).discard(change)
+        for (const id of subjectsOf(change, owner.did, owner.id))
+          if (await isOwnErased(history, owner, id)) await this.outboxOf(owner.id).discard(change)
       }
     }
   }

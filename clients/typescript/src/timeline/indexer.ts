@@ -14,6 +14,7 @@ import {
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sharedIdOf, type Meaning } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
+import { subjectsOf } from '../state/failed.js'
 import { adminsFor } from '../state/missed.js'
 import type { Item } from '../state/snapshot.js'
 import { holdFiles } from './files.js'
@@ -158,6 +159,9 @@ function addTimer(history: History, fact: Fact): void {
 
 export async function findDeletable(history: History, ids: string[]): Promise<(Deletable | undefined)[]> {
   for (const { rows } of history.chain()) await rows.prefetch(ids)
+  const failed = history
+    .chain()
+    .flatMap(({ state, did, id }) => state.current.failed.flatMap(c => subjectsOf(c, did, id)))
   const all: (Deletable | undefined)[] = []
   for (const id of ids) {
     const { owner, row } = (await locate(history, id)) ?? {}
@@ -170,6 +174,8 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
       const position = owner === history && !imported ? row.source.position : undefined
       const earlierAdmins = owner && owner !== history ? adminsOf(owner, row) : []
       all.push({ sender: row.sender, typed, imported, position, earlierAdmins })
+    } else if (!row && failed.includes(id)) {
+      all.push({ sender: history.did, typed: true, imported: false })
     } else {
       all.push(row ? undefined : await findEdited(history, id))
     }
@@ -222,6 +228,15 @@ export async function locate(history: History, id: string): Promise<(Found & { o
     if (found && found.row.kind !== 'awaited') return { ...found, owner }
   }
   return undefined
+}
+
+/** Reports whether the account's message in `owner` is erased, or would be if the device had it. */
+export async function isOwnErased(history: History, owner: History, id: string): Promise<boolean> {
+  const found = (await locate(owner, id)) ?? (await history.rows.find(id))
+  if (found?.row.kind !== 'awaited') return found?.row.kind === 'message' && found.row.erased !== undefined
+  return found.row.references.some(
+    reference => reference.kind === 'deletion' && mayDelete(carry(reference, history, owner, found), history.did),
+  )
 }
 
 async function refer(history: History, target: string, reference: Reference, fact: Fact): Promise<void> {
