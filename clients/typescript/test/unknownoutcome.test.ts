@@ -50,3 +50,24 @@ for (const by of ['author', 'admin'] as const) {
     assert.deepEqual(recordsWith(store, 'regretted'), [])
   })
 }
+
+test('delete() reaches the others when a restored store has only a failed entry of a sent message', async t => {
+  let store = copyableStore()
+  const [alice, bob] = await Promise.all([open(t), open(t, { store })])
+  const chat = await alice.create({ members: [bob.did] })
+  const onStored = () => {
+    store = store.copy()
+  }
+  const target = await (await joined(bob, chat.id)).post('regretted', { onStored })
+  await bob.close()
+  await showsMessages(chat, 'regretted')
+  await cluster.expire(chat.id, 100)
+  await chat.remove(bob.did)
+
+  const back = await open(t, { ...bob.options, store })
+  await until(back, 'error', () => back.errors.includes('NotMember'))
+  await back.conversation(chat.id).delete(target)
+  await showsMessages(chat, '(deleted)')
+  await showsMessages(back.conversation(chat.id))
+  assert.deepEqual(recordsWith(store, 'regretted'), [])
+})

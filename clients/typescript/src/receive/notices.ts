@@ -76,10 +76,12 @@ export class Notices {
   /** Carries out the deletion of an own message by its notice alone, when no message can be sent. Reports whether it did. */
   async deleteLate(change: Queued): Promise<boolean> {
     const { context, state } = this
-    const target = change.kind === 'send' ? change.typed?.deletes : undefined
+    const { deletes: target, erases = [], erasesElsewhere = [] } = (change.kind === 'send' && change.typed) || {}
     if (target === undefined) return false
     const origin = await context.wait(async () => state.watcher?.originOf(target))
-    if (origin?.sender !== context.signer.did) return false
+    // A message that the device has never seen in the log is from its outbox.
+    const isOwn = origin ? origin.sender === context.signer.did : erases.length + erasesElsewhere.length === 0
+    if (!isOwn) return false
     const stamped = await putDeletion(context, state, target).catch(ignore(...NO_ACCESS))
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()

@@ -6,6 +6,7 @@ import { compose, composeTimer, type Composed } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import type { NewDevice } from '../model/types.js'
+import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
 import { currentName, hasUnsentFiles } from '../state/renames.js'
 import type { Item } from '../state/snapshot.js'
@@ -260,8 +261,7 @@ export class Timelines {
       if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
       if (revised) return { message, tickets: [revised], isDeletion }
     }
-    const mayHaveArrived = action.kind === 'delete' && change?.error?.code === 'OutcomeUnknown'
-    if (change?.error && !mayHaveArrived) {
+    if (change?.error && !(action.kind === 'delete' && mayHaveArrived(change))) {
       if (action.kind === 'retry' && owner !== history) {
         // The new message is stored before the old one goes.
         const copy = await carryOver(history, view, message)
