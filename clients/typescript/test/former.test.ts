@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { cluster, copyableStore, joined, open, reaches, unreachable } from './support/clients.js'
+import { cluster, copyableStore, gapsOf, joined, open, reaches, unreachable, until } from './support/clients.js'
 import { Network } from './support/network.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
 
@@ -112,3 +112,34 @@ test('a device that was away for a whole membership keeps no edit of an earlier 
   await showsMessages(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello (edited)')
   assert.deepEqual(recordsWith(store, 'door code'), [])
 })
+
+for (const [reason, texts] of [
+  ['keysLost', ['first']],
+  ['expired', ['first']],
+  ['keysLost', []],
+] as const) {
+  test(`a restored store with ${texts.length} messages shows a later membership as a gap: ${reason}`, async t => {
+    const store = copyableStore()
+    const [alice, bob] = await Promise.all([open(t), open(t, { store })])
+    const chat = await alice.create({ members: [bob.did] })
+    await joined(bob, chat.id)
+    for (const text of texts) await chat.post(text)
+    await chat.remove(bob.did)
+    await reaches(bob, chat.id, 'removed')
+    const copy = store.copy()
+    await chat.post('while he was out')
+    await chat.add(bob.did)
+    await (await joined(bob, chat.id)).post('back again')
+    await bob.close()
+    const { seq = 0 } = (await chat.entry(await chat.post('missed')))!
+    await chat.remove(bob.did)
+    if (reason === 'expired') await cluster.expire(chat.id, 100)
+
+    const back = await open(t, { ...bob.options, store: copy })
+    const his = back.conversation(chat.id)
+    await until(back, 'gap', () => his.info.gaps.some(gap => gap.fromSeq <= seq && seq <= gap.toSeq))
+    assert.deepEqual(gapsOf(his), [reason])
+    assert.equal(his.info.status, 'removed')
+    await showsMessages(his, ...texts)
+  })
+}

@@ -277,6 +277,7 @@ export class Worker {
     if (moved) this.#delayed = 0
     if (moved) this.#refusals.resetConflicts()
     if (this.#isBehind || (!waiting && (pending || change || moved || state.current.pending))) this.task.wake()
+    else if (await this.#departure.watch()) this.checkMembers()
     else await this.#notices.review()
   }
 

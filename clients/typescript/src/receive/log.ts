@@ -110,6 +110,13 @@ export class Log {
     return this.#read(() => this.state.current.group !== undefined)
   }
 
+  /** Asks whether the part of the log that the account may read goes beyond the device's position. */
+  async hasUnread(): Promise<boolean> {
+    const { seq } = this.state.current
+    const page = await this.#page(seq, 1).catch(ignore('NotAccepted'))
+    return page !== undefined && page.lastSeq > seq
+  }
+
   /** Records what the device has missed before `seq`, where it gets new keys. It stops early if the log was restored. */
   async skipTo(seq: number): Promise<boolean> {
     const { state } = this

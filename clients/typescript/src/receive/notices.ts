@@ -22,7 +22,6 @@ import {
   reviewed,
   timersRead,
   unwatch,
-  watch,
   type Missed,
 } from '../state/missed.js'
 import type { Item, Queued, Snapshot } from '../state/snapshot.js'
@@ -122,7 +121,6 @@ export class Notices {
   /** Applies what the device has missed. Call it after reading the log, which usually has it. */
   async review(): Promise<void> {
     const { state } = this
-    await this.#watchEnded()
     await this.#watchHoles()
     const { missed, info } = state.current
     if (info.status === 'joining' || state.current.locked) return
@@ -144,17 +142,6 @@ export class Notices {
     const wait = isDecided ? MAX_RETRY_MS : backoff(failures + 3, MAX_RETRY_MS)
     this.#postponed = { missed, held, failures, until: performance.now() + wait }
     this.task.wakeWithin(wait)
-  }
-
-  /** Makes a former member read the notices from time to time, because the server announces nothing to it. */
-  async #watchEnded(): Promise<void> {
-    const { context, state } = this
-    const [{ info, watched }, now] = [state.current, state.now()]
-    if (info.status !== 'removed') return state.ensure(watched && unwatch())
-    if (!mayHaveHistory(state.current) || !context.online) return
-    const { since, next } = watched ?? { since: now, next: now }
-    if (now >= next) await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
-    this.task.wakeWithin(Math.min((state.current.watched?.next ?? next) - now, MAX_RETRY_MS))
   }
 
   /** A device stores the notice before it erases a message, and may end before it sends the deletion. */

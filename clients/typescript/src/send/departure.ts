@@ -4,6 +4,7 @@ import type { Loss } from '../mls/header.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
 import { dropGroup, publicState } from '../state/epochs.js'
+import { mayHaveHistory, mayHaveMissed, unwatch, watch } from '../state/missed.js'
 import type { Outbox } from '../state/outbox.js'
 import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
@@ -14,6 +15,9 @@ import type { Roster } from '../trust/roster.js'
 import type { Starts } from '../trust/starts.js'
 import type { Trust } from '../trust/trust.js'
 import * as membership from '../state/membership.js'
+
+// Timers stand still while a computer sleeps.
+const MAX_SLEEP_MS = 3_600_000
 
 interface Parts {
   guard: Guard
@@ -58,6 +62,22 @@ export class Departure {
     await this.state.ensure(membership.locked(false))
     await this.end('removed')
     return true
+  }
+
+  /**
+   * The server announces nothing to a former member, which therefore looks at the log and the notices from time to time.
+   * Returns true if the account has been a member since. No welcome tells that to a store that is restored from a copy.
+   */
+  async watch(): Promise<boolean> {
+    const { context, state } = this
+    const [{ info, watched, wasAccepted }, now] = [state.current, state.now()]
+    if (info.status !== 'removed') return state.ensure(watched && unwatch()).then(() => false)
+    if (!context.online || (!wasAccepted && !mayHaveHistory(state.current))) return false
+    const { since, next } = watched ?? { since: now, next: now }
+    const hasUnread = now >= next && (await this.parts.log.hasUnread())
+    if (now >= next) await state.update(watch(since, now), mayHaveMissed(state.current, context.signer.did))
+    this.parts.task.wakeWithin(Math.min((state.current.watched?.next ?? next) - now, MAX_SLEEP_MS))
+    return hasUnread
   }
 
   /** Deletes the group's keys. */
