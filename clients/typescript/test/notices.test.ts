@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { tsMls, type Catbird, type Conversation, type Options } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
-import { Deferred } from '../src/base/async.js'
+import { Deferred, within } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { signNotice } from '../src/protection/notice.js'
 import { backUp } from './support/backups.js'
@@ -94,7 +94,7 @@ test("a deletion that waits for its signer's PDS takes effect although a message
       return response
     },
   })
-  await asked.promise // By now, the next review is due later than the next lookup.
+  await within(60_000, asked.promise) // By now, the next review is due later than the next lookup.
   const sent = carol.conversation(id).setTimer(3600)
   await next(carol, 'error')
   unreachable.delete(alice.did)

@@ -167,7 +167,8 @@ export class Device {
     const sending = (tab ?? this.clock).run(async () => {
       const chat = (tab ?? this).client?.conversation(convo)
       if (!chat) throw new CatbirdError('Closed', 'the app is not running')
-      await (draft ? chat.post({ ...draft, text }, options) : chat.send(text, options))
+      if (draft) message.postedAs = await chat.post({ ...draft, text }, options)
+      else await chat.send(text, options)
     })
     const outcome = await sending.then(() => 'resolved', codeOf)
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
@@ -295,7 +296,8 @@ export class Device {
 
   #mayReturn({ id }: Message): boolean {
     const { step, ledger } = this.world
-    return step < Infinity || [...ledger.sent.values()].some(sent => sent.id === id && !sent.withdrawn)
+    const mayBe = (sent: Sent) => sent.id === id || sent.postedAs === id || sent.outcome === 'pending'
+    return step < Infinity || [...ledger.sent.values()].some(sent => mayBe(sent) && !sent.withdrawn)
   }
 
   #namesOf(dids: string[]): string[] {

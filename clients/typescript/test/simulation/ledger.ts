@@ -21,6 +21,8 @@ export interface Sent extends Span, Holder {
   inBackground?: boolean
   /** Set if it is sent with post(). */
   draft?: Draft
+  /** The id that post() has returned. */
+  postedAs?: string
   /** Its attachments, once a device has shown it. */
   files?: Attachment[]
   /** It disappears, or somebody has tried to delete it. No device must show it. */

@@ -1,7 +1,7 @@
 // What users do with typed messages and direct conversations.
 import type { Conversation, Message } from '@catbird/client'
 import { inviteRefusals, pickChat, refusals, type Action } from './actions.js'
-import type { Device } from './device.js'
+import { codeOf, INTERRUPTED, type Device } from './device.js'
 import { fileActions } from './files.js'
 import type { Sent } from './ledger.js'
 import type { Random } from './random.js'
@@ -15,6 +15,8 @@ export interface Amendment {
   target: Sent
   by: Device
   resolved: boolean
+  /** Whether the call has failed for good, so that nothing of it is left in the outbox. */
+  refused?: boolean
   /** Whether its device could no longer send. A deletion then leaves the ciphertext on the server. */
   mayBeLate?: boolean
 }
@@ -57,6 +59,7 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
     world.ledger.allows({ ...asMessage, to: world.ledger.now(), text: kind, outcome, seqs: new Set() })
   return world.call(device, `calls ${kind} for ${sent.text} in ${chat.id}`, isRefusal, async () => {
     await call(message.id).catch((error: unknown) => {
+      amendment.refused = !INTERRUPTED.includes(codeOf(error))
       if (kind === 'delete')
         world.ledger.causes.push({ kind: 'unfinishedDeletion', convo: chat.id, device: device.name })
       throw error

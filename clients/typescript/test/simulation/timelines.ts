@@ -19,12 +19,12 @@ export async function timelineProblems(world: World): Promise<string[]> {
     const amendments = world.amendments.filter(a => a.target === sent)
     const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
     // The deletion of a former member leaves the ciphertext, and later calls find nothing to delete.
-    const deletion = amendments.find(a => a.kind === 'delete' && (lasting.includes(a) || leavesCiphertext(world, a)))
+    const deletion = amendments.find(a => a.kind === 'delete' && (lasting.includes(a) || mayLeaveCiphertext(world, a)))
     problems.push(
       ...compare(world, sent, complete, amendments),
       ...complete.flatMap(view => [...checkEffects(sent, view, lasting, amendments)]),
       ...checkStores(world, sent, shown),
-      ...(deletion && !leavesCiphertext(world, deletion) ? await checkServer(world, sent) : []),
+      ...(deletion && !mayLeaveCiphertext(world, deletion) ? await checkServer(world, sent) : []),
       ...(await checkFiles(world, sent, complete)),
     )
   }
@@ -65,8 +65,8 @@ export function isLasting(world: World, { by, target }: Amendment): boolean {
 }
 
 /** An interrupted deletion stays in the outbox, and its author may have been out of the group when its turn came. */
-function leavesCiphertext(world: World, { mayBeLate, by, target }: Amendment): boolean {
-  return mayBeLate ?? (by.account.name === target.account && !isMemberSince(world, by, target))
+function mayLeaveCiphertext(world: World, { mayBeLate, refused, by, target }: Amendment): boolean {
+  return mayBeLate ?? (!refused && by.account.name === target.account && !isMemberSince(world, by, target))
 }
 
 /** Repeated and held messages appear late, so the devices of one account can disagree on whose change was last. */
