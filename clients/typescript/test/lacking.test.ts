@@ -5,6 +5,7 @@ import { memoryStore } from '@catbird/client'
 import { toUtf8 } from '../src/base/bytes.js'
 import { backUp, transfer } from './support/backups.js'
 import { cluster, gapsOf, joined, newDid, open, pair, reaches, until, type Client } from './support/clients.js'
+import { Network } from './support/network.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { describeEntry, shows, showsMessages } from './support/timeline.js'
 
@@ -225,7 +226,8 @@ test('many imported messages stay in order among stored ones, in every page', as
   assert.deepEqual(timeline.entries.map(describeEntry), expected.slice(-5))
 })
 
-test('what the server has withheld from a device stays a gap on one that imports its archive', async t => {
+/** Returns a backup of Bob's device, from which the server has withheld the second of three messages. */
+async function withheldBackup(t: TestContext) {
   const { bob, aliceChat, id } = await pair(t)
   await bob.close()
   await aliceChat.post('one')
@@ -243,17 +245,58 @@ test('what the server has withheld from a device stays a gap on one that imports
   await shows(await back.conversation(id).timeline(), 'one', '[missing]', 'three')
   const restore = await backUp(back)
   await back.close()
+  return { bob, aliceChat, id, restore }
+}
 
+/** Returns a conversation that the account has left, on a new device that has imported it and asked the server. */
+async function importLeft(t: TestContext, did: string, id: string, restore: (to: Client) => Promise<unknown>) {
+  const network = new Network()
+  const tablet = await open(t, { did, deviceId: 'tablet', fetch: network.fetch })
+  network.refuses = method => method === 'getNotices' // They are read after the log.
+  await Promise.all([network.refused.promise, restore(tablet)])
+  network.mend()
+  await restore(tablet)
+  return tablet.conversation(id)
+}
+
+test('what the server has withheld from a device stays a gap on one that imports its archive', async t => {
+  const { bob, id, restore } = await withheldBackup(t)
   const phone = await open(t, { did: bob.did, deviceId: 'phone' })
   const chat = await joined(phone, id)
   await restore(phone)
   await shows(await chat.timeline(), 'one', '[missing]', 'three')
   await chat.leave()
-  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
-  await restore(tablet)
-  await restore(tablet)
-  await shows(await tablet.conversation(id).timeline(), 'one', '[missing]', 'three')
-  assert.deepEqual(gapsOf(tablet.conversation(id)), ['withheld'])
+  const left = await importLeft(t, bob.did, id, restore)
+  assert.deepEqual(gapsOf(left), ['withheld'])
+  await shows(await left.timeline(), 'one', '[missing]', 'three')
+})
+
+for (const reason of ['newDevice', 'expired']) {
+  for (const later of [[], ['four']]) {
+    test(`a former member that imports its archive has each gap once: ${reason}, ${later.length} newer`, async t => {
+      const { bob, aliceChat, id, restore } = await withheldBackup(t)
+      await aliceChat.add((await open(t)).did)
+      for (const text of later) await aliceChat.post(text)
+      await aliceChat.remove(bob.did)
+      if (reason === 'expired') await cluster.expire(id, 100)
+      const chat = await importLeft(t, bob.did, id, restore)
+      assert.deepEqual(gapsOf(chat), ['withheld', ...later.map(() => reason)])
+      await shows(await chat.timeline(), 'one', '[missing]', 'three', ...later.map(() => '[missing]'))
+    })
+  }
+}
+
+test('a device that imports its archive before it joins has each gap once', async t => {
+  const { bob, id, restore } = await withheldBackup(t)
+  const network = new Network()
+  network.refuses = method => method === 'getMessages'
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: network.fetch })
+  await restore(phone)
+  network.mend()
+  const chat = await joined(phone, id)
+  await chat.post('four')
+  assert.deepEqual(gapsOf(chat), ['withheld'])
+  await shows(await chat.timeline(), 'one', '[missing]', 'three', 'four')
 })
 
 test('messages that arrive after a newer one was imported come before it', async t => {

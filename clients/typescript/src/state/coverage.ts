@@ -63,6 +63,13 @@ export function unfilled<G extends Omit<Gap, 'position'>>(gap: G, ranges: readon
   return [rest]
 }
 
+/** Returns what an archive leaves of a new gap. A device that skips the log also comes upon the archive's own gaps. */
+export function unreported({ group, imported, info, loss }: Snapshot, gap: Gap): Gap[] {
+  if (!imported || group || loss) return unfilled(gap, imported)
+  const shown = info.gaps.filter(({ reason }) => reason !== 'restored')
+  return unfilled(gap, merged([...imported, ...shown]))
+}
+
 /** A restore has lost the entries from `fromSeq` on, and the server uses their numbers again. */
 const before = (ranges: readonly Covered[], fromSeq: number) =>
   ranges

@@ -8,7 +8,7 @@ import type { ConversationInfo, Summary } from '../model/types.js'
 import { decodeProfile } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
 import { withArchived } from './archiving.js'
-import { unfilled } from './coverage.js'
+import { unreported } from './coverage.js'
 import { noteAnswer, settleLacked } from './delivery.js'
 import { addGap } from './gaps.js'
 import { affectsInfo, deriveInfo, listedIn } from './info.js'
@@ -186,7 +186,7 @@ export class State {
   async #write({ missing = [], ...patch }: Fields): Promise<void> {
     this.mailbox.checkWriter()
     const position = this.current.info.messageCount
-    const gaps = missing.flatMap(range => unfilled({ ...range, position }, this.current.imported))
+    const gaps = missing.flatMap(range => unreported(this.current, { ...range, position }))
     const before = this.current
     const { members: listed = listedIn(before), ...given } = patch.info ?? {}
     const next = {
