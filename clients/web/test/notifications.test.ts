@@ -55,14 +55,7 @@ test('notifications', async t => {
   await show(bob, chat.id)
   await button(bob, 'Accept').click()
   const counts = (count: number) => bob.waitForFunction(count => Reflect.get(window, 'badge') === count, count)
-  /** Returns the push for the newest message. Earlier ones may still be on their way. */
-  const pushFor = async (id: string) => {
-    const { seq } = (await chat.entry(id))!
-    for (;;) {
-      const { text } = await pushes.next()
-      if (JSON.parse(text).notification.data.seq === seq) return text
-    }
-  }
+  const pushFor = async (id: string) => pushes.textFor((await chat.entry(id))!.seq)
   let payload = ''
 
   await t.test('are offered once there is a conversation', async () => {

@@ -40,10 +40,12 @@ export async function setWindow(page: Page, state: 'focused' | 'blurred' | 'hidd
 
 /** Repeats `read` until it returns `expected`. Notifications and badges have no event. */
 export async function becomes<T>(read: () => Promise<T>, expected: T): Promise<void> {
+  const seen = new Set<string>() // Chromium removes a wrong notification before the wait ends.
   for (const end = Date.now() + PATIENCE; ; await sleep(100)) {
-    const actual = await read()
-    if (JSON.stringify(actual) === JSON.stringify(expected)) return
-    if (Date.now() > end) assert.deepEqual(actual, expected)
+    const actual = JSON.stringify(await read())
+    if (actual === JSON.stringify(expected)) return
+    seen.add(actual)
+    if (Date.now() > end) assert.fail(`expected ${JSON.stringify(expected)}, but saw ${[...seen].join(', ')}`)
   }
 }
 

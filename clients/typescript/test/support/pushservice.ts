@@ -55,7 +55,14 @@ export async function startPushService() {
       }
     }
     const next = () => nextBody().then(delivery => ({ ...delivery, text: decrypt(delivery.body) }))
-    return { subscription: { endpoint: origin + path, keys }, next, nextBody, waiting }
+    /** Returns the text of the push for a message. Any earlier one that stayed unread for a while has its own. */
+    const textFor = async (seq?: number) => {
+      for (;;) {
+        const { text } = await next()
+        if ((JSON.parse(text) as { notification: { data: { seq: number } } }).notification.data.seq === seq) return text
+      }
+    }
+    return { subscription: { endpoint: origin + path, keys }, textFor, next, nextBody, waiting }
   }
 
   function close() {

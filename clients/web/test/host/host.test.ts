@@ -263,8 +263,12 @@ test('a restart and a new machine keep the certificate, the accounts and Web Pus
 
   const worker = await observeWorker(bob.context(), HOME)
   await bob.goto('about:blank')
+  const sent = alice.waitForResponse(
+    response => response.url().endsWith('sendMessage') && response.ok() && !response.request().postDataJSON().silent,
+  )
   await say(alice, 'Are you there?')
+  const { seq } = await (await sent).json()
   await worker.stop()
-  await worker.deliver((await pushes.next()).text)
+  await worker.deliver(await pushes.textFor(seq))
   await worker.shows('alice.test: Are you there?')
 })

@@ -163,10 +163,7 @@ test('the service worker reads a push with the OAuth session, while the app is c
     await new Promise(resolve => (transaction.oncomplete = resolve))
   }, alice.did)
   await worker.stop()
-  // The earlier message is unread too, so it can have a push of its own.
-  let push = await pushes.next()
-  while (JSON.parse(push.text).notification.data.seq !== seq) push = await pushes.next()
-  await worker.deliver(push.text)
+  await worker.deliver(await pushes.textFor(seq))
   await worker.shows('bob.test: Are you there?')
   await worker.page.close()
   await page.goto(home)
