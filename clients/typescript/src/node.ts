@@ -31,6 +31,12 @@ export function fileStore(directory: string): Store {
     async open() {
       await mkdir(directory, { recursive: true, mode: 0o700 })
       const lockFile = await lock(directory)
+      try {
+        for (const name of await readdir(directory)) if (name.endsWith('.bin.new')) await rm(join(directory, name))
+      } catch (error) {
+        await rm(lockFile, { force: true })
+        throw error
+      }
       return {
         get,
         async set(key, value) {

@@ -31,9 +31,10 @@ export class Messages {
     caches.set(records, this.#cache)
   }
 
-  /** Removes what a crash has left in the page after the `count` messages, because it would hide later ones. */
+  /** Removes what a crash has left after the `count` messages. Nothing else erases it, and it would hide later ones. */
   async recover(count: number): Promise<void> {
-    const page = await this.#page(count)
+    const [page, single] = await Promise.all([this.#page(count), this.records.get(this.#ownKey(count))])
+    if (single) await this.records.delete(this.#ownKey(count))
     const start = count - (count % PAGE_MESSAGES)
     if (start + page.length <= count) return
     for (let at = count; at <= start + page.length; at++) await this.records.delete(this.#ownKey(at))

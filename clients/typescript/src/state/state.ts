@@ -7,6 +7,7 @@ import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Summary } from '../model/types.js'
 import { decodeProfile } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
+import { pack } from '../store/store.js'
 import { withArchived } from './archiving.js'
 import { unreported } from './coverage.js'
 import { noteAnswer, settleLacked } from './delivery.js'
@@ -144,6 +145,16 @@ export class State {
     return this.#write(fieldsOf(patches))
   }
 
+  /** Writes a record that the next update must count. After a crash before that, it is deleted. */
+  writeRecord(key: string, value: unknown): Promise<void> {
+    return this.#parts.writeAhead([[key, pack(value)]])
+  }
+
+  /** Like update, and deletes a record that no longer counts, also after a crash. */
+  dropRecord(key: string, ...patches: Patch[]): Promise<void> {
+    return this.#write(fieldsOf(patches), [key])
+  }
+
   /**
    * Like update, for an entry that the device would read again after a crash. Within batch(), a later write includes
    * the change. Until then, the app does not see it.
@@ -183,7 +194,7 @@ export class State {
       await this.#write(fields)
   }
 
-  async #write({ missing = [], ...patch }: Fields): Promise<void> {
+  async #write({ missing = [], ...patch }: Fields, dropped?: string[]): Promise<void> {
     this.mailbox.checkWriter()
     const position = this.current.info.messageCount
     const gaps = missing.flatMap(range => unreported(this.current, { ...range, position }))
@@ -205,7 +216,7 @@ export class State {
     const wasDeferred = this.#deferred
     this.#deferred = false
     await this.#messages.flush(info.messageCount)
-    await this.#parts.save(toParts(snapshot, this.#encode()))
+    await this.#parts.save(toParts(snapshot, this.#encode()), dropped)
     this.#stored = snapshot
     this.watcher?.stored(snapshot)
     const { did } = this.context.signer

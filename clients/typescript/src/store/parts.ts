@@ -13,6 +13,8 @@ interface Head {
   slots: Record<string, Slot>
   /** The records that this head made obsolete. They may hold old keys, and a crash may have kept them. */
   obsolete: string[]
+  /** The keys of other records that this head does not count, and that a crash may have left. */
+  stray?: string[]
 }
 
 /**
@@ -21,8 +23,11 @@ interface Head {
  * A store only replaces single records atomically. So a part is first written to the one of its two
  * records that is not in use, and then the head switches to it. Small parts that changed recently are
  * kept in the head itself, so that most updates need one write.
+ *
+ * A store cannot list its keys. So the head names a record before it is written, and load() deletes it after a crash.
  */
 export class Parts {
+  #head?: Head
   #values: Record<string, unknown> = {}
   readonly #inline = new Map<string, Uint8Array>()
   readonly #slots = new Map<string, Slot>()
@@ -44,19 +49,34 @@ export class Parts {
       this.#values[name] = await this.records.require(this.#recordKey(`${name}/${String(slot)}`))
     }
     for (const record of head.obsolete) await this.records.delete(this.#recordKey(record))
+    for (const key of head.stray ?? []) await this.records.delete(key)
+    this.#head = { inline: [...this.#inline], slots: head.slots, obsolete: [] }
     return this.#values
   }
 
-  /** Replaces all parts. A part counts as changed unless it is the identical value as in the last call. */
-  async save(values: Record<string, unknown>): Promise<void> {
+  /** Writes records that count from the next save() on. */
+  async writeAhead(records: [key: string, bytes: Uint8Array][]): Promise<void> {
+    if (records.length === 0) return
+    this.#head &&= { ...this.#head, stray: [...(this.#head.stray ?? []), ...records.map(([key]) => key)] }
+    await Promise.all([
+      this.#head && this.records.set(this.key, this.#head),
+      ...records.map(([key, bytes]) => this.records.setPacked(key, bytes)),
+    ])
+  }
+
+  /**
+   * Replaces all parts, and then deletes the records of `dropped`. A part counts as changed unless it is the identical
+   * value as in the last call.
+   */
+  async save(values: Record<string, unknown>, dropped?: string[]): Promise<void> {
     const before = new Map(this.#slots)
     const changed = Object.keys({ ...this.#values, ...values }).filter(name => values[name] !== this.#values[name])
-    const writes: Promise<void>[] = []
+    const moved: [string, Uint8Array][] = []
     const moveOut = (name: string, bytes: Uint8Array) => {
       const slot = before.get(name) === 0 ? 1 : 0
       this.#inline.delete(name)
       this.#slots.set(name, slot)
-      writes.push(this.records.setPacked(this.#recordKey(`${name}/${String(slot)}`), bytes))
+      moved.push([this.#recordKey(`${name}/${String(slot)}`), bytes])
     }
     for (const name of changed) {
       this.#inline.delete(name)
@@ -76,12 +96,14 @@ export class Parts {
 
     // Records runs these in order, and stops after a failure.
     const obsolete = [...before].filter(([name, slot]) => this.#slots.get(name) !== slot).map(pair => pair.join('/'))
-    const head: Head = { inline: [...this.#inline], slots: Object.fromEntries(this.#slots), obsolete }
-    writes.push(
-      this.records.set(this.key, head),
+    const written = this.writeAhead(moved)
+    this.#head = { inline: [...this.#inline], slots: Object.fromEntries(this.#slots), obsolete }
+    await Promise.all([
+      written,
+      this.records.set(this.key, { ...this.#head, stray: dropped }),
       ...obsolete.map(record => this.records.delete(this.#recordKey(record))),
-    )
-    await Promise.all(writes)
+      ...(dropped ?? []).map(key => this.records.delete(key)),
+    ])
   }
 
   /** The keys of all its records, and of those that a crash may have left. */

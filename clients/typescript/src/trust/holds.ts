@@ -75,7 +75,7 @@ export class Holds {
       return missedEntry('unverified', message)
     const key = this.#key(hold, hold.next)
     await this.#content.applyDeletion(message, hold.id)
-    await this.context.records.set(key, message)
+    await this.state.writeRecord(key, message)
     this.#content.add({ key, hold: hold.id, item: message })
     const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
     const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
@@ -141,8 +141,7 @@ export class Holds {
   async discard(): Promise<void> {
     for (const hold of this.#all.filter(({ dormant }) => dormant)) {
       for (let n = hold.first; n < hold.next; n++) {
-        await this.state.update(this.#replace({ ...hold, first: n + 1 }))
-        await this.context.records.delete(this.#key(hold, n))
+        await this.state.dropRecord(this.#key(hold, n), this.#replace({ ...hold, first: n + 1 }))
         this.#content.remove(this.#key(hold, n))
       }
     }
@@ -193,7 +192,7 @@ export class Holds {
 
   /** Shows or drops the messages of these holds, merged by seq. */
   async #release(decided: Decided[]): Promise<void> {
-    const { context, state } = this
+    const { state } = this
     for (const { hold, verdict } of decided) if (verdict === 'current') await this.trust.accept(hold.sender)
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
@@ -204,8 +203,7 @@ export class Holds {
         ? await state.writeMessage({ ...message, late: true })
         : missedEntry(verdict === 'rejected' ? 'untrusted' : verdict, message)
       const rest = { ...hold, first: hold.first + 1 }
-      await state.update(this.#replace(rest), outcome)
-      await context.records.delete(this.#key(hold, hold.first))
+      await state.dropRecord(this.#key(hold, hold.first), this.#replace(rest), outcome)
       this.#content.remove(this.#key(hold, hold.first))
       if (isValid) await this.noteStored(message)
       if (rest.first < rest.next) decided.push({ hold: rest, verdict, seq: (await this.#first(rest)).seq })
