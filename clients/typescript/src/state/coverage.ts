@@ -65,7 +65,8 @@ export function unfilled<G extends Omit<Gap, 'position'>>(gap: G, ranges: readon
 
 /** Returns what an archive leaves of a new gap. A device that skips the log also comes upon the archive's own gaps. */
 export function unreported({ group, imported, info, loss }: Snapshot, gap: Gap): Gap[] {
-  if (!imported || group || loss) return unfilled(gap, imported)
+  const isSkipped = !group && ['newDevice', 'expired', 'keysLost'].includes(gap.reason)
+  if (!imported || !isSkipped || loss) return unfilled(gap, imported)
   const shown = info.gaps.filter(({ reason }) => reason !== 'restored')
   return unfilled(gap, merged([...imported, ...shown]))
 }
