@@ -302,8 +302,9 @@ test('a device that imports its archive before it joins has each gap once', asyn
 })
 
 test('a removed device that imports its archive reports a rejected sender inside another gap', () => {
-  const snapshot = { ...emptySnapshot('chat'), imported: [{ fromSeq: 0, toSeq: 2 }] }
-  snapshot.info.gaps = [{ reason: 'undecryptable', fromSeq: 5, toSeq: 9, position: 0 }]
+  const empty = emptySnapshot('chat')
+  const gaps = [{ reason: 'undecryptable', fromSeq: 5, toSeq: 9, position: 0 } as const]
+  const snapshot = { ...empty, info: { ...empty.info, gaps }, imported: [{ fromSeq: 0, toSeq: 2 }] }
   const gap = { reason: 'untrusted', fromSeq: 7, toSeq: 7, position: 0 } as const
   assert.deepEqual(unreported(snapshot, gap), [gap])
 })
