@@ -469,6 +469,24 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
       await until(client, 'change', () => gapsOf(client.conversation(id)).includes('restored'))
   },
 
+  async 'a commit among the expired entries that replaced the lost ones shows the restore'(t, { backup, restore }) {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    await backup()
+    for (const text of ['lost', 'also lost']) await aliceChat.send(text)
+    await alice.close()
+    await restore()
+    const bobChat = (await open(t, bob.options)).conversation(id)
+    await bobChat.updateKeys()
+    await bobChat.send('expired')
+    await cluster.expire(id, 100)
+    await bobChat.send('kept')
+    const again = (await open(t, alice.options)).conversation(id)
+    await assertTexts(again, 'lost', 'also lost', 'kept')
+    assert.deepEqual(gapsOf(again), ['expired'])
+    await assertTexts(bobChat, 'expired', 'kept', 'lost', 'also lost')
+  },
+
   async 'a loss in a replaced conversation is reported in its successor'(t, { backup, restore }) {
     const { alice, bob, aliceChat, id } = await pair(t)
     await aliceChat.appoint(bob.did)

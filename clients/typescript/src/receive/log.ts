@@ -240,7 +240,10 @@ export class Log {
   async #epochWasLost({ messages }: Page): Promise<boolean> {
     const { anchor, epochStart, group } = this.state.current
     if (!group || !anchor || !epochStart || messages[0]?.seq === anchor.seq) return false
-    const [entry] = (await this.#page(epochStart.seq - 1, 1)).messages
+    const { messages: kept } = await this.#page(epochStart.seq - 1)
+    // A later epoch has begun in the place of entries that the device has read.
+    if (kept.some(e => e.seq < anchor.seq && e.epoch > group.epoch && e.createdAt > anchor.createdAt)) return true
+    const [entry] = kept
     if (entry?.seq === epochStart.seq) return entry.createdAt !== epochStart.createdAt
     // The commit may have expired too, but then nothing after it is from an earlier epoch or starts the same one.
     return entry !== undefined && entry.epoch - (entry.messageType === 'commit' ? 1 : 0) < group.epoch
