@@ -209,7 +209,7 @@ export class Starts {
       info.protected && offer?.accepted === true && offer.kind !== 'invitation' && !hasStarted(this.#roster)
     const replaces = inheritsFrom(this.state.current)
     if (replaces === undefined || !isDue(this.state.current)) return
-    const before = await this.predecessor.settled(replaces)
+    const before = await this.predecessor.settled(replaces, this.state.id)
     const { current } = this.state
     if (before?.info.replacedBy === current.info.id && isDue(current))
       await this.state.ensure(this.notePredecessor(before))
