@@ -254,7 +254,8 @@ async function withheldBackup(t: TestContext) {
 async function importLeft(t: TestContext, did: string, id: string, restore: (to: Client) => Promise<unknown>) {
   const network = new Network()
   const tablet = await open(t, { did, deviceId: 'tablet', fetch: network.fetch })
-  network.refuses = method => method === 'getNotices' // They are read after the log.
+  await until(tablet, 'online', () => tablet.online)
+  network.refuses = method => method === 'getNotices' // A device that is online reads them after the log.
   await Promise.all([network.refused.promise, restore(tablet)])
   network.mend()
   await restore(tablet)

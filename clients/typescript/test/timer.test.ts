@@ -207,6 +207,7 @@ test('after a restore has undone a replacement, each of the two conversations ha
   const successor = await aliceChat.replace()
   const bobSuccessor = await reaches(bob, successor.id, 'active')
   await reaches(bob, id, 'replaced')
+  await bobSuccessor.updateKeys() // A device that has read only its welcome may get a gap instead of the message.
   await cluster.restore(backup)
   for (const client of [alice, bob]) await reaches(client, id, 'active')
   await bobChat.setTimer(HOUR)
