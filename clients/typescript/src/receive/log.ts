@@ -218,7 +218,7 @@ export class Log {
         return page
       if (
         page.lastSeq < seq ||
-        (!confirmed && (contradicts(state.current, page) || (await this.#epochWasLost(page))))
+        (!confirmed && (contradicts(state.current, page) || (await this.#commitsDiffer(page))))
       ) {
         this.#confirmedAt = -1
         this.#suspect = true
@@ -237,7 +237,7 @@ export class Log {
   }
 
   /** An expired anchor proves nothing, because another entry may have had its seq. Commits outlast messages. */
-  async #epochWasLost({ messages }: Page): Promise<boolean> {
+  async #commitsDiffer({ messages }: Page): Promise<boolean> {
     const { anchor, epochStart, group } = this.state.current
     if (!group || !anchor || !epochStart || messages[0]?.seq === anchor.seq) return false
     const { messages: kept } = await this.#page(epochStart.seq - 1)

@@ -66,7 +66,7 @@ export class Departure {
 
   /**
    * The server announces nothing to a former member, which therefore looks at the log and the notices from time to time.
-   * Returns true if the account has been a member since. No welcome tells that to a store that is restored from a copy.
+   * Returns true if the account has been a member since. A store that is restored from a copy gets no welcome for that.
    */
   async watch(): Promise<boolean> {
     const { context, state } = this

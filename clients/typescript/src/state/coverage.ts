@@ -63,7 +63,7 @@ export function unfilled<G extends Omit<Gap, 'position'>>(gap: G, ranges: readon
   return [rest]
 }
 
-/** Returns what an archive leaves of a new gap. A device that skips the log also comes upon the archive's own gaps. */
+/** Returns what an archive leaves of a new gap. A device that skips the log would repeat the archive's own gaps. */
 export function unreported({ group, imported, info, loss }: Snapshot, gap: Gap): Gap[] {
   const isSkipped = !group && ['newDevice', 'expired', 'keysLost'].includes(gap.reason)
   if (!imported || !isSkipped || loss) return unfilled(gap, imported)

@@ -145,7 +145,7 @@ export class State {
     return this.#write(fieldsOf(patches))
   }
 
-  /** Writes a record that the next update must count. After a crash before that, it is deleted. */
+  /** Writes a record that the next update refers to. If a crash comes first, the next start deletes the record. */
   writeRecord(key: string, value: unknown): Promise<void> {
     return this.#parts.writeAhead([[key, pack(value)]])
   }
