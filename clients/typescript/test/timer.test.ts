@@ -21,25 +21,9 @@ import {
 import { LONG } from './support/cluster.js'
 import { Network } from './support/network.js'
 import { importClient, RELEASES, releasedUrl } from './support/released.js'
-import { messagesIn, recordsWith, when } from './support/timeline.js'
+import { messagesIn, recordsWith, showsTimed } from './support/timeline.js'
 
 const HOUR = 3600
-
-/** Waits until the timeline has these messages, each with its lifetime in seconds, and these settings. */
-async function showsTimed(chat: Conversation, ...expected: string[]): Promise<void> {
-  const timeline = await chat.timeline()
-  const shown = () =>
-    timeline.entries.flatMap(entry => {
-      if (entry.kind === 'timer') return [`[${String(entry.seconds)}]`]
-      if (entry.kind !== 'message') return []
-      const { text, at, expiresAt } = entry
-      return [expiresAt ? `${text} ${String((Date.parse(expiresAt) - Date.parse(at)) / 1000)}` : text]
-    })
-  await when(timeline, () => shown().join() === expected.join()).catch(() => {
-    assert.deepEqual(shown(), expected)
-  })
-  timeline.close()
-}
 
 const learns = (client: Client, chat: Conversation, seconds?: number) =>
   until(client, 'change', () => chat.info.timer === seconds)

@@ -100,7 +100,7 @@ export class Worker {
     const guard = (this.guard = new Guard(context, state, trust, starts, task))
     const noteChange = (change: Change) => guard.noteChange(change)
     const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake(), noteChange))
-    const holds = (this.#holds = new Holds(device, state, trust, guard, task))
+    const holds = (this.#holds = new Holds(device, state, trust, guard, task, () => this.#notices.readTimers(true)))
     const roster = (this.roster = new Roster(context, state, trust, guard, task))
     this.invitation = new Invitation(context, state, starts)
     const erasures = (this.#erasures = new Erasures(context, state))

@@ -17,10 +17,12 @@ import {
   doubtLateDeletion,
   mayHaveHistory,
   mayHaveMissed,
+  mayLackTimers,
   noteLateDeletion,
   noticeKey,
   reviewed,
   timersRead,
+  timersUnread,
   unwatch,
   type Missed,
 } from '../state/missed.js'
@@ -66,6 +68,8 @@ export class Notices {
   async observe({ timerAt, lateDeletionAt }: ConvoView, requestedAt: number): Promise<void> {
     const { current } = this.state
     if (timerAt !== current.timersAt || (current.timers && !timerAt)) this.#listed = { timerAt }
+    const isNewcomer = current.info.messageCount === 0 || !this.#mayRead
+    if (this.#listed?.timerAt && isNewcomer) await this.state.ensure(timersUnread())
     if (lateDeletionAt === current.lateDeletionAt) return
     const { did } = this.context.signer
     const isOutdated = requestedAt <= this.#appliedAt
@@ -106,10 +110,10 @@ export class Notices {
   }
 
   /** Brings the timers up to date. Call it before each entry of the log, so that no message gets an outdated one. */
-  async readTimers(): Promise<void> {
+  async readTimers(mayRead = this.#mayRead): Promise<void> {
     const { context, state } = this
-    const isDue = this.#listed ?? (state.current.missed && this.#timersReadAt !== context.api.interruptions)
-    if (isDue && this.#mayRead) await this.#fetchTimers()
+    const isDue = this.#listed ?? (mayLackTimers(state.current) && this.#timersReadAt !== context.api.interruptions)
+    if (isDue && mayRead) await this.#fetchTimers()
     const replaces = inheritsFrom(state.current)
     const predecessor = replaces === undefined ? undefined : this.snapshotOf(replaces)
     const before = state.current.timers?.at(-1)
@@ -185,16 +189,17 @@ export class Notices {
   }
 
   /**
-   * Returns the timer if it counts. Without proof, it does for a device that has no history yet, from a member who
+   * Returns the timer if it counts. Without proof, it does for a device that is new or invited, from a member who
    * cannot be checked now, and after a gap: the others follow it although its signer has left, or was stolen since.
    */
   async #checkTimer({ by, isSigned }: Listed, timer: Timer): Promise<Timer | undefined> {
-    const { info, missed } = this.state.current
+    const { current } = this.state
+    const { info } = current
     if (!(await isSigned())) return undefined
     const isMember = info.members.includes(by.did) && !info.unconfirmed?.members.includes(by.did)
     const isGenuine = isMember && (await this.#isGenuine(by))
     if (isGenuine) return timer
-    const counts = info.messageCount === 0 || isGenuine === undefined || missed !== undefined
+    const counts = info.messageCount === 0 || isGenuine === undefined || mayLackTimers(current)
     return counts ? { ...timer, unproven: true } : undefined
   }
 

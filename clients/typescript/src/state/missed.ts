@@ -82,6 +82,11 @@ export const reviewed = (): Patch => patchNoted({ missed: undefined })
 /** Records the `timerAt` of getConvos up to which the device has read the timers. */
 export const timersRead = (timersAt?: string): Patch => patchNoted({ timersAt })
 
+/** The server has timers that may be from before the device joined, so that its log lacks them. */
+export const timersUnread = (): Patch => patchNoted({ timersAt: '' })
+
+export const mayLackTimers = ({ missed, timersAt }: Snapshot) => missed !== undefined || timersAt === ''
+
 export const mayHaveHistory = ({ info, hasImports, failed }: Snapshot) =>
   info.messageCount > 0 || info.replaces !== undefined || hasImports === true || failed.some(mayHaveArrived)
 

@@ -187,7 +187,7 @@ export interface Trails {
 export interface Noted {
   /** The latest settings of the timer. The last one is in force. */
   timers?: readonly Timer[]
-  /** The `timerAt` of getConvos when the device last read the timers. */
+  /** The `timerAt` of getConvos when the device last read the timers. Empty while a newcomer has yet to read them. */
   timersAt?: string
   /** The last `lateDeletionAt` of getConvos, or '' if the device has applied a notice since. */
   lateDeletionAt?: string

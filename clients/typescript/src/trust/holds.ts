@@ -55,6 +55,7 @@ export class Holds {
     private readonly trust: Trust,
     private readonly guard: Guard,
     private readonly task: Task,
+    private readonly readTimers: () => Promise<void>,
   ) {
     this.#content = new HeldContent(context, state.id, () => this.#records())
   }
@@ -122,6 +123,7 @@ export class Holds {
     const dormant = this.#all.filter(hold => hold.dormant)
     if (dormant.length === 0 || !trust.mayLookUp || (this.#isUndecided && !anyway)) return
     await this.guard.settle(false)
+    await this.readTimers() // An invitation reads none, and a message gets its timer when it is stored.
     // With all verdicts at hand, the messages appear in the order of the log. The holds stay dormant until then, so
     // that a restart collects the verdicts again.
     const lookUp = async ({ sender }: Hold) =>

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import type { Conversation, MessageEntry, Timeline, TimelineEntry } from '@catbird/client'
 
 const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
@@ -45,3 +46,19 @@ export async function showsMessages(chat: Conversation, ...expected: string[]): 
 /** Returns the keys of the records whose bytes contain the text. */
 export const recordsWith = ({ values }: { values: Map<string, Uint8Array> }, text: string) =>
   [...values].filter(([, bytes]) => Buffer.from(bytes).includes(text)).map(([key]) => key)
+
+/** Waits until the timeline has these messages, each with its lifetime in seconds, and these settings. */
+export async function showsTimed(chat: Conversation, ...expected: string[]): Promise<void> {
+  const timeline = await chat.timeline()
+  const shown = () =>
+    timeline.entries.flatMap(entry => {
+      if (entry.kind === 'timer') return [`[${String(entry.seconds)}]`]
+      if (entry.kind !== 'message') return []
+      const { text, at, expiresAt } = entry
+      return [expiresAt ? `${text} ${String((Date.parse(expiresAt) - Date.parse(at)) / 1000)}` : text]
+    })
+  await when(timeline, () => shown().join() === expected.join()).catch(() => {
+    assert.deepEqual(shown(), expected)
+  })
+  timeline.close()
+}

@@ -1,0 +1,91 @@
+// A timer from before an invitation applies to the messages that the device has read until its user accepts.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Deferred } from '../src/base/async.js'
+import { copyableStore, joined, methodOf, open, pair, reaches } from './support/clients.js'
+import { Network } from './support/files.js'
+import { showsTimed } from './support/timeline.js'
+
+const HOUR = 3600
+
+/** Returns a store, and a promise for its first held message. */
+function holdingStore() {
+  const held = new Deferred()
+  class Values extends Map<string, Uint8Array> {
+    override set(key: string, value: Uint8Array) {
+      if (key.startsWith('held/')) held.resolve()
+      return super.set(key, value)
+    }
+  }
+  return { store: copyableStore(new Values()), held: held.promise }
+}
+
+for (const answer of ['accept', 'post']) {
+  test(`an earlier timer applies to the messages of a plain invitation, after ${answer}()`, async t => {
+    const { aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
+    const { store, held } = holdingStore()
+    const away = await open(t, { store })
+    await away.close()
+    await bobChat.setTimer(HOUR)
+    await bobChat.leave()
+    await aliceChat.add(away.did)
+    await aliceChat.send('hello')
+    const chat = await reaches(await open(t, away.options), id, 'active')
+    await held
+    if (answer === 'accept') await chat.accept()
+    await chat.post('hi')
+    await showsTimed(chat, '[3600]', 'hello 3600', 'hi 3600')
+  })
+}
+
+test('an earlier timer applies to the messages that a new device has read without a bookmark', async t => {
+  const { alice, aliceChat, bobChat, id } = await pair(t)
+  await bobChat.setTimer(HOUR)
+  await bobChat.leave()
+  const noBookmark: typeof fetch = async (url, init) =>
+    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : fetch(url, init)
+  const { store, held } = holdingStore()
+  const phone = await open(t, { did: alice.did, deviceId: 'phone', store, fetch: noBookmark })
+  const chat = await reaches(phone, id, 'active')
+  await aliceChat.send('hello')
+  await held
+  assert.equal(chat.info.acceptedElsewhere, true)
+  await chat.accept()
+  await showsTimed(chat, '[3600]', 'hello 3600')
+})
+
+test('an earlier timer of somebody who has left applies to a member that returns', async t => {
+  const { aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
+  const network = new Network()
+  const carol = await open(t, { fetch: network.fetch })
+  await aliceChat.add(carol.did)
+  const chat = await joined(carol, id)
+  await chat.post('lasting')
+  await chat.leave()
+  await bobChat.setTimer(HOUR)
+  await bobChat.leave()
+  const reviewed = new Deferred()
+  network.calls.length = 0
+  network.before = method => method === 'getNotices' && network.count('confirmWelcome') > 0 && reviewed.resolve()
+  await aliceChat.add(carol.did)
+  await reaches(carol, id, 'active')
+  await reviewed.promise
+  await chat.accept()
+  await aliceChat.send('hello')
+  await showsTimed(chat, 'lasting', '[3600]', 'hello 3600')
+})
+
+test('an earlier timer applies to an invitation that is accepted after a restart, before it is listed', async t => {
+  const { aliceChat, bobChat, id } = await pair(t)
+  const carol = await open(t)
+  await bobChat.setTimer(HOUR)
+  await aliceChat.add(carol.did)
+  await aliceChat.send('hello')
+  await (await reaches(carol, id, 'active')).preview()
+  await carol.close()
+  const network = new Network()
+  t.after(network.hold('getConvos').release)
+  const chat = (await open(t, { ...carol.options, fetch: network.fetch })).conversation(id)
+  await chat.post('hi')
+  await showsTimed(chat, '[3600]', 'hello 3600', 'hi 3600')
+})
