@@ -89,3 +89,36 @@ test('an earlier timer applies to an invitation that is accepted after a restart
   await chat.post('hi')
   await showsTimed(chat, '[3600]', 'hello 3600', 'hi 3600')
 })
+
+test('an earlier timer applies to a plain invitation from a known account', async t => {
+  const { alice, bob, aliceChat, bobChat } = await pair(t, { protection: 'off' })
+  await aliceChat.send('known')
+  await showsTimed(bobChat, 'known')
+  await bob.close()
+  const group = await alice.create({ members: [] })
+  await group.setTimer(HOUR)
+  await group.add(bob.did)
+  await group.send('hello')
+  const [network, read] = [new Network(), new Deferred()]
+  network.before = (method, { body }) =>
+    method === 'confirmWelcome' && String(body).includes(group.id) && read.resolve()
+  const chat = await reaches(await open(t, { ...bob.options, fetch: network.fetch }), group.id, 'active')
+  await read.promise
+  await chat.accept()
+  await showsTimed(chat, '[3600]', 'hello 3600')
+})
+
+for (const protection of ['off', 'preferred'] as const) {
+  test(`an earlier timer applies to a membership that a device has slept through, with protection ${protection}`, async t => {
+    const [alice, bob] = [await open(t, { protection }), await open(t)]
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+    await phone.close()
+    const group = await alice.create({ members: [] })
+    await group.setTimer(HOUR)
+    await group.add(bob.did)
+    await joined(bob, group.id)
+    await group.send('hello')
+    await group.remove(bob.did)
+    await showsTimed(await reaches(await open(t, phone.options), group.id, 'removed'), '[3600]', 'hello 3600')
+  })
+}

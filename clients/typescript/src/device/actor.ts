@@ -10,7 +10,7 @@ import { previewWelcome, type Listed } from '../send/invitation.js'
 import { deleteByNotices } from '../send/lastdeletions.js'
 import { noteImported } from '../state/coverage.js'
 import { forgetLacked, importOffer } from '../state/delivery.js'
-import { importStamps, noteImport } from '../state/missed.js'
+import { importStamps, mayHaveMissed, noteImport } from '../state/missed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import type { Patch } from '../state/patch.js'
 import { shownProfile } from '../state/profiles.js'
@@ -164,9 +164,9 @@ export class Actor {
     if (ended) await this.#ensure(current => (current.info.status === 'removed' ? membership.accepted(false) : []))
   }
 
-  /** The account had accepted a conversation that it is no longer in. */
+  /** The account had accepted a conversation that it is no longer in. No entry of getConvos announces its timers. */
   noteAccepted(): Promise<void> {
-    return this.#ensure(() => membership.accepted(true))
+    return this.#ensure(current => [membership.accepted(true), mayHaveMissed(current, this.context.signer.did)])
   }
 
   async approve(shown: Unconfirmed): Promise<void> {

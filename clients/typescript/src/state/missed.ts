@@ -85,7 +85,9 @@ export const timersRead = (timersAt?: string): Patch => patchNoted({ timersAt })
 /** The server has timers that may be from before the device joined, so that its log lacks them. */
 export const timersUnread = (): Patch => patchNoted({ timersAt: '' })
 
-export const mayLackTimers = ({ missed, timersAt }: Snapshot) => missed !== undefined || timersAt === ''
+export const hasUnreadTimers = ({ timersAt }: Snapshot) => timersAt === ''
+
+export const mayLackTimers = (snapshot: Snapshot) => snapshot.missed !== undefined || hasUnreadTimers(snapshot)
 
 export const mayHaveHistory = ({ info, hasImports, failed }: Snapshot) =>
   info.messageCount > 0 || info.replaces !== undefined || hasImports === true || failed.some(mayHaveArrived)

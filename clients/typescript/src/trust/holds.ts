@@ -6,7 +6,7 @@ import { sha256, toUtf8 } from '../base/bytes.js'
 import { meaningOf } from '../content/meaning.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { missedEntry } from '../state/gaps.js'
-import { mayHaveMissed } from '../state/missed.js'
+import { hasUnreadTimers, mayHaveMissed } from '../state/missed.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { Hold, Item, Snapshot } from '../state/snapshot.js'
 import { isUndecided } from '../state/standing.js'
@@ -62,7 +62,7 @@ export class Holds {
 
   /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
   delays(sender: DeviceKey): boolean {
-    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant) || this.#isUndecided
+    return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant) || this.#holdsAll
   }
 
   /** Writes a held message, and returns the patch that the caller must store. */
@@ -70,7 +70,7 @@ export class Holds {
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
     const hold: Kept = this.#find(sender) ?? {
       ...{ id, sender: publicPart(sender), first: 0, next: 0, since: Date.now() },
-      ...((!this.trust.mayLookUp || this.#isUndecided) && { dormant: { bytes: 0 } }),
+      ...((!this.trust.mayLookUp || this.#holdsAll) && { dormant: { bytes: 0 } }),
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return missedEntry('unverified', message)
@@ -149,7 +149,13 @@ export class Holds {
     }
   }
 
-  /** Whether only this device has yet to accept. It then keeps even the messages of devices that it knows. */
+  /** Whether the invitation keeps even the messages of devices that this one knows. */
+  get #holdsAll(): boolean {
+    const { current } = this.state
+    return this.#isUndecided || (!current.info.accepted && hasUnreadTimers(current))
+  }
+
+  /** Whether only this device has yet to accept. */
   get #isUndecided(): boolean {
     const isOpen = this.trust.mayLookUp && this.state.current.info.status !== 'removed'
     return isOpen && isUndecided(this.state.current, this.context.signer.did)
