@@ -25,8 +25,9 @@ function step<T>(result: T): T {
 // An update is stored by its last write. The scenarios of these operations start from a stored change.
 let counting = !['send', 'add', 'remove', 'leave', 'replace'].includes(job.operation)
 
-function afterWrite(key: string): void {
-  counting ||= key.startsWith('conversation/')
+function afterWrite(key: string, value: Uint8Array): void {
+  // A head with `stray` only announces the records that come next.
+  counting ||= key.startsWith('conversation/') && !Buffer.from(value).includes('stray')
   if (counting) step(undefined)
 }
 
@@ -37,7 +38,9 @@ const me: Catbird = await Catbird.open({
   deviceId: 'laptop',
   token: () => new DevServer(job.service).token(job.did),
   identity: { verify: async () => true },
-  store: { open: async () => ({ ...store, set: (key, value) => store.set(key, value).then(() => afterWrite(key)) }) },
+  store: {
+    open: async () => ({ ...store, set: (key, value) => store.set(key, value).then(() => afterWrite(key, value)) }),
+  },
   fetch: (url, init) =>
     init?.body && !String(url).endsWith('createSession') ? fetch(url, init).then(step) : fetch(url, init),
 })
