@@ -14,7 +14,7 @@ import (
 )
 
 // releases are the commits whose charts can be installed.
-var releases = []string{"21f0b9e", "7100726"}
+var releases = []string{"21f0b9e", "7100726", "0905592b"}
 
 func parseDefaults(t *testing.T, text string) (v chart.Values) {
 	t.Helper()

@@ -84,6 +84,7 @@ await build({
     'test/bench-catchup-child.ts',
     'test/archive-child.ts',
     'test/simulation/main.ts',
+    'test/stores/record-timelines.js',
   ],
   outdir: 'build/test',
 })

@@ -155,21 +155,22 @@ describe('clients of release 0.2 and current ones', long, () => {
   })
 })
 
-describe('clients of release 0.3 and current ones', long, () => {
-  for (const kind of ['protected', 'plain']) {
-    for (const creator of ['released', 'current']) {
-      test(`share a ${kind} group that a ${creator} client created, with typed messages`, async t => {
-        const released = await importClient(releasedUrl(RELEASES['0.3']))
-        const [first, second] = creator === 'released' ? [released, current] : [current, released]
-        const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
-        await exchangeTyped(members)
-        if (kind === 'protected') await shareRoles(members)
-        for (const { client, chat } of members) {
-          // Alice's phone has joined late, and only a current client reports that.
-          const gaps = second === current && client.deviceId === 'phone' ? ['newDevice'] : []
-          assert.deepEqual([chat.info.protected, chat.info.gaps.map(gap => gap.reason)], [kind !== 'plain', gaps])
-        }
-      })
+for (const release of ['0.3', '0.4'] as const)
+  describe(`clients of release ${release} and current ones`, long, () => {
+    for (const kind of ['protected', 'plain']) {
+      for (const creator of ['released', 'current']) {
+        test(`share a ${kind} group that a ${creator} client created, with typed messages`, async t => {
+          const released = await importClient(releasedUrl(RELEASES[release]))
+          const [first, second] = creator === 'released' ? [released, current] : [current, released]
+          const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
+          await exchangeTyped(members)
+          if (kind === 'protected') await shareRoles(members)
+          for (const { client, chat } of members) {
+            // Alice's phone has joined late, which release 0.3 does not report.
+            const gaps = (second === current || release !== '0.3') && client.deviceId === 'phone' ? ['newDevice'] : []
+            assert.deepEqual([chat.info.protected, chat.info.gaps.map(gap => gap.reason)], [kind !== 'plain', gaps])
+          }
+        })
+      }
     }
-  }
-})
+  })

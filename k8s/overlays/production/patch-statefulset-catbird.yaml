@@ -31,7 +31,7 @@ spec:
           value: 3686MiB
         - name: GOMAXPROCS
           value: "4"
-        image: registry.example.com/catbird:0.4.0
+        image: registry.example.com/catbird:0.5.0
         name: catbird
         resources:
           limits:

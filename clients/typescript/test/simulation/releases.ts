@@ -1,4 +1,5 @@
 // A device that runs the client of an earlier release, and is then updated.
+import type { RELEASES } from '../support/released.js'
 import { Account } from './account.js'
 import { Device } from './device.js'
 import type { Sent } from './ledger.js'
@@ -17,7 +18,9 @@ export function* oldRelease(world: World, random: Random): Steps {
   const account = new Account('erin')
   const veteran = (world.veteran = new Device(world, account, 'erin1'))
   // Release 0.2 has no protected conversations.
-  veteran.release = world.kind === 'protected' || random.chance(0.25) ? '0.3' : '0.2'
+  veteran.release = random.pick<keyof typeof RELEASES>(
+    world.kind === 'protected' ? ['0.3', '0.4'] : ['0.2', '0.2', '0.3', '0.4'],
+  )
   world.note(`${veteran.name} is installed with release ${veteran.release}`)
   world.everybody.push(account)
   world.consent.give(account)

@@ -1,12 +1,14 @@
-// Records the stores and the backup that a release with timelines writes, for released-timelines.test.ts:
+// Records the stores and the backup that the latest release writes, for released-timelines.test.ts:
 //
-//     node test/stores/record-timelines.js CLIENT_DIRECTORY URL_OF_MAKE_CHAT > test/stores/COMMIT.json
+//     node build/test/stores/record-timelines.js CLIENT_DIRECTORY URL_OF_MAKE_CHAT > test/stores/COMMIT.json
 //
 // The output also has the requests that built the conversations, so that a test can replay them on an empty server.
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { DatabaseSync } from '@photostructure/sqlite'
+import { dumpFiles, dumpIndexedDB, provideIndexedDB } from './containers.js'
 
 const [client, service] = process.argv.slice(2)
 const root = mkdtempSync(join(tmpdir(), 'catbird-record-'))
@@ -22,10 +24,12 @@ for (const [name, source] of sources)
 writeFileSync(join(root, 'package.json'), '{ "type": "module" }')
 symlinkSync(resolve(client, 'node_modules'), join(root, 'node_modules'))
 
-const { Catbird } = await import(join(root, 'index.js'))
-const { fileStore } = await import(join(root, 'node.js'))
+const { Catbird, indexedDBStore, sqliteStore } = await import(join(root, 'index.js'))
+const { fileStore, nodeSqlite } = await import(join(root, 'node.js'))
 const { exportHistory, newRecoveryCode } = await import(join(root, 'archive.js'))
 
+// The tests replay all recordings on one server, so each has its own accounts.
+const prefix = `did:plc:v${JSON.parse(readFileSync(join(client, 'package.json'), 'utf8')).version.replaceAll('.', '')}`
 const token = async did => (await fetch(`${service}/dev/token?did=${did}`, { method: 'POST' })).text()
 const base64 = async body => Buffer.from(await new Response(body).arrayBuffer()).toString('base64')
 const requests = []
@@ -46,10 +50,28 @@ function write(did, method, url, init) {
   return sent
 }
 
+/** Alice uses SQLite, Bob IndexedDB, and the others files. `keys` receives the keys that are written. */
+function storeOf(name, directory, keys) {
+  mkdirSync(directory, { recursive: true })
+  const stores = {
+    alice: () => sqliteStore(join(directory, 'catbird.db'), nodeSqlite(DatabaseSync)),
+    bob: () => indexedDBStore('bob'),
+  }
+  const store = stores[name]?.() ?? fileStore(directory)
+  async function open() {
+    const opened = await store.open()
+    const set = (key, value) => opened.set(key, value).then(() => void keys.add(key))
+    return { ...opened, set }
+  }
+  return { open }
+}
+
+provideIndexedDB()
+
 async function open(name, options = {}) {
   const { deviceId = 'laptop' } = options
-  const did = `did:plc:timeline${name}`
-  const own = { directory: join(root, `${name}-${deviceId}`) }
+  const did = prefix + name
+  const own = { directory: join(root, `${name}-${deviceId}`), keys: new Set() }
   async function record(url, init) {
     const method = url.pathname.split('.').pop()
     const send = () => (init.body ? write(did, method, url, init) : fetch(url, init))
@@ -66,7 +88,7 @@ async function open(name, options = {}) {
     deviceId,
     token: () => token(did),
     identity: { verify },
-    store: fileStore(own.directory),
+    store: storeOf(name, own.directory, own.keys),
     fetch: record,
     ...options,
   })
@@ -102,7 +124,8 @@ async function closeDuring(me, method, stored, start) {
 
 const openBob = () => open('bob', { storeKey: new Uint8Array(32).fill(7), readReceipts: true })
 let [alice, bob] = [await open('alice'), await openBob()]
-const carol = await open('carol', { protection: 'off' })
+const openCarol = () => open('carol', { protection: 'off' })
+let carol = await openCarol()
 
 /** Fills a conversation with every kind of message. */
 async function talk({ id }) {
@@ -141,6 +164,39 @@ await joined(bob, convos.direct)
 await alice.conversation(convos.direct).post('hello')
 await until(bob, convos.direct, info => info.messageCount === 1)
 
+// What release 0.4 has added. It also stores a false departure: that of Erin, who is added while Carol is away.
+const club = await alice.create({ name: 'Club', members: [carol.did] })
+convos.club = club.id
+await joined(carol, club.id)
+const [erin, frank] = [await open('erin'), await open('frank')]
+for (const me of [erin, frank]) await me.close()
+async function carolShows(...kinds) {
+  const timeline = await carol.conversation(club.id).timeline()
+  while (timeline.entries.map(entry => entry.kind).join() !== kinds.join()) await setTimeout(100)
+}
+await club.add(frank.did)
+await carolShows('joined')
+await club.remove(frank.did)
+await carolShows('joined', 'left')
+await club.add(frank.did)
+const FRANK = ['joined', 'left', 'joined']
+await carolShows(...FRANK)
+await carol.close()
+await club.add(erin.did)
+await club.post({
+  text: 'photo',
+  files: [{ data: new TextEncoder().encode('kept'), name: 'a.txt', type: 'text/plain' }],
+})
+carol = await openCarol()
+await carolShows(...FRANK, 'joined', 'message', 'left', 'joined')
+await club.post({ text: 'poll', custom: { type: 'com.example.poll', value: [1, 2] } })
+await club.setProfile({ name: 'Climbing club' })
+await club.setTimer(86_400)
+await club.post('disappearing')
+await until(carol, club.id, info => info.lastMessage?.text === 'disappearing')
+await carol.conversation(club.id).mute()
+await carol.conversation(club.id).archive()
+
 const phone = await open('carol', { deviceId: 'phone', protection: 'off' })
 for (const id of [convos.protected, convos.plain]) {
   const chat = await joined(phone, id)
@@ -158,7 +214,7 @@ await invitation.post('welcome')
 await dave.close()
 alice = await open('alice')
 bob = await openBob()
-const holds = me => readdirSync(me.own.directory).some(name => name.startsWith('held') && name.includes(invitation.id))
+const holds = me => [...me.own.keys].some(key => key.startsWith('held') && key.includes(invitation.id))
 while (!holds(alice) || !holds(bob)) await setTimeout(100)
 
 const code = newRecoveryCode()
@@ -189,8 +245,10 @@ for (const convoId of Object.values(convos)) {
   times[convoId] = Object.fromEntries(entries.map(({ seq, createdAt }) => [seq, createdAt]))
 }
 
-const files = ({ own: { directory } }) =>
-  Object.fromEntries(readdirSync(directory).map(name => [name, readFileSync(join(directory, name), 'base64')]))
-const stores = { alice: files(alice), bob: files(bob) }
-console.log(JSON.stringify({ convos, stores, archive, times, requests }, null, 2))
+const stores = {
+  alice: dumpFiles(alice.own.directory),
+  bob: await dumpIndexedDB('bob'),
+  carol: dumpFiles(carol.own.directory),
+}
+console.log(JSON.stringify({ prefix, convos, stores, archive, times, requests }, null, 2))
 rmSync(root, { recursive: true })

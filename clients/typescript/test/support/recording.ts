@@ -1,0 +1,92 @@
+// Opens and replays what test/stores/record-timelines.js has recorded.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { indexedDBStore, sqliteStore, type Options, type Store } from '@catbird/client'
+import { fileStore } from '@catbird/client/node'
+import { provideIndexedDB, restoreFiles, restoreIndexedDB, type Database, type Files } from '../stores/containers.js'
+import { cluster, methodOf, newDirectory } from './clients.js'
+import { RELEASES } from './released.js'
+import { testDriver } from './sqlite.js'
+
+export interface Recording {
+  /** The start of its DIDs. */
+  prefix: string
+  /** Release 0.3 has no club, and no store of Carol. */
+  convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club', string>
+  stores: Record<'alice' | 'bob' | 'carol', Files | Database>
+  archive: { code: string; content: string }
+  /** The createdAt of each entry, by conversation and seq. */
+  times: Record<string, Record<number, string>>
+  requests: { did: string; method: string; body: string; upload?: { id: string; content: string } }[]
+}
+
+const read = (commit: string): Recording => ({
+  prefix: 'did:plc:timeline',
+  ...JSON.parse(readFileSync(`test/stores/${commit}.json`, 'utf8')),
+})
+
+export const RECORDINGS = { '0.3': read(RELEASES['0.3']), '0.4': read(RELEASES['0.4']) }
+
+async function restore(t: TestContext, dump: Files | Database): Promise<Store> {
+  const directory = newDirectory()
+  if (typeof dump.version === 'number') {
+    t.after(provideIndexedDB())
+    await restoreIndexedDB(directory, dump as Database)
+    return { ...indexedDBStore(directory), sharedName: undefined } // Node has only one tab.
+  }
+  restoreFiles(directory, dump as Files)
+  return 'catbird.db' in dump ? sqliteStore(join(directory, 'catbird.db'), testDriver) : fileStore(directory)
+}
+
+/** Returns the options of a recorded device, with a new copy of its store. Bob's is encrypted. */
+export async function recorded(
+  t: TestContext,
+  { prefix, stores }: Recording,
+  name: keyof Recording['stores'],
+): Promise<Partial<Options>> {
+  return {
+    did: prefix + name,
+    store: await restore(t, stores[name]),
+    storeKey: name === 'bob' ? new Uint8Array(32).fill(7) : undefined,
+    identity: { verify: async () => true },
+  }
+}
+
+const replays = new Map<Recording, Promise<typeof fetch>>()
+
+/**
+ * Repeats the recorded requests, once. The server assigns new times and upload ids, so the clients must use the
+ * returned fetch, which translates them. Otherwise they would take the server for a restored one.
+ */
+export function replay(recording: Recording): Promise<typeof fetch> {
+  const replayed = replays.get(recording) ?? repeatRequests(recording)
+  replays.set(recording, replayed)
+  return replayed
+}
+
+async function repeatRequests(recording: Recording): Promise<typeof fetch> {
+  const uploads = new Map<string, string>()
+  const translate = (text: string) => [...uploads].reduce((result, [old, id]) => result.replaceAll(old, id), text)
+  for (const { did, method, body, upload } of recording.requests) {
+    const init = { method: 'POST', headers: { authorization: `Bearer ${await cluster.token(did)}` } }
+    const response = await fetch(`${cluster.url}/xrpc/blue.catbird.mls.${method}`, { ...init, body: translate(body) })
+    const output = await response.json()
+    assert(response.ok, `${method}: ${JSON.stringify(output)}`)
+    if (!upload) continue
+    uploads.set(upload.id, output.id)
+    const headers = output.headers.map(({ name, value }: Record<string, string>) => [name, value])
+    const content = Buffer.from(upload.content, 'base64')
+    assert((await fetch(new URL(output.url, cluster.url), { method: 'PUT', headers, body: content })).ok)
+  }
+  return async (url, init) => {
+    const response = await fetch(translate(String(url)), init)
+    if (!['getMessages', 'getCommits'].includes(methodOf(url)!) || !response.ok) return response
+    const times = recording.times[new URL(String(url)).searchParams.get('convoId')!]!
+    const page = await response.json()
+    for (const entry of [page.messages, page.deleted, page.commits].flatMap(list => list ?? []))
+      entry.createdAt = times[entry.seq] ?? entry.createdAt
+    return Response.json(page)
+  }
+}
