@@ -9,7 +9,7 @@ import (
 	"catbird/test/servers"
 )
 
-// Nodes of a release announce no database. A node with another one is kept out nevertheless.
+// A node with another database is kept out, also by the releases whose nodes announce none.
 func TestOtherDatabaseAmongNodesOfARelease(t *testing.T) {
 	if testing.Short() {
 		t.Skip("part of make test-long: it builds a release from git")

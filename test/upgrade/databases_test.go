@@ -73,6 +73,11 @@ func (f *fixture) check(t *testing.T, n *harness.Node) {
 			t.Errorf("%s:\n got %s, %v\nwant %v", e.Endpoint, got, err, e.Response)
 		}
 	}
+	if f.moved { // after the reads, because it postpones the expiry of unsent files
+		if _, err := operator.TakeFiles(t.Context(), false); err != nil {
+			t.Fatal(err)
+		}
+	}
 	f.checkFiles(t, n.URL)
 	f.checkLater(t, n.URL)
 	checkNewWrites(t, n.URL)

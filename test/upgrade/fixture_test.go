@@ -20,7 +20,10 @@ import (
 	_ "modernc.org/sqlite"
 
 	"catbird/conversation"
+	"catbird/persistence/blob"
+	"catbird/persistence/filecopy"
 	"catbird/persistence/sqlite"
+	"catbird/server"
 	"catbird/server/config"
 	"catbird/test/harness"
 	"catbird/test/servers"
@@ -31,6 +34,7 @@ type fixture struct {
 	recording
 	database harness.Option
 	dir      string        // DATA_DIR
+	moved    bool          // whether the files name the database at its earlier address as their owner
 	shift    time.Duration // added to all stored times
 	today    string        // the first part of the ids of today's messages; see conversation.KeyedID
 }
@@ -38,6 +42,7 @@ type fixture struct {
 var (
 	keyedIDPattern   = regexp.MustCompile(`\b[0-9a-f]{8}-[0-9a-f]{4}(-8[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12})\b`)
 	timestampPattern = regexp.MustCompile(`'2\d{3}-\d\d-\d\d \d\d:\d\d:\d\d`)
+	jsonTimePattern  = regexp.MustCompile(`2\d{3}-\d\d-\d\dT[\d:.]+Z`)
 	secondsPattern   = regexp.MustCompile(`, \d{10}\b`) // the times of tokens, in Unix seconds
 )
 
@@ -54,21 +59,43 @@ func openFixture(t *testing.T, release, store string) *fixture {
 	switch store {
 	case "postgres":
 		f.restorePostgres(t, data)
+		f.moved = hasSettings(release)
 	case "sqlite":
 		writeFile(t, filepath.Join(f.dir, "catbird.db"), data)
 		f.moveSQLite(t)
 	case "backup":
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		writeFile(t, backup, data)
-		if err := sqlite.Restore(t.Context(), backup, f.dir); err != nil {
+		if err := sqlite.Restore(t.Context(), backup, f.dir, func(r *sqlite.Reader) error { return f.restoreFiles(t, r) }); err != nil {
 			t.Fatal(err)
 		}
 		f.moveSQLite(t)
+		if hasSettings(release) {
+			return f // the backup is all that is left of the machine
+		}
+	}
+	for path, text := range f.Records {
+		writeFile(t, filepath.Join(f.dir, path), []byte(f.moveTimes(text)))
 	}
 	for path, text := range f.Blobs {
 		writeFile(t, filepath.Join(f.dir, path), []byte(text))
 	}
 	return f
+}
+
+func (f *fixture) restoreFiles(t *testing.T, backup *sqlite.Reader) error {
+	to, err := blob.OpenDir(server.FilesDir(f.dir))
+	if err == nil {
+		_, err = filecopy.Copy(t.Context(), filecopy.Job{Listed: backup, To: to, From: []filecopy.Source{backup}})
+	}
+	return err
+}
+
+// moveTimes shifts the times in JSON text.
+func (f *fixture) moveTimes(text string) string {
+	return jsonTimePattern.ReplaceAllStringFunc(text, func(at string) string {
+		return must(time.Parse(time.RFC3339, at)).Add(f.shift).Format(time.RFC3339Nano)
+	})
 }
 
 func writeFile(t *testing.T, path string, data []byte) {
@@ -130,7 +157,9 @@ func (f *fixture) contains(got, want any) bool {
 	case object:
 		fields, ok := got.(object)
 		for name, value := range want {
-			ok = ok && f.contains(fields[name], value)
+			// The cursor of getMembers names the running database, and a stamp covers a time that is shifted.
+			varies := name == "stamp" || name == "cursor" && want["members"] != nil
+			ok = ok && (f.contains(fields[name], value) || varies && fields[name] != nil)
 		}
 		return ok
 	case []any:

@@ -38,6 +38,7 @@ type recording struct {
 	Later   []exchange        `json:"later,omitempty"` // requests that continue after the reads
 	Files   []file            `json:"files,omitempty"`
 	Blobs   map[string]string `json:"blobs,omitempty"`   // by their paths in DATA_DIR
+	Records map[string]string `json:"records,omitempty"` // the record of bans and erasures, likewise
 	Erasing string            `json:"erasing,omitempty"` // the account whose erasure is unfinished
 }
 
@@ -93,6 +94,9 @@ func recordRelease(t *testing.T, release string) {
 // hasFeatures reports whether a release has the backup command, and what [features] uses.
 func hasFeatures(release string) bool { return slices.Index(releases, release) >= 2 }
 
+// hasSettings reports whether a release has what [features.recordSettings] uses, and backups that contain the files.
+func hasSettings(release string) bool { return slices.Index(releases, release) >= 3 }
+
 func run(t *testing.T, program string, args ...string) []byte {
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "PGTZ=UTC"), t.Output()
@@ -114,7 +118,7 @@ type recorder struct {
 
 func (c recorder) start() releaseNode {
 	// With this quota, a kilobyte of messages creates a row of usage.
-	return startRelease(c.t, c.program, append([]string{"DATA_DIR=" + c.dir, "MESSAGE_QUOTA_BYTES=1048576"}, c.env...)...)
+	return startRelease(c.t, c.program, append([]string{"DATA_DIR=" + c.dir, "MESSAGE_QUOTA_BYTES=1048576", "WEB_PUSH_ALLOW_HOSTS=" + pushHost}, c.env...)...)
 }
 
 // record fills the database, stops the release and calls save. The expected responses come from a
@@ -129,6 +133,9 @@ func (c recorder) record(store string, save func()) {
 	if hasFeatures(c.release) {
 		features{t, n.url, n.operator, &r}.record()
 	}
+	if hasSettings(c.release) {
+		features{t, n.url, n.operator, &r}.recordSettings()
+	}
 	for _, e := range r.Reads { // some mark messages as read
 		e.call(t, n.url)
 	}
@@ -139,6 +146,7 @@ func (c recorder) record(store string, save func()) {
 	}
 	r.At = time.Now().UTC().Truncate(time.Second).Add(time.Second)
 	r.Blobs = readBlobs(t, c.dir)
+	r.Records = readFiles(t, c.dir, "moderation/*")
 	save()
 
 	if r.Erasing != "" {
@@ -190,8 +198,13 @@ func (c recorder) sql(statement string) int64 {
 // readBlobs returns the stored files by their paths in the data directory.
 func readBlobs(t *testing.T, dir string) map[string]string {
 	t.Helper()
+	return readFiles(t, dir, "blobs/??/*")
+}
+
+func readFiles(t *testing.T, dir string, pattern string) map[string]string {
+	t.Helper()
 	blobs := map[string]string{}
-	for _, path := range must(fs.Glob(os.DirFS(dir), "blobs/??/*")) {
+	for _, path := range must(fs.Glob(os.DirFS(dir), pattern)) {
 		if data, err := os.ReadFile(filepath.Join(dir, path)); err == nil {
 			blobs[path] = string(data)
 		} else if !errors.Is(err, fs.ErrNotExist) { // a node may just have deleted it

@@ -35,7 +35,7 @@ func transferred(t *testing.T, dir string) harness.Option {
 		t.Error("the transfer changed its source")
 	}
 	for _, entry := range must(os.ReadDir(dir)) {
-		if entry.IsDir() && entry.Name() != "blobs" {
+		if entry.IsDir() && entry.Name() != "blobs" && entry.Name() != "moderation" {
 			t.Errorf("the transfer left %s behind", entry.Name())
 		}
 	}
@@ -55,6 +55,7 @@ func TestTransferOfReleasedDatabases(t *testing.T) {
 				t.Skip("the oldest release needs the most migrations; the others run in make test-long")
 			}
 			f := openFixture(t, release, "sqlite")
+			f.moved = hasSettings(release)
 			n := startWithoutCleanup(t, f.database, transferred(t, f.dir), harness.Actors(true), reusableTokens)
 			f.check(t, n)
 		})
