@@ -7,6 +7,8 @@ VERSION ?= $(shell sh tools/version.sh)
 LDFLAGS  = -s -w -X catbird/server/telemetry.version=$(VERSION)
 BIN     := bin
 TOOLS   := .tools
+# Tests must not use the settings of a service on this machine.
+export CATBIRD_ENV_FILE :=
 
 # Starts PostgreSQL and Redis for the tests, unless TEST_DATABASE_URL and TEST_REDIS_URL are set.
 SERVERS  = go run $(GOTESTFLAGS) ./test/withservers --

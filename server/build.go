@@ -91,6 +91,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, CheckDatabase: s.checkDatabase, Logger: log,
 		Erasures: s.eventStore, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
+		Service:    s.describeService,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
 		Decisions:  adminDecisions{s},

@@ -108,6 +108,10 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 
 // serveClient serves the client port.
 func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
+	if r.URL.RawQuery == router.ProbeQuery {
+		router.ServeProbe(w, r, s.largestUpload().Bytes)
+		return
+	}
 	if s.transfers != nil && strings.HasPrefix(r.URL.Path, blob.PathPrefix) {
 		s.transfers.ServeHTTP(w, r)
 		return

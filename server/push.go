@@ -25,6 +25,7 @@ const subscriptionPoll = 3 * time.Second
 type pushState struct {
 	recovery *push.Recovery // nil if there is neither a webhook nor Web Push
 	webPush  router.WebPush // nil if it is off
+	health   push.Health
 	// subscribed is set once any device has had a subscription. Until then, Web Push reads and writes nothing else.
 	subscribed atomic.Bool
 }
@@ -48,7 +49,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 			return nil
 		})
 		cfg := base
-		cfg.Send, cfg.Registerer = s.toAdmitted(webhook.Send), s.registry
+		cfg.Send, cfg.Registerer = s.toAdmitted(s.recordingHealth(webhook.Send)), s.registry
 		notifiers = append(notifiers, push.Start(cfg))
 	}
 	if s.cfg.Push.Web {
@@ -72,7 +73,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {
 	sender := webpush.NewSender(webpush.Config{
 		Store: s.store, Guard: webpush.Guard{IsPublic: auth.IsPublicAddress, AllowedHosts: s.cfg.Push.AllowHosts},
-		Contact: s.cfg.PushContact(), OnSubscribe: s.noteSubscription, Logger: log, Registerer: s.registry,
+		Contact: s.cfg.PushContact(), OnSubscribe: s.noteSubscription, Health: &s.push.health, Logger: log, Registerer: s.registry,
 	})
 	s.push.webPush = sender
 	s.hooks.Add("web push", s.cfg.Drain.Timeout/10, func(ctx context.Context) error {
@@ -83,6 +84,15 @@ func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {
 }
 
 type sendFunc = func(ctx context.Context, id string, batch []push.Notification) error
+
+// recordingHealth returns a Send that records how each call of the webhook ends.
+func (s *Server) recordingHealth(send sendFunc) sendFunc {
+	return func(ctx context.Context, id string, batch []push.Notification) error {
+		err := send(ctx, id, batch)
+		s.push.health.Record("PUSH_WEBHOOK_URL", "", err)
+		return err
+	}
+}
 
 // toAdmitted returns a Send that leaves out the accounts that the node refuses.
 func (s *Server) toAdmitted(send sendFunc) sendFunc {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"catbird/persistence"
@@ -35,14 +36,28 @@ type backupCmd struct {
 	backupFlags  `embed:""`
 	bucketFlags  `embed:""`
 	WithoutFiles bool   `name:"without-files" help:"Save only the database, if you back up the files in another way."`
-	File         string `arg:"" help:"File to create. It must not exist."`
+	File         string `arg:"" optional:"" help:"File to create. It must not exist."`
+
+	Auto    bool           `name:"auto" help:"Instead of FILE, make a nightly backup: write it to BACKUP_DIR, copy it to BACKUP_S3_BUCKET, and delete old ones."`
+	Backups config.Backups `embed:"" group:"With --auto"`
 }
 
 // Run writes a backup.
 func (c *backupCmd) Run(ctx context.Context, s streams) error {
+	if c.Auto == (c.File != "") {
+		return &usageError{errors.New("pass either the file to create, or --auto")}
+	}
+	if c.Auto {
+		return c.runNightly(ctx, s)
+	}
 	if err := c.check(); err != nil {
 		return err
 	}
+	return c.save(ctx, s)
+}
+
+// save writes a backup to c.File.
+func (c *backupCmd) save(ctx context.Context, s streams) error {
 	if sqlite.IsTransferred(c.DataDir) {
 		warn(s, "the database in %s was transferred to PostgreSQL, so this backup lacks everything since then: use pg_dump", c.DataDir)
 	}

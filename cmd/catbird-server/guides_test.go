@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"catbird/test/fakes3"
 	"catbird/test/harness"
 	"catbird/test/servers"
 )
 
 // The tests below run each section of docs/backup.md that has commands, except the one that needs a kubelet.
 func TestBackupGuideHasNoOtherCommands(t *testing.T) {
-	want := []string{"Back up", "Back up PostgreSQL", "On Kubernetes", "On a new machine", "Restore", "Restore PostgreSQL", "With a bucket"}
+	want := []string{"Back up", "Back up PostgreSQL", "Copies in a bucket", "On Kubernetes", "On a new machine", "Restore", "Restore PostgreSQL", "With a bucket"}
 	if got := slices.Sorted(maps.Keys(guide(t, "backup.md"))); !slices.Equal(got, want) {
 		t.Errorf("these sections have commands: %q; the tests know %q", got, want)
 	}
@@ -28,10 +29,9 @@ func (m *machine) startChat() *chat {
 	return newChat(m.t, m.url, m.admin(""))
 }
 
-// backUp runs the section "Back up", and gives the backup the name in the guide.
+// backUp runs the section "Back up".
 func (m *machine) backUp() {
 	m.run(guide(m.t, "backup.md")["Back up"]...)
-	m.run("mv /var/backups/catbird/*.db /var/backups/catbird/20270101-030000.db")
 }
 
 // useBucket gives a new bucket to the node and to the shell.
@@ -90,6 +90,16 @@ func TestBackupGuideEmbedded(t *testing.T) {
 	m.awaitReady()
 	c.expectModerated()
 	c.expectFile(c.file, fileContent)
+}
+
+func TestBackupGuideCopiesInABucket(t *testing.T) {
+	t.Parallel()
+	m, lines, bucket := newMachine(t), guide(t, "backup.md")["Copies in a bucket"], fakes3.Start(t)
+	c := m.startChat()
+	m.run(lines[0]+" >>../catbird.env", "export BACKUP_S3_BUCKET="+fakes3.Name+" BACKUP_S3_ENDPOINT="+bucket.URL+" BACKUP_S3_ACCESS_KEY_ID=a BACKUP_S3_SECRET_ACCESS_KEY=b",
+		"echo DATA_DIR="+m.root+"/var/lib/catbird >>../catbird.env", "catbird-server backup --auto --backup-dir /var/backups/catbird")
+	m.run("curl -fsS -o nightly-20270101-020000 "+bucket.URL+"/"+fakes3.Name+"/"+bucket.Keys("")[0], lines[1])
+	c.on(harness.Start(t, harness.DataDir(m.root+"/var/tmp/catbird-practice"))).expectFile(c.file, fileContent)
 }
 
 // The disk is lost, and only the bucket has the record.

@@ -51,6 +51,7 @@ func newMachine(t *testing.T) *machine {
 	for _, dir := range []string{"bin", "root", "var/tmp", "var/lib/private"} {
 		check(t, os.MkdirAll(filepath.Join(m.root, dir), 0o700))
 	}
+	check(t, os.WriteFile(m.root+"/catbird.env", nil, 0o600))
 	self, err := os.Executable()
 	check(t, err)
 	check(t, os.Symlink(self, m.root+"/bin/catbird-server"))
@@ -64,7 +65,7 @@ func newMachine(t *testing.T) *machine {
 	port, internal := freePort(t), freePort(t)
 	m.url, m.internal = "http://127.0.0.1:"+port, "https://127.0.0.1:"+internal
 	m.examples = []string{"http://127.0.0.1:8080", m.url, "https://10.0.0.1:8081", m.internal, " /var/", " " + m.root + "/var/", `"/var/`, `"` + m.root + "/var/", " /root/", " " + m.root + "/root/"}
-	common := []string{asServerEnv + "=1", "PATH=" + m.root + "/bin:" + os.Getenv("PATH"), "HOME=" + m.root, "GORACE=" + os.Getenv("GORACE")}
+	common := []string{asServerEnv + "=1", "CATBIRD_ENV_FILE=" + m.root + "/catbird.env", "PATH=" + m.root + "/bin:" + os.Getenv("PATH"), "HOME=" + m.root, "GORACE=" + os.Getenv("GORACE")}
 	m.shell = append(slices.Clone(common), "CATBIRD_NODE="+m.internal)
 	m.settings = append(common, "DATA_DIR="+m.root+"/var/lib/catbird", "SERVER_HOST=127.0.0.1", "SERVER_PORT="+port, "INTERNAL_PORT="+internal,
 		"GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT="+m.gossip, "DEV_TOKENS=true", "JWT_SECRET="+harness.Secret, "RATE_LIMIT_RPS=0", "DRAIN_DELAY=0s", "LOG_LEVEL=warn")

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"strings"
@@ -64,6 +65,9 @@ func run(args []string, s streams, exit func(int)) int {
 		return fail(s, exitFailure, err)
 	}
 	command, err := parser.Parse(args)
+	if err == nil && useInstalledSettings(s, command) {
+		command, err = parser.Parse(args)
+	}
 	if err != nil {
 		return fail(s, exitUsage, err)
 	}
@@ -88,7 +92,7 @@ type usageError struct{ error }
 func (e *usageError) Unwrap() error { return e.error }
 
 func fail(s streams, code int, err error) int {
-	fmt.Fprintln(printable.NewWriter(s.err), "catbird-server: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	fmt.Fprintln(printable.NewWriter(s.err), telemetry.Priority(s.err, slog.LevelError)+"catbird-server: error:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	return code
 }
 

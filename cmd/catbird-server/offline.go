@@ -18,6 +18,7 @@ import (
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/server/decisions"
+	"catbird/server/telemetry"
 )
 
 // databaseFlags selects the database of a node.
@@ -78,7 +79,7 @@ func giveToOwner(dataDir string) (err error) {
 	defer func() { err = errors.Join(err, root.Close()) }()
 	return fs.WalkDir(root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
 		top, _, _ := strings.Cut(path, "/")
-		if err == nil && (top == server.FilesDir("") || top == decisions.DirName || top == sqlite.SecretsDir || strings.HasPrefix(top, "catbird.")) {
+		if err == nil && (top == server.FilesDir("") || top == decisions.DirName || top == sqlite.SecretsDir || top == restoredAccessName || strings.HasPrefix(top, "catbird.")) {
 			err = root.Lchown(path, int(owner.Uid), int(owner.Gid))
 		}
 		if errors.Is(err, fs.ErrNotExist) { // a running node has deleted it
@@ -98,5 +99,6 @@ func containsFile(paths []string, path string) bool {
 }
 
 func warn(s streams, format string, args ...any) {
-	fmt.Fprintln(printable.NewWriter(s.err), "catbird-server: warning:", strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; "))
+	text := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")
+	fmt.Fprintln(printable.NewWriter(s.err), telemetry.Priority(s.err, slog.LevelWarn)+"catbird-server: warning:", text)
 }

@@ -16,6 +16,7 @@ import (
 type restoreCmd struct {
 	backupFlags `embed:""`
 	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. All directories DATA_DIR.old* are always used."`
+	Key         string   `name:"key" placeholder:"FILE" help:"File with the secret key, if the backup is an encrypted copy from BACKUP_S3_BUCKET."`
 	File        string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
 }
 
@@ -43,8 +44,17 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 			read = append(read, path)
 		}
 	}
+	plain, remove, err := c.decrypt(ctx)
+	if err != nil {
+		return err
+	}
+	defer remove()
 	var files filecopy.Result
-	err = sqlite.Restore(ctx, c.File, c.DataDir, func(backup *sqlite.Reader) error {
+	var access map[string]string
+	err = sqlite.Restore(ctx, plain, c.DataDir, func(backup *sqlite.Reader) (err error) {
+		if access, err = restoreAccess(c.DataDir); err != nil {
+			return err
+		}
 		// With a bucket, import-files is given this directory next, even if the backup has no files.
 		if err := os.MkdirAll(server.FilesDir(c.DataDir), 0o700); err != nil {
 			return err
@@ -70,6 +80,7 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 	}
 	fmt.Fprintf(s.out, "Restored %s to %s.\n", c.File, c.DataDir)
 	reportFiles(s, files, c.DataDir, true)
+	reportAccess(s, access)
 	for _, path := range read {
 		fmt.Fprintf(s.out, "The node will repeat the later bans and erasures in %s.\n", path)
 	}

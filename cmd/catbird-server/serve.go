@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"catbird/clients/web"
 	"catbird/server"
 	"catbird/server/config"
@@ -19,7 +21,11 @@ type serveCmd struct {
 }
 
 // Run serves until ctx is canceled, and then shuts down gracefully.
-func (c *serveCmd) Run(ctx context.Context, s streams) error {
+func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) error {
+	restored, err := applyRestoredAccess(&c.Config, isGiven(command, "private-service"))
+	if err != nil {
+		return err
+	}
 	if err := prepareConfig(&c.Config); err != nil {
 		return err
 	}
@@ -31,6 +37,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams) error {
 	if err != nil {
 		return err
 	}
+	recordAccess(&c.Config, restored, log.With("component", "app"))
 	ballast := make([]byte, min(gcBallast, debug.SetMemoryLimit(-1)/8))
 	defer runtime.KeepAlive(ballast)
 	return node.Run(ctx)

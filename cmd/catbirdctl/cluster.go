@@ -28,11 +28,13 @@ func memberClient(m admin.Member, v admin.ClusterView, entry *admin.Client) (*ad
 const completionTimeout = time.Second
 
 // completeNode completes the name of a node of the cluster. It ignores errors.
-func completeNode(ctx context.Context, parser *kong.Kong, t *tool) complete.Predictor {
+func completeNode(ctx context.Context, parser *kong.Kong, c *cli, t *tool) complete.Predictor {
 	return complete.PredictFunc(func(complete.Args) (names []string) {
-		if _, err := parser.Parse([]string{"nodes"}); err != nil { // reads CATBIRD_NODE and CLUSTER_SECRET
+		command, err := parser.Parse([]string{"nodes"}) // reads CATBIRD_NODE and CLUSTER_SECRET
+		if err != nil {
 			return nil
 		}
+		t.target = findTarget(c, command)
 		ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 		defer cancel()
 		node, err := t.connect(ctx, completionTimeout)

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -40,6 +41,7 @@ const (
 )
 
 type cli struct {
+	Status statusCmd `cmd:"" help:"Check what users need, from DNS and the certificate to disk space and backups, and say what to do. The exit code is 1 if there is a problem."`
 	Nodes  nodesCmd  `cmd:"" help:"List the nodes of the cluster with their state, health, actors and partitions."`
 	Ring   ringCmd   `cmd:"" help:"Show how conversations are distributed, and whether all nodes agree."`
 	Owner  ownerCmd  `cmd:"" help:"Show which node should own a conversation, and which one does."`
@@ -70,10 +72,12 @@ type cli struct {
 
 	Decisions decisionsCmd `cmd:"" help:"After a restore: list the bans and erasures that another database has recorded, and repeat or discard them."`
 
+	BackupKey backupKeyCmd `cmd:"" name:"backup-key" help:"Create the key for encrypted copies of the backups, and print its BACKUP_PUBLIC_KEY."`
+
 	Completion kongcompletion.Completion `cmd:"" help:"Print how to enable tab completion in a shell."`
 
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`
-	Node    []string         `name:"node" env:"CATBIRD_NODE" default:"https://127.0.0.1:8081" placeholder:"URL" help:"URL of the admin API of a node, on its internal port. With several, separated by commas, the first node that responds is used."`
+	Node    []string         `name:"node" env:"CATBIRD_NODE" default:"https://127.0.0.1:8081" placeholder:"URL" help:"URL of the admin API of a node, on its internal port. With several, separated by commas, the first node that responds is used. If it is not set, the address and the secret come from /etc/catbird/catbird.env, if you may read that."`
 	Cluster config.Secret    `name:"secret" env:"CLUSTER_SECRET" help:"The CLUSTER_SECRET of the cluster, if it has one."`
 	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check and files, 2m for smoke, and 30s for an operation of load."`
 	Version kong.VersionFlag `name:"version" help:"Print the version."`
@@ -89,6 +93,7 @@ type streams struct {
 type tool struct {
 	streams
 	json    bool
+	target  target
 	timeout time.Duration // 0 selects the command's default
 	// connect returns a client of the first node that responds. timeout bounds each
 	// request.
@@ -108,7 +113,7 @@ func run(args []string, s streams, exit func(int)) int {
 	var c cli
 	parser, err := kong.New(&c,
 		kong.Name("catbirdctl"),
-		kong.Description("The command line for operators of Catbird. The exit code is 0 for success, 1 if check, smoke or load failed, 2 for an error, and 3 if no node responded."),
+		kong.Description("The command line for operators of Catbird. The exit code is 0 for success, 1 if status, check, smoke or load failed, 2 for an error, and 3 if no node responded."),
 		kong.Vars{"version": telemetry.Version()},
 		kong.ValueFormatter(config.Help), config.DecimalNumbers(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true}),
@@ -122,23 +127,26 @@ func run(args []string, s streams, exit func(int)) int {
 	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	t := &tool{streams: s}
 	t.connect = func(ctx context.Context, timeout time.Duration) (*admin.Client, error) {
-		cfg, err := config.AdminClient(c.Cluster.Reveal(), timeout)
+		cfg, err := config.AdminClient(t.target.secret.Reveal(), timeout)
 		if err != nil {
 			return nil, err
 		}
-		return admin.FirstReachable(ctx, cfg, c.Node)
+		return admin.FirstReachable(ctx, cfg, t.target.nodes)
 	}
-	kongcompletion.Register(parser, kongcompletion.WithPredictor("node", completeNode(ctx, parser, t)))
+	kongcompletion.Register(parser, kongcompletion.WithPredictor("node", completeNode(ctx, parser, &c, t)))
 	command, err := parser.Parse(args)
 	if err != nil {
 		return fail(s.err, err)
 	}
-	t.json, t.timeout = c.JSON, c.Timeout
+	t.json, t.timeout, t.target = c.JSON, c.Timeout, findTarget(&c, command)
 	command.BindTo(ctx, (*context.Context)(nil))
 	command.Bind(t, parser)
 	err = command.Run()
 	if errors.Is(err, errCheckFailed) {
 		return exitCheckFailed
+	}
+	if _, unreachable := errors.AsType[*admin.UnreachableError](err); unreachable {
+		err = errors.Join(err, t.target.unread)
 	}
 	if err != nil {
 		return fail(s.err, err)
@@ -155,7 +163,7 @@ func (t *tool) timeoutOr(fallback time.Duration) time.Duration {
 }
 
 func fail(w io.Writer, err error) int {
-	fmt.Fprintln(w, "catbirdctl: error:", sanitize(strings.ReplaceAll(err.Error(), "\n", "; ")))
+	fmt.Fprintln(w, telemetry.Priority(w, slog.LevelError)+"catbirdctl: error:", sanitize(strings.ReplaceAll(err.Error(), "\n", "; ")))
 	var unreachable *admin.UnreachableError
 	if errors.As(err, &unreachable) {
 		return exitUnreachable

@@ -34,6 +34,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(actAsTool) != "" {
 		main()
 	}
+	if err := os.Setenv("CATBIRD_ENV_FILE", ""); err != nil { // ignore a service on this machine
+		panic(err)
+	}
 	// fasthttp's cleanup goroutines exit on their own, a few seconds after the last connection.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*Client).mCleaner"),

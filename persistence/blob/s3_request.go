@@ -152,7 +152,7 @@ func (s *S3) sendOnce(ctx context.Context, r s3Request) (*s3Response, error) {
 		return nil, errors.Join(fmt.Errorf("S3: %s: %w", r.method, errors.Unwrap(err)), response.Close())
 	}
 	response.stall.Stop()
-	response.body, response.length = resp.Body, resp.ContentLength
+	response.body, response.length, response.etag = resp.Body, resp.ContentLength, resp.Header.Get("Etag")
 	if resp.StatusCode < http.StatusMultipleChoices {
 		return response, nil
 	}
@@ -206,6 +206,7 @@ func (p progressReader) Read(b []byte) (int, error) {
 // s3Response is the body of a response. A read fails if the service sends nothing for s3Timeout.
 type s3Response struct {
 	length int64
+	etag   string
 	body   io.ReadCloser
 	stall  *time.Timer
 	cancel context.CancelCauseFunc

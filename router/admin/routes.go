@@ -24,6 +24,7 @@ func (a *API) newRoutes() http.Handler {
 	engine.UnescapePathValues = false // gin would turn "+" into a space
 	engine.Use(a.reportErrors)
 	a.route(engine, "GET /node", a.getNode)
+	a.route(engine, "GET /service", a.getService)
 	a.route(engine, "GET /cluster", a.getCluster)
 	a.route(engine, "GET /cluster/owner", a.getOwner)
 	a.route(engine, "GET /flags", a.getFlags)
@@ -69,7 +70,7 @@ func (a *API) route(engine *gin.Engine, pattern string, h handler) {
 }
 
 // nodePaths are the routes that describe or control the node itself.
-var nodePaths = []string{"/node", "/cluster", "/flags", "/actors", "/drain"}
+var nodePaths = []string{"/node", "/service", "/cluster", "/flags", "/actors", "/drain"}
 
 // withDatabase refuses requests while the node uses another database than its cluster.
 func (a *API) withDatabase(h handler) handler {

@@ -25,6 +25,8 @@ type Config struct {
 
 	Attachments Attachments `embed:"" group:"Attachments"`
 	Moderation  Moderation  `embed:"" group:"Moderation"`
+	Backups     Backups     `embed:"" group:"Nightly backups"`
+	Alerts      Alerts      `embed:"" group:"Alerts"`
 }
 
 // Server contains the addresses on which a node listens. With port 0, the system chooses one.

@@ -63,3 +63,27 @@ func UnsetEmpty() error {
 	}
 	return nil
 }
+
+// FromVars returns the settings that a node has if vars is its environment. Call Complete and Check before use.
+func FromVars(vars map[string]string) (Config, error) {
+	var c Config
+	k, err := kong.New(&c, DecimalNumbers())
+	if err != nil {
+		return c, err
+	}
+	for _, f := range k.Model.Flags {
+		for _, name := range f.Tag.Envs {
+			text, set := vars[name]
+			if text == "" && (!set || name != "ENABLE_ACTOR_SYSTEM") {
+				if text = f.Default; text == "" {
+					continue
+				}
+			}
+			scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: text})
+			if err := f.Mapper.Decode(&kong.DecodeContext{Value: f.Value, Scan: scan}, f.Target); err != nil {
+				return c, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	return c, nil
+}

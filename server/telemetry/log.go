@@ -109,8 +109,12 @@ func (l Levels) lowest() slog.Level {
 }
 
 // NewLogger returns a logger that writes to w in the given format. An unknown format means JSON.
-// Control characters and other invisible characters are escaped.
+// Control characters and other invisible characters are escaped. In systemd's journal, each line has
+// the priority of its level.
 func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
+	if isJournal(w) {
+		w = priorityWriter{w}
+	}
 	w = printable.NewWriter(w)
 	opts := &slog.HandlerOptions{Level: levels.lowest()}
 	if levels.lowest() <= LevelTrace { // replacing attributes makes every line slower

@@ -91,6 +91,9 @@ func (s *Sender) attempt(m *message, failures int) result {
 	defer release()
 	r := s.post(s.stopped, m)
 	s.count(r.outcome, 1)
+	if s.cfg.Health != nil && r.outcome != gone {
+		s.cfg.Health.Record(host, m.DID, r.err)
+	}
 	if r.err != nil && s.stopped.Err() == nil {
 		s.warnings.Do(func() {
 			s.cfg.Logger.Warn("web push not delivered", "host", host, "outcome", r.outcome, "error", r.err)

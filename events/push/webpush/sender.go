@@ -22,7 +22,7 @@ type Store interface {
 	Badges(ctx context.Context, dids []string) ([]persistence.Badge, error)
 }
 
-// Config configures a Sender. Only Contact and Registerer may be empty.
+// Config configures a Sender. Only Contact, Health and Registerer may be empty.
 type Config struct {
 	Store Store
 	Guard Guard
@@ -30,6 +30,7 @@ type Config struct {
 	Contact string
 	// OnSubscribe is called after a subscription was stored.
 	OnSubscribe func(ctx context.Context)
+	Health      *push.Health
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
 }

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"catbird/persistence/sqlite"
+	"catbird/server/config"
+)
+
+// A node on the embedded database records who may use it among its secrets, which every backup includes. A restore
+// copies the record of a private service to restoredAccessName. The node applies that file until its own settings
+// decide, so that losing the settings together with the machine does not make the service public.
+const (
+	accessName         = "access.env"
+	restoredAccessName = "restored-access.env"
+)
+
+func accessPath(dataDir string) string { return filepath.Join(dataDir, sqlite.SecretsDir, accessName) }
+
+// formatAccess returns the settings that decide who is let in, as lines for catbird.env.
+func formatAccess(m config.Moderation) string {
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
+	allowed, _ := m.Allowed() // the settings were checked
+	return fmt.Sprintf("PRIVATE_SERVICE=%t\nOPERATOR_CONTACT=\"%s\"\nALLOWED_ACCOUNTS=%s\n", m.Private, quote(m.OperatorContact()), strings.Join(allowed, ","))
+}
+
+func isPrivate(access map[string]string) bool {
+	return access["PRIVATE_SERVICE"] != "false" || access["ALLOWED_ACCOUNTS"] != ""
+}
+
+// applyRestoredAccess makes the service private if its backup was, unless the settings decide. privateGiven reports
+// whether PRIVATE_SERVICE is set at all.
+func applyRestoredAccess(c *config.Config, privateGiven bool) (applied bool, err error) {
+	m := &c.Moderation
+	if !c.Embedded() || privateGiven || strings.TrimSpace(m.AllowedAccounts) != "" {
+		return false, nil
+	}
+	access, err := config.ReadEnvFile(filepath.Join(c.Database.DataDir, restoredAccessName))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return false, nil
+	} else if err != nil {
+		return false, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	m.Private, m.AllowedAccounts = access["PRIVATE_SERVICE"] != "false", access["ALLOWED_ACCOUNTS"]
+	m.Contact = cmp.Or(m.OperatorContact(), access["OPERATOR_CONTACT"])
+	return true, nil
+}
+
+// recordAccess updates both files. The node must have locked its data directory. It also starts with a full disk.
+func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
+	if !c.Embedded() {
+		return
+	}
+	path, fromBackup := accessPath(c.Database.DataDir), filepath.Join(c.Database.DataDir, restoredAccessName)
+	if restored {
+		log.Warn("the service is private because its backup was: copy the lines of this file to your settings, or set PRIVATE_SERVICE=false", "file", fromBackup)
+	} else if err := os.Remove(fromBackup); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("cannot delete the restored settings", "error", err)
+	}
+	text := formatAccess(c.Moderation)
+	if old, err := os.ReadFile(path); err == nil && string(old) == text {
+		return
+	}
+	partial := filepath.Join(filepath.Dir(path), "."+accessName) // backups skip it
+	err := writePrivate(partial, strings.NewReader(text))
+	if err == nil {
+		err = os.Rename(partial, path)
+	}
+	if err != nil {
+		_ = os.Remove(path) // a restore warns of a missing record, and would trust an outdated one
+		log.Warn("backups do not record whether the service is private, until the next start", "error", err)
+	}
+}
+
+// restoreAccess returns the record that a restore has put into dataDir, or nil if the backup has none.
+func restoreAccess(dataDir string) (access map[string]string, err error) {
+	text, err := os.ReadFile(accessPath(dataDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if access = config.ParseEnvFile(string(text)); isPrivate(access) {
+		err = writePrivate(filepath.Join(dataDir, restoredAccessName), bytes.NewReader(text))
+	}
+	return access, err
+}
+
+func reportAccess(s streams, access map[string]string) {
+	switch {
+	case access == nil:
+		warn(s, "this backup does not record whether the service was private: if it was, set PRIVATE_SERVICE or ALLOWED_ACCOUNTS again before you start the node")
+	case isPrivate(access):
+		fmt.Fprintln(s.out, "The service was private, and stays so unless you set PRIVATE_SERVICE=false.")
+	}
+}

@@ -1,0 +1,84 @@
+package status
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"time"
+
+	"catbird/internal/ctxwait"
+	"catbird/router/admin"
+	"catbird/server/config"
+)
+
+// Checker runs the checks. Only Node and Timeout are required.
+type Checker struct {
+	// Node connects to the admin API.
+	Node func(context.Context) (*admin.Client, error)
+	// Timeout limits each request, and Patience the wait for a node that is starting.
+	Timeout, Patience time.Duration
+	// Machine is nil if the node runs on another machine.
+	Machine *Machine
+
+	// LookupHost, Dial and Roots replace those of the system.
+	LookupHost func(ctx context.Context, host string) ([]string, error)
+	Dial       func(ctx context.Context, network, address string) (net.Conn, error)
+	Roots      *x509.CertPool
+}
+
+// Machine describes the machine of a node.
+type Machine struct {
+	Settings config.Config
+	// Invalid lists the settings that could not be read.
+	Invalid error
+	// Unit returns the properties of a systemd unit. It may be nil.
+	Unit func(ctx context.Context, name string) map[string]string
+}
+
+const readLog = "journalctl -u catbird-server -n 20"
+
+// Run returns the findings of all checks that can run.
+func (c *Checker) Run(ctx context.Context) (r Report) {
+	node, state, err := c.awaitNode(ctx)
+	var service admin.Service
+	if err == nil {
+		service, err = node.Service(ctx)
+	}
+	var refusal *admin.Error
+	switch {
+	case errors.As(err, &refusal) && refusal.Status == http.StatusNotFound:
+		r.add(problem("server", "The server runs %s, which is older than this command.", state.Version).advise("Upgrade or restart it."))
+	case err != nil:
+		r.add(problem("server", "The server does not respond: %v.", err).
+			advise("See why with: %s. Then start it with: systemctl restart catbird-server", readLog))
+	case state.State != "ready":
+		r.add(problem("server", "The server is %s, and does not serve users.", state.State).
+			advise("If that lasts, see why with: %s", readLog))
+	default:
+		r.add(ok("server", "Catbird %s is running.", state.Version))
+		r.add(checkHealth(state.Checks)...)
+		r.add(c.checkPublic(ctx, service)...)
+		r.add(checkDisk(service.Disk)...)
+		r.add(checkPush(service.Push), checkReports(ctx, node), checkAccess(state.Private, service.Allowed, c.Machine))
+	}
+	if c.Machine == nil {
+		r.add(note("backup", "Backups were not checked.").advise("Run this command on the server's machine."))
+	} else {
+		r.add(c.Machine.check(ctx, service.Embedded || err != nil && c.Machine.Settings.Embedded())...)
+	}
+	return r
+}
+
+// awaitNode returns the state of the node when it is ready, or after c.Patience.
+func (c *Checker) awaitNode(ctx context.Context) (node *admin.Client, state admin.Status, err error) {
+	for deadline := time.Now().Add(c.Patience); ; {
+		if node, err = c.Node(ctx); err == nil {
+			state, err = node.Node(ctx)
+		}
+		if err == nil && state.State == "ready" || !time.Now().Before(deadline) || !ctxwait.Sleep(ctx, min(time.Second, c.Patience)) {
+			return node, state, err
+		}
+	}
+}

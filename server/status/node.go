@@ -1,0 +1,102 @@
+package status
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"unicode"
+
+	"catbird/events/push"
+	"catbird/router/admin"
+	"catbird/server/backups"
+)
+
+const (
+	// minPushFailures is how many requests in a row must fail before a push service counts as failing.
+	minPushFailures = 3
+	maxReportPages  = 100
+)
+
+// checkHealth passes on the problems of the node's /health, which contain their own advice.
+func checkHealth(c admin.Checks) (found []Finding) {
+	if c.Database == "unhealthy" {
+		found = append(found, problem("health", "The database does not respond.").advise("Check that it is running. The log has the error: %s", readLog))
+	}
+	for line := range strings.Lines(c.Problems) {
+		f := problem("health", "The server reports: %s.", strings.TrimRight(line, ".\n"))
+		subject, _, _ := strings.Cut(line, ":") // errors and numbers change while the problem lasts
+		f.topic = strings.Join(strings.FieldsFunc(subject, func(r rune) bool { return !unicode.IsLetter(r) }), " ")
+		found = append(found, f)
+	}
+	if found == nil {
+		return []Finding{ok("health", "The database and the store for files work.")}
+	}
+	return found
+}
+
+func checkDisk(d *admin.Disk) []Finding {
+	if d == nil {
+		return nil
+	}
+	free, size := backups.FormatSize(d.Free), backups.FormatSize(d.Size)
+	if d.Free < backups.LowSpace(d.Size) {
+		return []Finding{problem("disk", "Only %s of %s are free. When the disk fills, uploads fail, and then messages.", free, size).
+			advise("Delete what you do not need, or enlarge the disk. See docs/disk.md.")}
+	}
+	return []Finding{ok("disk", "%s of %s are free.", free, size)}
+}
+
+// checkPush reports no problem for the subscription of one account while other pushes arrive: the operator cannot fix it.
+func checkPush(services []push.ServiceHealth) Finding {
+	working := slices.ContainsFunc(services, func(s push.ServiceHealth) bool { return s.Failures == 0 })
+	result := ok("push", "No notification has been failing.")
+	for _, s := range services {
+		switch {
+		case s.Failures < minPushFailures:
+		case s.Widespread || !working:
+			return problem("push", "The last %d notifications through %s have failed: %s.", s.Failures, s.Service, s.Error).
+				advise("Check that this machine can connect to it, and that its clock is right. See docs/push.md.")
+		default:
+			result = note("push", "Notifications for one account fail at %s: %s.", s.Service, s.Error).
+				advise("Its user can turn notifications off and on again.")
+		}
+	}
+	return result
+}
+
+func checkReports(ctx context.Context, node *admin.Client) Finding {
+	f, open, cursor := problem("reports", ""), 0, ""
+	for range maxReportPages {
+		page, err := node.Reports(ctx, false, cursor)
+		if err != nil {
+			return problem("reports", "The reports cannot be read: %v.", err).advise("The log may say why: %s", readLog)
+		}
+		for _, report := range page.Reports { // oldest first
+			open, f.latest = open+1, report.CreatedAt
+		}
+		if cursor = page.Cursor; cursor == "" {
+			break
+		}
+	}
+	if open == 0 {
+		return ok("reports", "No report is open.")
+	}
+	f.Text = "Members have reported messages: " + Count(open, "open report") + "."
+	return f.advise("Read and close them with: catbirdctl reports")
+}
+
+func checkAccess(private bool, allowed int, m *Machine) Finding {
+	const makePrivate = "set PRIVATE_SERVICE=true and OPERATOR_CONTACT"
+	switch {
+	case private && allowed == 0:
+		return note("access", "The service is private, and nobody is allowed yet.").advise("Let people in with: catbirdctl allow HANDLE")
+	case private:
+		return ok("access", "The service is private, for %s.", Count(allowed, "account"))
+	case m != nil && (bool(m.Settings.Moderation.Private) || strings.TrimSpace(m.Settings.Moderation.AllowedAccounts) != ""):
+		return problem("access", "The settings make the service private, but it is still public.").advise("Apply them with: systemctl restart catbird-server")
+	case allowed > 0:
+		return note("access", "The service is public, although it has a list of %s.", Count(allowed, "allowed account")).advise("To apply the list, %s.", makePrivate)
+	default:
+		return note("access", "The service is public: every account can use it.").advise("To choose who can, %s.", makePrivate)
+	}
+}
