@@ -184,6 +184,11 @@ export class Conversation {
     return this.#owner.call('newcomers', this.id, checkMessageId(id))
   }
 
+  /** Returns the members who have yet to accept their invitation, according to the server. */
+  invitees(): Promise<string[]> {
+    return this.#owner.call('invitees', this.id)
+  }
+
   /** Makes the later messages of all members disappear after this many seconds. 0 turns that off. */
   async setTimer(seconds: number): Promise<void> {
     const timer = (this.#timer = { seconds: checkTimer(seconds) })

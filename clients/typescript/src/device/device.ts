@@ -159,6 +159,10 @@ export class Device implements Operations, Backend {
     return this.#timelines.setTimer(convoId, changeId, seconds)
   }
 
+  invitees(convoId: string) {
+    return this.#timelines.invitees(convoId)
+  }
+
   newcomers(convoId: string, id: string) {
     return this.#timelines.newcomers(convoId, id)
   }

@@ -307,6 +307,7 @@ export class Worker {
     if (this.outbox.first?.kind === 'create') return
     if (state.current.info.replacedBy) return this.#departure.readToEnd().then(() => this.#departure.end('replaced'))
     await this.#joiner.readWithWelcomes()
+    await this.roster.noteDepartures()
     const { group } = state.current
     if (group && this.log.isCurrent) await this.#trust.dropRevoked(group.peers)
     if (group) this.#trust.prefetch(group.peers)

@@ -1,6 +1,6 @@
 // Reads the unencrypted start of an MLS message (RFC 9420, section 6), and writes the client's authenticated data.
 // The authenticated data is a list of fields, each a type byte, a length byte and a value. Unknown fields are ignored.
-import { fromHex, sha256, toHex } from '../base/bytes.js'
+import { fromHex, sha256, toHex, toUtf8 } from '../base/bytes.js'
 import { concat, Reader } from '../base/tls.js'
 
 const PUBLIC_MESSAGE = 1
@@ -18,6 +18,7 @@ const SEALED_LINK = 9
 const SENT_AGAIN = 10
 const STAMPED = 11
 const JOINS = 12
+const REMOVED = 13
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -66,6 +67,8 @@ export interface Header {
   joins?: Join[]
   /** The notice of a deletion, with its stamp. */
   stamped?: Uint8Array
+  /** The account that a commit removes on purpose, in UTF-8, or empty. Releases up to 0.4 do not say. */
+  removed?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
   /** The sender has proof for all members and roles. Only devices of release 0.3 rely on it. */
@@ -93,6 +96,8 @@ export const encodeJoins = (joins: Join[]) =>
   encodePieces(JOINS, concat(joins.map(({ key, epoch }) => fromHex(key + epoch.toString(16).padStart(8, '0')))))
 
 export const encodeNotice = (stamped: Uint8Array) => encodePieces(STAMPED, stamped)
+
+export const encodeRemoved = (did?: string) => (did ? encodePieces(REMOVED, toUtf8(did)) : Uint8Array.of(REMOVED, 0))
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
@@ -155,6 +160,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
   const pieces: Uint8Array[] = []
   const stamped: Uint8Array[] = []
+  const removed: Uint8Array[] = []
   for (let at = 0; at + 2 <= data.length;) {
     const [type, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
@@ -165,6 +171,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === JOINS) fields.joins ??= parseJoins(value)
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === STAMPED) stamped.push(value)
+    if (type === REMOVED) removed.push(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
     if (type === CONFIRMS) fields.confirms = true
@@ -174,6 +181,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }
     }
   }
+  if (removed.length > 0) fields.removed = concat(removed)
   if (stamped.length > 0) fields.stamped = concat(stamped)
   return pieces.length > 0 ? { ...fields, sealedProfile: concat(pieces) } : fields
 }

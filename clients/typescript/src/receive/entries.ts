@@ -25,6 +25,7 @@ import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
 import { isTombstone, skipTombstone } from '../state/tombstones.js'
 import { noteJoins, noteSent } from '../state/trail.js'
+import { noteTurnover, removedIn, turnoverBetween, type Turnover } from '../state/turnover.js'
 import { isAuthentic } from '../state/typed.js'
 import type { Guard } from '../trust/guard.js'
 import type { Holds } from '../trust/holds.js'
@@ -112,8 +113,11 @@ export class Entries {
       const evidence = await this.guard.noteOwnCommit(group, pending, this.outbox.find(pending.completes))
       const { group: before, loss } = state.current
       patch.push(enterEpoch(state.current, group, mark), noteLeaves(state.current, group, context.signer.did), evidence)
-      if (!before || pending.request.method === 'createConvo' || parseHeader(pending.message)?.isExternalCommit)
-        patch.push(entered(state.current, group.epoch, pending.message))
+      const header = parseHeader(pending.message)
+      const isJoin = pending.request.method === 'createConvo' || header?.isExternalCommit
+      const turnover = before && turnoverBetween(before, group, context.signer.did, header)
+      if (turnover && !isJoin) patch.push(noteTurnover({ ...turnover, by: context.signer.did, at: mark.createdAt }))
+      if (!before || isJoin) patch.push(entered(state.current, group.epoch, pending.message))
       else patch.push(noteJoins(state.current, group))
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
@@ -191,17 +195,31 @@ export class Entries {
   async #applyCommit(group: Group, entry: Entry, message: Uint8Array, header?: Header): Promise<Patch | undefined> {
     const result = await this.#process(group, message)
     if (!result) this.rejoins.lockedOut()
-    if (result?.kind === 'removed') await this.state.update(forgetSenders())
+    const { did } = this.context.signer
+    if (result?.kind === 'removed') {
+      const turnover = removedIn(header) === did ? { added: [], left: [], removed: did } : undefined
+      await this.state.update(await this.#noteTurnover(turnover, group, entry, header), forgetSenders())
+    }
     if (result?.kind !== 'commit') return undefined
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
+    const turnover = await this.#noteTurnover(turnoverBetween(group, result.group, did, header), group, entry, header)
     return [
       await this.#noteCommit(entry, header),
       await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
       noteJoins(this.state.current, result.group),
-      noteLeaves(this.state.current, result.group, this.context.signer.did),
+      noteLeaves(this.state.current, result.group, did),
+      turnover,
     ]
+  }
+
+  /** The server can add a leaf in anybody's name, so only a verified signer is named. */
+  async #noteTurnover(turnover: Turnover | undefined, { peers }: Group, entry: Entry, header?: Header): Promise<Patch> {
+    if (!turnover) return []
+    const signer = peers.find(leaf => leaf.index === header?.senderIndex)
+    const by = signer && (await this.trust.checkSender(signer)) ? signer.did : undefined
+    return noteTurnover({ ...turnover, by, at: entry.createdAt })
   }
 
   async #noteCommit(entry: Entry, header?: Header): Promise<Patch> {

@@ -11,6 +11,7 @@ import { afterWelcome } from '../state/rotation.js'
 import type { Pending } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { noteTurnover } from '../state/turnover.js'
 import type { Guard } from '../trust/guard.js'
 import { readUpTo, type Entries } from './entries.js'
 import type { Log } from './log.js'
@@ -126,6 +127,8 @@ export class Joiner {
         welcome: { seq: found.seq, keyPackage: used.hash },
       }),
       enterEpoch(state.current, group),
+      // Each commit raises both numbers, and each message only the seq.
+      noteTurnover({ by: joined.signer?.did, added: [signer.did], left: [], isLate: found.seq > found.epoch }),
       entered(state.current, group.epoch),
       this.guard.noteWelcome(joined, found.seq),
       afterWelcome(group.peers.length + 1),

@@ -172,7 +172,6 @@ export class Log {
       const page = await this.#nextPage(canApply() ? undefined : 1)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
-      this.state.logEnd = page.lastSeq
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#finish(page, end)

@@ -15,6 +15,7 @@ import {
   encodeMessageId,
   encodeNotice,
   encodeProtection,
+  encodeRemoved,
   encodeReportTag,
   encodeSentAgain,
 } from '../mls/header.js'
@@ -205,7 +206,7 @@ export class Requests {
 
   // A removal reveals nothing, and must work while several accounts cannot be verified.
   async remove(group: Group, change: Of<'remove'>): Promise<void> {
-    const { amendments, guard, outbox, roster } = this.parts
+    const { guard, outbox, roster } = this.parts
     if (change.lostAt) roster.invalidate()
     const unlisted = await roster.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
@@ -226,7 +227,7 @@ export class Requests {
     // A successor whom the group does not list yet. No commit of this device could name the next one.
     const isOnlyAdmin = group.extension && roster.admins.join() === change.did
     if (isOnlyAdmin && !roster.present.includes(change.did)) return this.#evictAbsentAdmin(change)
-    const commit = await group.commit([], remove, this.#options(await amendments.options(group, remove, amendment)))
+    const commit = await group.commit([], remove, await this.#optionsToRemove(group, remove, amendment))
     const input = { convoId: this.state.id, targetDid: change.did, ...commitInput(commit) }
     roster.invalidate()
     await this.#stage(commit, { method: 'leaveConvo', input }, { completes: change.key, rotates: true })
@@ -434,8 +435,20 @@ export class Requests {
     }
   }
 
-  async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
+  /** The commit says whom it removes on purpose, so that the others can tell that from a departure. */
+  async #optionsToRemove(group: Group, remove: Leaf[], amendment?: Amendment): Promise<CommitOptions> {
     const options = this.#options(await this.parts.amendments.options(group, remove, amendment))
+    const staying = both(minus(accountsOf(remove), [amendment?.removed ?? '']), listedIn(this.state.current))
+    // A plain group cannot show that a member stays without a leaf.
+    if (!group.extension && staying.length > 0) return options
+    return {
+      ...options,
+      authenticatedData: concat([options.authenticatedData ?? [], encodeRemoved(amendment?.removed)]),
+    }
+  }
+
+  async #commit(group: Group, remove: Leaf[], change?: Queued, amendment?: Amendment): Promise<void> {
+    const options = await this.#optionsToRemove(group, remove, amendment)
     this.#askedFor = this.#profileRequest
     await this.#stageCommit(await group.commit([], remove, options), { completes: change?.key })
   }

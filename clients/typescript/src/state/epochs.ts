@@ -1,6 +1,6 @@
 // The changes of a conversation's state when the device enters an epoch, uses its keys, or loses them.
 import type { Group } from '../mls/engine.js'
-import { readCharter } from '../protection/extension.js'
+import { both, readCharter } from '../protection/extension.js'
 import { leavesChanged } from './membership.js'
 import { patchKeys, type Patch } from './patch.js'
 import type { Mark, Snapshot } from './snapshot.js'
@@ -9,6 +9,11 @@ const accountsOf = (group: Group) => new Set(group.peers.map(leaf => leaf.did))
 
 const lastProfileHash = ({ group, lastProfileHash: earlier }: Snapshot) =>
   readCharter({ extension: group?.extension, leaves: [] })?.profileHash ?? earlier
+
+function stillIn({ extension, peers }: Group, { departed }: Snapshot): string[] | undefined {
+  const members = () => readCharter({ extension, leaves: peers })?.members ?? peers.map(leaf => leaf.did)
+  return departed?.length ? both(departed, members()) : undefined
+}
 
 /** `start` is the commit that has started the epoch, if the device has read it. */
 export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch {
@@ -23,7 +28,7 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
     : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
   return [
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
-    patchKeys({ lastProfileHash: lastProfileHash(before) }),
+    patchKeys({ lastProfileHash: lastProfileHash(before), turnover: undefined, departed: stillIn(group, before) }),
     leavesChanged(before, group),
   ]
 }

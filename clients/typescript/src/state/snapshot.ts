@@ -15,6 +15,7 @@ import type { Missed, Stamp } from './missed.js'
 import type { Offered } from './offered.js'
 import type { Timer } from './timers.js'
 import type { Deletion, Trail } from './trail.js'
+import type { Turnover } from './turnover.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
 type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
@@ -144,11 +145,15 @@ export interface Position {
   erasing?: readonly number[]
 }
 
-/** The MLS state. `state/` owns it: see epochs, rotation and tombstones. */
+/** The MLS state. `state/` owns it: see epochs, rotation, tombstones and turnover. */
 export interface Keys {
   group?: Group
   /** The commit that started the group's epoch. */
   epochStart?: Mark
+  /** How the last commit or welcome has changed the members. */
+  turnover?: Turnover
+  /** The accounts that have left, and that no commit has removed yet. Only a list of the group's epoch shows them. */
+  departed?: string[]
   /** The number of entries of this epoch that expired unread. */
   skipped: number
   /** The latest tombstones that the device has read instead of their messages. */

@@ -64,24 +64,13 @@ export interface Watcher {
 /** What code outside the conversation's task can use. */
 export type StateView = Pick<
   State,
-  | 'id'
-  | 'current'
-  | 'stored'
-  | 'logEnd'
-  | 'watcher'
-  | 'announce'
-  | 'summarize'
-  | 'readMessage'
-  | 'eraseMessage'
-  | 'history'
+  'id' | 'current' | 'stored' | 'watcher' | 'announce' | 'summarize' | 'readMessage' | 'eraseMessage' | 'history'
 >
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
 export class State {
   readonly mailbox: Mailbox
   watcher?: Watcher
-  /** Where the log ends, according to the last page that this process has read. */
-  logEnd = 0
   /** Called before a message of this account is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
   #current: Snapshot

@@ -10,7 +10,7 @@ import type { StateView } from '../state/state.js'
 import { Contents, type Erasure } from './contents.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, type Fact } from './indexer.js'
-import { membersIn, membersOnTheWay } from './members.js'
+import { affectsMembers, updateMembers, type MemberUpdate } from './members.js'
 import { renamingBetween, type Renaming } from './renaming.js'
 import { allRows, repair, type Unchecked } from './repair.js'
 import { MAIN, Rows, type Cache, type EventRow, type Found } from './rows.js'
@@ -36,6 +36,8 @@ export interface Progress {
   reading: Reading
   activeAt: number
   members?: string[]
+  /** Missing in an index of release 0.4 or earlier, until hideDisproved() has checked it. */
+  membersChecked?: true
   /** When the account first joined, or 0 if it was there from the start. */
   joinedAt?: number
   /** When it last joined, if that was later. */
@@ -54,7 +56,7 @@ export interface Progress {
   unheld?: { position: number; page: number }
 }
 
-type Change = { members: string[] } | { did: string; deviceId: string } | Renaming
+type Change = MemberUpdate | { did: string; deviceId: string } | Renaming
 /** A change that belongs before the stored message at `position`. */
 type Note = { position: number; at: string } & Change
 
@@ -82,8 +84,7 @@ export class History {
   /** When the device last stored a message, by performance.now(). */
   arrivedAt = -Infinity
   #latest: Snapshot
-  /** Whether the device was reading entries that the server already had when it connected. */
-  #wasBehind = false
+  #hasNotedMembers = false
   #notes: Note[] = []
   #unsaved = 0
   #hasNotedUnsent = false
@@ -100,7 +101,15 @@ export class History {
   ) {
     const reading = { count: 0, marker: 0, seq: 0, lastSeq: 0 }
     const imports = { first: 0, next: 0, end: 0, messages: 0 }
-    const progress: Progress = { position: 0, imports, runs: [], reading, activeAt: 0, erasing: [] }
+    const progress: Progress = {
+      position: 0,
+      imports,
+      runs: [],
+      reading,
+      activeAt: 0,
+      erasing: [],
+      membersChecked: true,
+    }
     this.rows = new Rows(cache, `timeline/${state.id}`, progress)
     this.contents = new Contents(context.records, state)
     this.snapshot = this.#latest = state.current
@@ -184,7 +193,7 @@ export class History {
     if (snapshot.seq < before.seq) reading.seq = Math.min(reading.seq, snapshot.seq)
     const membersChanged = this.#noteMembers(before, snapshot)
     const renaming = renamingBetween(before, snapshot)
-    if (renaming) this.#note(renaming)
+    if (renaming) this.#note(renaming, renaming.did && snapshot.epochStart?.createdAt)
     const isNews =
       membersChanged ||
       renaming !== undefined ||
@@ -359,7 +368,7 @@ export class History {
     for (const gap of gaps)
       if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#updateGap(gap, gaps, at)
     for (let note; (note = this.#notes[0]) && note.position <= position; this.#notes.shift()) {
-      if ('members' in note) this.#addMembers(note.members, note.at)
+      if ('members' in note) this.#addMembers(note, note.at)
       else if ('name' in note)
         this.#addEvent({ kind: 'renamed', id: randomId(), at: note.at, did: note.did, name: note.name })
       else this.#addEvent({ kind: 'device', id: randomId(), at: note.at, did: note.did, deviceId: note.deviceId })
@@ -382,17 +391,17 @@ export class History {
     if (isMoved || !isSame) this.touch(isMoved || !known)
   }
 
-  /** The first list of members causes no entries, and neither do those whom replace() brings along. */
-  #addMembers(members: string[], at: string): void {
+  /** Those whom replace() brings along cause no entries. */
+  #addMembers({ members, changes }: MemberUpdate, now: string): void {
     const { progress } = this.rows
-    const [before, after] = [new Set(progress.members ?? members), new Set(members)]
-    const mayCarry = after.size > before.size && this.rows.count(MAIN) === 0
-    const carried = new Set(mayCarry ? this.#replaced()?.info.members : [])
-    if (!progress.members || mayCarry) this.touch()
+    const carried = new Set(this.rows.count(MAIN) === 0 ? this.#replaced()?.info.members : [])
     progress.members = members
-    for (const did of before) if (!after.has(did)) this.#addEvent({ kind: 'left', id: randomId(), at, did })
-    for (const did of after)
-      if (!before.has(did) && !carried.has(did)) this.#addEvent({ kind: 'joined', id: randomId(), at, did })
+    this.touch()
+    for (const { at, by, ...change } of changes) {
+      if (change.kind === 'joined' && carried.has(change.did)) continue
+      const joinedAt = change.earlierMessages && progress.joinedAt ? new Date(progress.joinedAt).toISOString() : now
+      this.#addEvent({ ...change, ...(by !== undefined && { by }), id: randomId(), at: at ?? joinedAt })
+    }
   }
 
   /** Unlike chain(), it finds the predecessor before the server has confirmed the link from this side. */
@@ -438,30 +447,20 @@ export class History {
     }
   }
 
-  /** Reports whether the members may have changed. */
+  /** Reports whether the members have changed. */
   #noteMembers(before: Snapshot, after: Snapshot): boolean {
-    const { members, status } = after.info
-    const wasBehind = this.#wasBehind
-    const known = this.#notes.findLast(note => 'members' in note)?.members ?? this.rows.progress.members
-    const changed = members !== before.info.members || status !== before.info.status
-    this.#wasBehind = false
-    const isBehind = after.seq < Math.max(this.counted?.lastSeq ?? 0, this.state.logEnd)
-    if (known && before.group && after.group && status !== 'removed' && isBehind) {
-      this.#wasBehind = true
-      if (!changed && after.group.epoch === before.group.epoch) return false
-      this.#note({ members: membersOnTheWay(known, before, after) })
-    } else if (!changed && !wasBehind) return false
-    else {
-      const current = membersIn(known, before, after, this.did)
-      if (current) this.#note({ members: current })
-    }
-    return true
+    if (this.#hasNotedMembers && !affectsMembers(before, after)) return false
+    this.#hasNotedMembers = true
+    const { members: known } = this.#notes.findLast(note => 'members' in note) ?? this.rows.progress
+    const update = updateMembers(known, after, this.did)
+    const differs = update.changes.length > 0 || (known === undefined) !== (update.members === undefined)
+    if (differs) this.#note(update)
+    return differs
   }
 
-  #note(change: Change): void {
-    // A list of members that is left out is made up for by the next one.
-    if (this.#notes.length < MAX_NOTES)
-      this.#notes.push({ ...change, position: this.#latest.info.messageCount, at: this.#now() })
+  #note(change: Change, at = this.#now()): void {
+    // An update of the members that is left out is made up for by the next one.
+    if (this.#notes.length < MAX_NOTES) this.#notes.push({ ...change, position: this.#latest.info.messageCount, at })
   }
 
   #follow(link: 'replaces' | 'replacedBy', back: 'replaces' | 'replacedBy'): History[] {

@@ -1,27 +1,59 @@
-// Decides who the timeline counts as a member at the device's place in the log.
+// Decides who the timeline counts as a member at the device's place in the log, and who has changed that. Pure.
+//
+// The commits decide, because the server's list may be behind the device or ahead of it.
+import { charterOf, minus } from '../protection/extension.js'
 import { listedIn } from '../state/info.js'
 import type { Snapshot } from '../state/snapshot.js'
+import { accountsIn } from '../state/turnover.js'
+import type { MemberChange } from './types.js'
 
-/**
- * Returns undefined if the update says nothing about the members. Nobody joins a removed conversation. An invitation
- * that a block hides and a conversation from an archive are also `removed`, although the account has not left.
- */
-export function membersIn(known: string[] | undefined, before: Snapshot, after: Snapshot, self: string) {
-  const { members, status } = after.info
-  if (members.length === 0 || listedIn(after).length === 0) return undefined
-  if (status !== 'removed') return members
-  const hasLeft = before.info.accepted || after.left !== undefined
-  return hasLeft ? (known ?? members).filter(did => did !== self && members.includes(did)) : undefined
+export interface MemberUpdate {
+  members: string[] | undefined
+  changes: (MemberChange & { at?: string })[]
 }
 
-const accountsIn = ({ group }: Snapshot) => new Set(group?.peers.map(leaf => leaf.did))
+/** Reports whether updateMembers() can have another result. */
+export const affectsMembers = (before: Snapshot, after: Snapshot) =>
+  after.group?.peers !== before.group?.peers ||
+  after.departed !== before.departed ||
+  after.turnover !== before.turnover ||
+  after.info.status !== before.info.status ||
+  listedIn(after) !== listedIn(before)
 
-/**
- * While a device catches up, the server's list is ahead of the log, and lacks those who have come and gone.
- * So an account joins when the group gains it, and leaves once neither the group nor the list has it.
- */
-export function membersOnTheWay(known: string[], before: Snapshot, after: Snapshot): string[] {
-  const [earlier, now, listed] = [accountsIn(before), accountsIn(after), new Set(after.info.members)]
-  const gained = [...now].filter(did => !earlier.has(did))
-  return [...new Set([...known.filter(did => now.has(did) || listed.has(did)), ...gained])]
+/** `known` are the members so far. The first ones cause no change, except that of a late joiner itself. */
+export function updateMembers(known: string[] | undefined, snapshot: Snapshot, self: string): MemberUpdate {
+  const { group, info, departed = [], turnover } = snapshot
+  // A device that was away can read its removal and its next welcome without ever being `removed`.
+  if (info.status === 'removed' || (!group && turnover?.removed === self)) return afterEnd(known, snapshot, self)
+  if (!group) return { members: snapshot.seq === 0 ? undefined : known, changes: [] }
+  const { by, at, added = [], removed, left = [], isLate } = turnover ?? {}
+  const present = minus(accountsIn(group, self), departed)
+  if (!known)
+    return { members: present, changes: isLate ? [{ kind: 'joined', did: self, by, earlierMessages: true }] : [] }
+
+  const listed = new Set(listedIn(snapshot))
+  // In a plain group, a member can be without a leaf.
+  const isGone = (did: string) =>
+    charterOf(group, self) !== undefined || [removed, ...left].includes(did) || !listed.has(did)
+  const lost = minus(known, present).filter(isGone)
+  // Release 0.4 has stored no `departed`, so an unlisted account may be one whose departure is already shown.
+  const gained = minus(present, known).filter(did => added.includes(did) || listed.has(did))
+  const leaving = (did: string) =>
+    did === removed ? { by, at } : left.includes(did) ? { by: did, at } : departed.includes(did) && { by: did }
+  return {
+    members: [...minus(known, lost), ...gained],
+    changes: [
+      ...lost.map(did => ({ kind: 'left' as const, did, ...leaving(did) })),
+      ...gained.map(did => ({ kind: 'joined' as const, did, ...(added.includes(did) && { by, at }) })),
+    ],
+  }
+}
+
+/** An invitation that a block hides and a conversation from an archive are also `removed`, but nobody has left. */
+function afterEnd(known: string[] | undefined, snapshot: Snapshot, self: string): MemberUpdate {
+  const { info, left, turnover, wasAccepted } = snapshot
+  const hasLeft = info.accepted || wasAccepted === true || left !== undefined
+  if (!known?.includes(self) || !hasLeft) return { members: known, changes: [] }
+  const cause = turnover?.removed === self ? { by: turnover.by, at: turnover.at } : left !== undefined && { by: self }
+  return { members: minus(known, [self]), changes: [{ kind: 'left', did: self, ...cause }] }
 }

@@ -1,6 +1,7 @@
 import type { AwaitedRow, MessageRow, Source } from '../content/fold.js'
 import type { Gap } from '../model/types.js'
 import type { Records } from '../store/store.js'
+import type { MemberChange } from './types.js'
 
 export const PAGE_ROWS = 64
 const SEGMENT_ROWS = 64 * PAGE_ROWS
@@ -13,12 +14,15 @@ export const MAIN = 'main'
 /** The list of the rows that the timeline does not show. */
 export const HIDDEN = 'hidden'
 
-export type EventRow = { id: string; at: string } & (
-  | { kind: 'joined' | 'left'; did: string }
+export type MemberRow = Extract<EventRow, MemberChange>
+
+/** A `closed` row has turned out to be false. */
+export type EventRow = { id: string; at: string; closed?: true } & (
+  | MemberChange
   | { kind: 'device'; did: string; deviceId: string }
   | { kind: 'timer'; did: string; seconds: number; unverified?: true }
   | { kind: 'renamed'; did?: string; name: string }
-  | { kind: 'missing'; gap: Gap; closed?: true }
+  | { kind: 'missing'; gap: Gap }
 )
 
 /** An edit, a deletion, a reaction or a receipt. */
@@ -61,7 +65,7 @@ interface Head<Progress> {
 }
 
 export const isShown = (row: Row) =>
-  row.kind === 'missing' ? !row.closed : row.kind !== 'message' || row.erased !== 'expired'
+  row.kind === 'message' ? row.erased !== 'expired' : !('closed' in row && row.closed)
 export const dueAt = (row: Row) =>
   (row.kind === 'message' || row.kind === 'reference') && row.erased !== 'expired' ? row.expiresAt : undefined
 

@@ -13,11 +13,12 @@ import type { Item } from '../state/snapshot.js'
 import { MAX_LEAD_MS, nextSetting } from '../state/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
+import { hideDisproved } from './disproved.js'
 import { Follower } from './follower.js'
 import type { History } from './history.js'
 import { MAX_RECEIPT } from './indexer.js'
 import { lackedInPredecessors } from './lacked.js'
-import { joinedAtIn, newcomersSince } from './newcomers.js'
+import { inviteesOf, joinedAtIn, newcomersSince } from './newcomers.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
 import { scanStep } from './search.js'
@@ -33,6 +34,9 @@ export class Timelines {
   readonly follower: Follower
   readonly cursors: Cursors
   readonly #marks = new WeakMap<History, Marks>()
+  /** The conversations that the app has shown. */
+  readonly #opened = new WeakSet<History>()
+  readonly #checking = new Set<History>()
   /** The order of the last timer that the app has set, which may not be in an outbox yet. */
   #lastOrder = 0
 
@@ -98,6 +102,10 @@ export class Timelines {
     return newcomersSince(this.context, history, message)
   }
 
+  invitees(convoId: string): Promise<string[]> {
+    return inviteesOf(this.context, this.#history(convoId))
+  }
+
   async lackedInPredecessors(convoId: string) {
     const history = this.#history(convoId)
     const rows = await this.follower.read(history, () => lackedInPredecessors(history))
@@ -133,6 +141,8 @@ export class Timelines {
 
   slice(convoId: string, query: Query): Promise<Slice> {
     const history = this.#history(convoId)
+    this.#opened.add(history)
+    this.#checkMembers(history)
     return this.#show(history, () => new View(history).slice(query))
   }
 
@@ -233,8 +243,19 @@ export class Timelines {
       history.touch(false)
     }
     if (progress.reading.unsent) this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
+    if (this.#opened.has(history)) this.#checkMembers(history)
     history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
     this.follower.wake(history)
+  }
+
+  #checkMembers(history: History): void {
+    if (history.rows.progress.membersChecked || !this.context.online || this.#checking.has(history)) return
+    this.#checking.add(history)
+    const checked = hideDisproved(this.context.api, this.follower, history)
+    this.#inBackground(
+      history.id,
+      checked.finally(() => this.#checking.delete(history)),
+    )
   }
 
   /** Like Follower.read, but first gives the server a moment to say whether a message has really disappeared. */

@@ -43,9 +43,19 @@ export interface MessageEntry {
   readBy: string[]
 }
 
+/** The account `did` was added, which it may have yet to accept, or is no longer a member. */
+export interface MemberChange {
+  kind: 'joined' | 'left'
+  did: string
+  /** Who has added or removed it, if the device knows. It is `did` if the account has left by itself. */
+  by?: string
+  /** Set for this account's first addition, if the conversation has earlier messages that it cannot read. */
+  earlierMessages?: true
+}
+
 export type TimelineEntry =
   | MessageEntry
-  | { kind: 'joined' | 'left'; key: string; at: string; did: string }
+  | (MemberChange & { key: string; at: string })
   | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
   /** `did` has set the timer, or with 0 seconds turned it off. If `unverified`, only the server says who it was. */
   | { kind: 'timer'; key: string; at: string; did: string; seconds: number; unverified?: true }
@@ -181,6 +191,7 @@ export interface TimelineOperations {
   act(convoId: string, changeId: string, action: Action): Promise<void>
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
+  invitees(convoId: string): Promise<string[]>
   /** Returns the predecessors' messages that `info.toSendAgain` counts, with the seconds that they have left. */
   lackedInPredecessors(convoId: string): Promise<{ id: string; expiresIn?: number }[]>
   timeline(convoId: string, query: Query): Promise<Slice>

@@ -9,6 +9,7 @@ import { patchEvidence } from '../state/patch.js'
 import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../state/taskcontext.js'
+import { noteDeparted } from '../state/turnover.js'
 import { evictAgain } from './evicted.js'
 import type { Guard } from './guard.js'
 import type { Fetched } from './memberlist.js'
@@ -36,6 +37,9 @@ export class Roster {
   #members: Member[] = []
   #listed = new Set<string>()
   #fetchedVersion = 0
+  #fetchedEpoch?: number
+  /** The list whose departures are stored. */
+  #notedFor?: Member[]
   /** The peers that were last found to be listed, so that a message does not check each of them again. */
   #allListed?: Leaf[]
   /** The value of api.interruptions at which evictions were last repeated. */
@@ -98,6 +102,21 @@ export class Roster {
     return charterOf(group, this.context.signer.did)?.members.filter(did => !listed.has(did)) ?? []
   }
 
+  /** Stores who has left without a commit. Call it after reading the log, which may have their last messages. */
+  async noteDepartures(): Promise<void> {
+    const { current } = this.state
+    if (this.#notedFor === this.#members || this.isStale || this.#fetchedEpoch !== current.group?.epoch) return
+    const members = this.#members
+    await this.state.ensure(
+      noteDeparted(
+        current,
+        members.map(({ did }) => did),
+        this.context.signer.did,
+      ),
+    )
+    this.#notedFor = members
+  }
+
   /** Fetches the server's list, and returns its epoch. */
   async refresh(): Promise<number> {
     return this.#adopt(await this.context.wait(() => this.trust.members.fetch()))
@@ -135,6 +154,7 @@ export class Roster {
     this.#listed = listed
     this.#allListed = this.#absent = this.#leafless = undefined
     this.#fetchedVersion = version
+    this.#fetchedEpoch = epoch
     const dids = members.map(m => m.did)
     const { current } = this.state
     await this.state.ensure(

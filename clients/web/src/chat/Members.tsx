@@ -15,6 +15,8 @@ import { SafetyDialog } from './SafetyDialog.js'
 
 /** Each name that is shown costs a lookup, and a group can have thousands of members. */
 const PAGE = 30
+/** No event says that somebody has accepted, so the open list asks this often. */
+const INVITEES_MS = 30_000
 
 export function Members({ chat }: { chat: Conversation }) {
   const { me, nameOf } = useSession()
@@ -23,10 +25,19 @@ export function Members({ chat }: { chat: Conversation }) {
   const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
   const [compared, setCompared] = useState<string>()
   const [blocked, setBlocked] = useState<string[]>([])
+  const [invitees, setInvitees] = useState<string[]>([])
   const heading = useRef<HTMLHeadingElement>(null) // It takes the focus from a row that is removed.
   useEffect(() => {
     me.blocks().then(setBlocked, () => undefined) // Offline, the menu offers to block, which does no harm.
   }, [me])
+  useEffect(() => {
+    const load = () => void chat.invitees().then(setInvitees, () => undefined)
+    load()
+    const timer = setInterval(load, INVITEES_MS)
+    return () => {
+      clearInterval(timer)
+    }
+  }, [chat, info.members])
 
   const rank = (did: string) => (did === me.did ? 0 : info.admins.includes(did) ? 1 : 2)
   const members = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])].sort(
@@ -36,6 +47,7 @@ export function Members({ chat }: { chat: Conversation }) {
     Object.entries({
       You: did === me.did,
       Admin: info.admins.includes(did),
+      Invited: did !== me.did && invitees.includes(did),
       Unconfirmed: info.unconfirmed?.members.includes(did),
       Blocked: blocked.includes(did),
       Left: !info.members.includes(did),

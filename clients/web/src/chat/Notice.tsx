@@ -1,8 +1,9 @@
-import type { Gap, MessageEntry, TimelineEntry } from '@catbird/client'
-import { useSession } from '../session.js'
+import type { Gap, MessageEntry } from '@catbird/client'
 import { Icon } from '../ui/index.js'
 import { formatMoment, formatTimer } from './format.js'
+import type { Line } from './lines.js'
 import { Name } from './Name.js'
+import { PeopleLine } from './PeopleLine.js'
 import { plain } from './text.js'
 
 const GAPS: Record<Gap['reason'], string> = {
@@ -19,7 +20,7 @@ const GAPS: Record<Gap['reason'], string> = {
 function Renamed({ did, name }: { did?: string; name: string }) {
   return (
     <>
-      <Icon name="edit" /> {did ? <Name did={did} /> : 'A member'}{' '}
+      <Icon name="edit" /> {did ? <Name did={did} short /> : 'A member'}{' '}
       {name.trim() ? (
         <>
           renamed the group to “<bdi>{plain(name)}</bdi>”
@@ -32,8 +33,7 @@ function Renamed({ did, name }: { did?: string; name: string }) {
 }
 
 /** An entry that is not a message. */
-export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> }) {
-  const { me } = useSession()
+export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry> }) {
   return (
     <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
       {entry.kind === 'missing' && entry.gap.sender !== undefined ? (
@@ -47,26 +47,15 @@ export function Notice({ entry }: { entry: Exclude<TimelineEntry, MessageEntry> 
         </>
       ) : entry.kind === 'timer' ? (
         <>
-          <Icon name="clock" /> {entry.unverified ? 'Somebody' : <Name did={entry.did} />}{' '}
+          <Icon name="clock" /> {entry.unverified ? 'Somebody' : <Name did={entry.did} short />}{' '}
           {entry.seconds > 0
             ? `set messages to disappear after ${formatTimer(entry.seconds)}`
             : 'turned off disappearing messages'}
         </>
       ) : entry.kind === 'renamed' ? (
         <Renamed did={entry.did} name={entry.name} />
-      ) : entry.kind === 'device' ? (
-        <>
-          <Icon name="device" /> <Name did={entry.did} /> signed in on a new device
-        </>
       ) : (
-        <>
-          <Name did={entry.did} />{' '}
-          {entry.kind === 'joined'
-            ? 'joined'
-            : entry.did === me.did
-              ? 'are no longer a member'
-              : 'is no longer a member'}
-        </>
+        <PeopleLine entries={entry.entries} />
       )}
     </p>
   )

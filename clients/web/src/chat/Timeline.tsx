@@ -1,10 +1,11 @@
-import type { Conversation, MessageEntry, TimelineEntry } from '@catbird/client'
+import type { Conversation, MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { describe } from '../errors.js'
 import { Preview } from '../people/Preview.js'
 import { useInfo, useRefresh } from '../session.js'
 import { Icon, toast } from '../ui/index.js'
 import { count, dayOf, formatDay } from './format.js'
+import { linesOf, type Line } from './lines.js'
 import { Message, type MessageActions } from './Message.js'
 import { MessageMenu } from './MessageMenu.js'
 import { Notice } from './Notice.js'
@@ -50,6 +51,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
 
   const { timeline, failure, firstUnread, away } = viewport
   const entries = timeline?.entries ?? []
+  const lines = linesOf(entries)
   const chosen = menu && entries.find(entry => entry.key === menu.key)
   const shared = {
     chat,
@@ -77,11 +79,12 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
               <Icon name="lock" /> Messages are end-to-end encrypted.
             </p>
           )}
-          {entries.map((entry, i) => (
+          {lines.map(({ content: entry, at }, i) => (
             <Row
               key={entry.key}
               entry={entry}
-              previous={entries[i - 1]}
+              at={at}
+              previous={lines[i - 1]}
               unread={entry.key === firstUnread}
               query={entry.key === viewport.found?.key ? viewport.found.query : undefined}
               {...shared}
@@ -136,8 +139,9 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
 
 interface RowProps {
   chat: Conversation
-  entry: TimelineEntry
-  previous?: TimelineEntry
+  entry: Line['content']
+  at: string
+  previous?: Line
   /** Whether the unread messages start here. */
   unread: boolean
   query?: string
@@ -148,25 +152,25 @@ interface RowProps {
   actions: MessageActions
 }
 
-const continues = (entry: MessageEntry, previous?: TimelineEntry) =>
+const continues = (entry: MessageEntry, previous?: Line['content']) =>
   previous?.kind === 'message' &&
   previous.sender === entry.sender &&
   Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
 
 /** An entry with the separators above it. It renders again only when one of its properties changes. */
-function Row({ entry, previous, unread, accepted, today, ...rest }: RowProps) {
+function Row({ entry, at, previous, unread, accepted, today, ...rest }: RowProps) {
   return useMemo(() => {
-    const startsDay = !previous || dayOf(previous.at) !== dayOf(entry.at)
+    const startsDay = !previous || dayOf(previous.at) !== dayOf(at)
     return (
       <>
-        {startsDay && <h3 class="day">{formatDay(entry.at)}</h3>}
+        {startsDay && <h3 class="day">{formatDay(at)}</h3>}
         {unread && <h3 class="day unread-line">New messages</h3>}
         {entry.kind === 'message' ? (
-          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous)} />
+          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous?.content)} />
         ) : (
           <Notice entry={entry} />
         )}
       </>
     )
-  }, [entry, previous, unread, accepted, today, rest.query, rest.named, rest.writable])
+  }, [entry, at, previous?.content, previous?.at, unread, accepted, today, rest.query, rest.named, rest.writable])
 }

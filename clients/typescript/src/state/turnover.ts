@@ -1,0 +1,46 @@
+// What the MLS state does not show about its members: who has changed them, and who has left without a commit.
+import { fromUtf8 } from '../base/bytes.js'
+import type { Group } from '../mls/engine.js'
+import type { Header } from '../mls/header.js'
+import { accountsOf, charterOf, minus } from '../protection/extension.js'
+import { patchKeys, type Patch } from './patch.js'
+import type { Snapshot } from './snapshot.js'
+
+/** How a commit or a welcome has changed the members. A later state of the group cannot tell. */
+export interface Turnover {
+  /** The account that has signed it, if the device could verify that. */
+  by?: string
+  /** The commit's createdAt. A welcome has none. */
+  at?: string
+  added: string[]
+  /** The account that the signer has removed on purpose. */
+  removed?: string
+  /** The accounts that had left by themselves, according to the signer. */
+  left: string[]
+  /** For a welcome, whether the log has messages before it. */
+  isLate?: boolean
+}
+
+export const accountsIn = (group: Group, self: string): string[] =>
+  charterOf(group, self)?.members ?? accountsOf([{ did: self }, ...group.peers])
+
+/** Returns '' if the commit removes nobody on purpose, and undefined if it does not say. */
+export const removedIn = (header?: Header) => header?.removed && fromUtf8(header.removed)
+
+/** Returns undefined if the commit changes no account. */
+export function turnoverBetween(before: Group, after: Group, self: string, header?: Header): Turnover | undefined {
+  const removed = removedIn(header)
+  const [earlier, now] = [accountsIn(before, self), accountsIn(after, self)]
+  const [added, lost] = [minus(now, earlier), minus(earlier, now)]
+  if (added.length + lost.length === 0 && !removed) return undefined
+  return { added, left: removed === undefined ? [] : minus(lost, [removed]), ...(removed && { removed }) }
+}
+
+/** It must follow the patch that enters the epoch. */
+export const noteTurnover = (turnover: Turnover | undefined): Patch => patchKeys({ turnover })
+
+/** `listed` must be the server's list in the device's epoch. Any other list also differs by the commits in between. */
+export function noteDeparted({ group, departed: before = [] }: Snapshot, listed: string[], self: string): Patch {
+  const departed = group ? minus(accountsIn(group, self), listed) : before
+  return departed.join() === before.join() ? [] : patchKeys({ departed })
+}

@@ -1,0 +1,65 @@
+// Turns a timeline's entries into the lines on the screen. Changes of members and devices in a row share one.
+import type { TimelineEntry } from '@catbird/client'
+
+export type PeopleEntry = Extract<TimelineEntry, { kind: 'joined' | 'left' | 'device' }>
+export type OtherEntry = Exclude<TimelineEntry, PeopleEntry>
+
+export interface People {
+  kind: 'people'
+  key: string
+  at: string
+  entries: PeopleEntry[]
+}
+
+export interface Line {
+  content: OtherEntry | People
+  /** The time that decides under which day it stands. */
+  at: string
+}
+
+/** Who did what to whom. Without `by`, the device does not know who, or the accounts did it themselves. */
+export interface Statement {
+  verb: 'added' | 'removed' | 'left' | 'newDevice'
+  by?: string
+  dids: string[]
+}
+
+const isAboutPeople = (entry: TimelineEntry): entry is PeopleEntry =>
+  entry.kind === 'joined' || entry.kind === 'left' || entry.kind === 'device'
+
+export function linesOf(entries: readonly TimelineEntry[]): Line[] {
+  const lines: Line[] = []
+  for (const entry of entries) {
+    const { key, at } = entry
+    const last = lines.at(-1)?.content
+    if (!isAboutPeople(entry)) lines.push({ content: entry, at })
+    else if (last?.kind === 'people') last.entries.push(entry)
+    else lines.push({ content: { kind: 'people', key, at, entries: [entry] }, at })
+  }
+  // Some entries have the time at which the device has noticed them, which can be days after the next message.
+  let next: string | undefined
+  for (const line of lines.toReversed()) {
+    if (line.content.kind !== 'message' && next !== undefined && next < line.at) line.at = next
+    next = line.at
+  }
+  return lines
+}
+
+/** Keeps the order of the changes of members. All new devices come last. */
+export function statementsOf(entries: PeopleEntry[]): Statement[] {
+  const statements: Statement[] = []
+  const owners = new Set<string>()
+  for (const entry of entries) {
+    if (entry.kind === 'device') {
+      owners.add(entry.did)
+      continue
+    }
+    const { kind, did } = entry
+    const verb = kind === 'joined' ? 'added' : entry.by === did ? 'left' : 'removed'
+    const by = entry.by === did ? undefined : entry.by
+    const last = statements.at(-1)
+    if (last?.verb === verb && last.by === by) last.dids.push(did)
+    else statements.push({ verb, by, dids: [did] })
+  }
+  return owners.size > 0 ? [...statements, { verb: 'newDevice', dids: [...owners] }] : statements
+}
