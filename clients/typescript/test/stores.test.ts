@@ -8,8 +8,9 @@ import { promisify } from 'node:util'
 import { memoryStore, sqliteStore, type SqliteDriver, type Store } from '@catbird/client'
 import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 import { build } from 'esbuild'
+import { chromium } from 'playwright-core'
 import { keepDeviceId } from '../src/atproto/deviceid.js'
-import { launch } from './support/browser.js'
+import { launchOptions } from './support/browser.js'
 import { assertTexts, cluster, identity, newDid, newDirectory, open, pair, texts } from './support/clients.js'
 import { checks } from './support/conformance.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
@@ -53,7 +54,8 @@ test('every store passes the same checks', async t => {
     tsconfigRaw: {},
     write: false,
   })
-  const browser = await launch()
+  // Only a profile on disk keeps large values in files of their own.
+  const browser = await chromium.launchPersistentContext('', launchOptions([]))
   t.after(() => browser.close())
   const page = await browser.newPage()
   await page.route('**/*', route => route.fulfill({ contentType: 'text/html', body: '' }))

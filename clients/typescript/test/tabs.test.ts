@@ -6,6 +6,7 @@ import { build } from 'esbuild'
 import { launch } from './support/browser.js'
 import { assertTexts, cluster, gapsOf, joined, methodOf, newDid, open } from './support/clients.js'
 import { LONG } from './support/cluster.js'
+import { trackDatabases } from './support/databases.js'
 import { freeze } from './support/tabs.js'
 
 declare const client: typeof Client
@@ -98,6 +99,50 @@ test('only the last connection to a store in IndexedDB can use it', long, async 
     ['StoreLocked', 'StoreLocked', 'undefined'],
     '2',
   ])
+})
+
+test('a store connects again to IndexedDB, but only while no other tab has taken it over', async t => {
+  const page = await (await browserOf(t)).blank()
+  await page.evaluate(trackDatabases)
+  const outcomes = await page.evaluate(async () => {
+    const outcomeOf = (call: Promise<unknown>) => call.then(String, (error: unknown) => String(error))
+    const tryAll = (opened: Client.OpenStore) =>
+      Promise.all([opened.set('key', Uint8Array.of(9)), opened.delete('key'), opened.get('key')].map(outcomeOf))
+    const store = client.indexedDBStore('lost')
+    const first = await store.open()
+    const interrupted = first.set('key', Uint8Array.of(1))
+    closeDatabases()
+    await interrupted
+    const reader = await store.openReadOnly!()
+    closeDatabases()
+    await first.set('other', Uint8Array.of(2))
+    closeDatabases()
+    const values = String(await Promise.all([first.get('key'), first.get('other'), reader.get('key')]))
+
+    closeDatabases()
+    const second = await store.open()
+    const takenOver = await tryAll(first)
+    const kept = String(await second.get('key'))
+
+    // The browser deletes the database, and a new one counts its connections from the start.
+    closeDatabases()
+    await new Promise(resolve => (indexedDB.deleteDatabase('lost').onsuccess = resolve))
+    const erased = [await outcomeOf(reader.get('key')), (await indexedDB.databases()).length]
+    await store.open()
+    const fourth = await store.open()
+    const replaced = await tryAll(second)
+    await fourth.close()
+    return { values, takenOver, kept, erased, replaced, closed: await outcomeOf(fourth.get('key')) }
+  })
+  const thrice = (text: string) => [text, text, text]
+  assert.deepEqual(outcomes, {
+    values: '1,2,1',
+    takenOver: thrice('CatbirdError: another tab has taken over the store'),
+    kept: '1',
+    erased: ['Error: the browser has erased the store', 0],
+    replaced: thrice('CatbirdError: another tab has taken over the store'),
+    closed: 'Error: the store is closed',
+  })
 })
 
 test('a new tab opens while all others are frozen, and its sign-out holds when they thaw', long, async t => {

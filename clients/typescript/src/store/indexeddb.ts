@@ -1,89 +1,55 @@
 // A store in IndexedDB that a tab can take over from another one, even from one that is frozen.
 //
 // Values have string keys. Each open() adds the next number as a key, and its connection may use the store until the
-// number after that exists. The database enforces this, so it holds wherever the tab was frozen.
-import { deleteDB, openDB, unwrap, type IDBPDatabase } from 'idb'
-import { Deferred } from '../base/async.js'
+// number after that exists. The database enforces this, so it holds wherever the tab was frozen. A connection that the
+// browser has closed continues with the number that it had.
+import { deleteDB } from 'idb'
+import { randomId } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
+import { Connection, isConflict } from './idbconnection.js'
 import type { Store } from './store.js'
 
-const VALUES = 'values'
 /** How many of the latest numbers are kept. */
 const MAX_FENCES = 10_000
 const CLOSE_TIMEOUT_MS = 2000
 
 const takenOver = () => new CatbirdError('StoreLocked', 'another tab has taken over the store')
-const isConflict = (error: unknown) => error instanceof DOMException && error.name === 'ConstraintError'
-
-/**
- * Makes all requests of a transaction and commits it in one task. A transaction that waited for its tab would block
- * the others for as long as that tab is frozen.
- */
-function transact<T>(db: IDBPDatabase, mode: IDBTransactionMode, request: (values: IDBObjectStore) => T): Promise<T> {
-  return new Promise((resolve, reject) => {
-    // A lost write would make the device encrypt with the same key twice.
-    const tx = unwrap(db).transaction(VALUES, mode, { durability: 'strict' })
-    const requests = request(tx.objectStore(VALUES))
-    tx.oncomplete = () => {
-      resolve(requests)
-    }
-    tx.onabort = () => {
-      reject(tx.error ?? new Error('the transaction was aborted'))
-    }
-    tx.commit()
-  })
-}
 
 /** Locks out all earlier connections. Returns the key whose existence locks out this one. */
-async function claim(db: IDBPDatabase): Promise<number> {
-  const last = await transact(db, 'readonly', values => values.openKeyCursor(IDBKeyRange.upperBound(Infinity), 'prev'))
+async function claim(db: Connection): Promise<number> {
+  const last = await db.transact('readonly', values => values.openKeyCursor(IDBKeyRange.upperBound(Infinity), 'prev'))
   const own = Number(last.result?.key ?? 0) + 1
+  const token = randomId()
   try {
-    await transact(db, 'readwrite', values => {
-      values.add(true, own)
+    await db.transact('readwrite', values => {
       values.delete(IDBKeyRange.upperBound(own - MAX_FENCES))
+      values.add(token, own) // It is last, so that every browser aborts if it fails.
     })
-    return own + 1
   } catch (error) {
     if (!isConflict(error)) throw error
     return claim(db) // Another tab has opened the store at the same time.
   }
+  // Without a connection, nothing keeps the database from being replaced by a new one with the same numbers.
+  db.admit = async read => {
+    if ((await read(values => values.get(own))).result !== token) throw takenOver()
+  }
+  await db.ensureAborts(own)
+  return own + 1
 }
 
 /** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
 export function indexedDBStore(name: string): Store {
   /** Each connection shares this lock. */
   const inUse = `catbird/${name}/connections`
-  async function connect() {
-    const [locked, closed] = [new Deferred(), new Deferred()]
-    const hold = () => {
-      locked.resolve()
-      return closed.promise
-    }
-    navigator.locks.request(inUse, { mode: 'shared' }, hold).catch(locked.reject)
-    await locked.promise
-    const close = () => {
-      db.close()
-      closed.resolve()
-      return Promise.resolve()
-    }
-    const db: IDBPDatabase = await openDB(name, 1, {
-      upgrade: db => db.createObjectStore(VALUES),
-      blocking: () => void close(), // Another tab deletes the database.
-    }).catch((error: unknown) => {
-      closed.resolve()
-      throw error
-    })
-    return { db, close }
-  }
+  const connect = () => Connection.open(name, inUse)
   return {
     sharedName: `catbird/${name}`,
     preempts: true,
     async wipe() {
-      const { db, close } = await connect()
+      const db = await connect()
       await claim(db)
-        .then(() => transact(db, 'readwrite', values => values.delete(IDBKeyRange.lowerBound(''))))
-        .finally(close)
+        .then(() => db.transact('readwrite', values => values.delete(IDBKeyRange.lowerBound(''))))
+        .finally(() => db.close())
       // Deleting a database that a frozen tab has open would block every later open(). It then stays, empty.
       const signal = AbortSignal.timeout(CLOSE_TIMEOUT_MS)
       const remove = () =>
@@ -93,15 +59,15 @@ export function indexedDBStore(name: string): Store {
       })
     },
     async openReadOnly() {
-      const { db, close } = await connect()
+      const db = await connect()
       const get = async (key: string) =>
-        (await transact(db, 'readonly', values => values.get(key))).result as Uint8Array | undefined
-      return { get, close }
+        (await db.transact('readonly', values => values.get(key))).result as Uint8Array | undefined
+      return { get, close: () => db.close() }
     },
     async open() {
-      const { db, close } = await connect()
+      const db = await connect()
       const fence = await claim(db).catch(async (error: unknown) => {
-        await close()
+        await db.close()
         throw error
       })
       /** Calls in a row share a transaction, which costs more than a value does. */
@@ -110,7 +76,7 @@ export function indexedDBStore(name: string): Store {
         await Promise.resolve()
         next = undefined
         const request = (values: IDBObjectStore) => [values.count(fence), keys.map(key => values.get(key))] as const
-        const [later, requests] = await transact(db, 'readonly', request)
+        const [later, requests] = await db.transact('readonly', request)
         if (later.result > 0) throw takenOver()
         return requests
       }
@@ -121,19 +87,21 @@ export function indexedDBStore(name: string): Store {
         return (await next.requests)[index]?.result as Uint8Array | undefined
       }
       async function write(request: (values: IDBObjectStore) => void) {
-        await transact(db, 'readwrite', values => {
-          values.add(true, fence) // It aborts the transaction if the key exists.
-          values.delete(fence)
-          request(values)
-        }).catch((error: unknown) => {
-          throw isConflict(error) ? takenOver() : error
-        })
+        await db
+          .transact('readwrite', values => {
+            values.add(true, fence) // It aborts the transaction if the key exists.
+            values.delete(fence)
+            request(values)
+          })
+          .catch((error: unknown) => {
+            throw isConflict(error) ? takenOver() : error
+          })
       }
       return {
         get,
         set: (key, value) => write(values => values.put(value, key)),
         delete: key => write(values => values.delete(key)),
-        close,
+        close: () => db.close(),
       }
     },
   }

@@ -2,12 +2,14 @@ import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { chromium, type BrowserContext, type Page } from 'playwright-core'
 
-export function launch(args: string[] = []) {
+export function launchOptions(args: string[]) {
   const onPath = process.env.PATH?.split(delimiter).map(directory => join(directory, 'chromium'))
   const executablePath = process.env.CHROMIUM ?? onPath?.find(existsSync)
   if (!executablePath) throw new Error('install chromium, or set CHROMIUM to the path of Chrome')
-  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', ...args] })
+  return { executablePath, args: ['--disable-gpu', '--disable-quic', ...args] }
 }
+
+export const launch = (args: string[] = []) => chromium.launch(launchOptions(args))
 
 /** Opens the chat and waits until the user can type. */
 export async function openChat(context: BrowserContext, url: string): Promise<Page> {

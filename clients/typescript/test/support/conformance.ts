@@ -46,7 +46,7 @@ export const checks: Record<string, (store: Store) => Promise<void>> = {
 
   'values are any bytes': store =>
     using(store, async opened => {
-      const large = Uint8Array.from({ length: (1 << 20) + 17 }, (_, i) => i % 251)
+      const large = Uint8Array.from({ length: (1 << 20) + 17 }, (_, i) => Math.sin(i) * 1e9) // It does not compress.
       for (const value of [bytes(), bytes(0), bytes(0xff, 0, 0xc0), large.subarray(5, 9), large]) {
         await opened.set('a', value)
         same(await opened.get('a'), value)
