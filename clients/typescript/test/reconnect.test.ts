@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
-import { Deferred } from '../src/base/async.js'
+import { setImmediate } from 'node:timers/promises'
+import { Api } from '../src/api/api.js'
+import { Deferred, Lifetime, within } from '../src/base/async.js'
+import { CatbirdError } from '../src/base/errors.js'
+import { Records, STORE_TIMEOUT_MS, type OpenStore } from '../src/store/store.js'
+import { startBlackHole } from './support/blackhole.js'
 import { assertTexts, cluster, methodOf, pair, until } from './support/clients.js'
 
 /** Starts a proxy whose WebSockets can go silent without closing, like those of a phone that has slept. */
@@ -58,4 +63,53 @@ test('reconnect() replaces a silent connection, and does not wait for a request 
 
   await alice.close()
   alice.reconnect()
+})
+
+test('reconnect() gets past dead HTTP connections, both idle ones and one with a request', async t => {
+  const hole = await startBlackHole(cluster.url)
+  t.after(hole.close)
+  const sent = new Deferred()
+  let isDead = false
+  const { alice, aliceChat, bobChat } = await pair(t, {
+    service: hole.url,
+    fetch(url, init) {
+      if (isDead && methodOf(url) === 'sendMessage') sent.resolve()
+      return fetch(url, init)
+    },
+  })
+  await until(alice, 'online', () => alice.online)
+  await aliceChat.send('Before')
+  await Promise.all(Array.from({ length: 4 }, () => alice.listDevices()))
+  hole.swallow()
+  isDead = true
+  await bobChat.send('While you were away')
+  const sending = aliceChat.send('Back again')
+  await sent.promise
+
+  alice.reconnect()
+  await within(20_000, sending) // The request alone gives up after a minute.
+  for (const chat of [aliceChat, bobChat]) await assertTexts(chat, 'Before', 'While you were away', 'Back again')
+})
+
+test('reconnect() ends the pause before a retry', async t => {
+  const lifetime = new Lifetime()
+  const token = () => Promise.resolve('')
+  const fetch = () => Promise.resolve(new Response())
+  const api = new Api({ service: cluster.url, did: 'did:example:alice', token, fetch }, lifetime)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const pause = api.pause(new CatbirdError('NetworkError', 'offline', { temporary: true }), 8)
+  api.reconnect()
+  assert.equal(await Promise.race([pause.then(() => 'ended'), setImmediate('waiting')]), 'ended')
+})
+
+test('a write survives a suspension that is longer than the time limit of the store', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const written = new Deferred()
+  const records = new Records({ set: () => written.promise } as unknown as OpenStore, new Lifetime())
+  const writing = records.set('key', 1)
+  await setImmediate()
+  t.mock.timers.tick(10 * STORE_TIMEOUT_MS) // Overdue timers run before the store can report its result.
+  await setImmediate()
+  written.resolve()
+  await assert.doesNotReject(writing)
 })

@@ -43,7 +43,7 @@ export class Subscription {
 
   /** Drops the connection, and connects without a pause. */
   restart(): void {
-    this.context.api.pace.noteSuccess()
+    this.context.api.reconnect()
     this.#restart.resolve('restart')
   }
 }

@@ -1,4 +1,4 @@
-import { backoff, type Lifetime } from '../base/async.js'
+import { backoff, Deferred, type Lifetime } from '../base/async.js'
 import { CatbirdError, refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
 import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
@@ -30,6 +30,7 @@ export class Api {
   interruptions = 0
   /** Why the account gets no session. If this is set, each request has its own service token. */
   refusal?: CatbirdError['code']
+  readonly #pauses = new Set<Deferred>()
 
   constructor(
     options: AccountOptions & { deviceId?: string },
@@ -95,8 +96,19 @@ export class Api {
   }
 
   /** Waits before the next attempt. */
-  pause(error: CatbirdError, attempt: number): Promise<void> {
-    return this.lifetime.sleep((error instanceof ResponseError ? error.retryAfterMs : 0) + backoff(attempt - 1, 5000))
+  async pause(error: CatbirdError, attempt: number): Promise<void> {
+    const retryAfterMs = error instanceof ResponseError ? error.retryAfterMs : 0
+    const ended = new Deferred()
+    if (retryAfterMs === 0) this.#pauses.add(ended)
+    await Promise.race([this.lifetime.sleep(retryAfterMs + backoff(attempt - 1, 5000)), ended.promise])
+    this.#pauses.delete(ended)
+  }
+
+  /** Drops the connections that have died, and ends the pauses that the server has not asked for. */
+  reconnect(): void {
+    this.http.doubtConnections()
+    this.pace.noteSuccess()
+    for (const pause of this.#pauses) pause.resolve()
   }
 }
 

@@ -4,6 +4,7 @@ import { CatbirdError, refusesAccount } from '../base/errors.js'
 import { parseObject, stringify } from '../base/json.js'
 import type { AccountOptions } from '../model/types.js'
 import { VERBS, type Methods } from './methods.gen.js'
+import { dropDeadConnections, PROBE_TIMEOUT_MS } from './probe.js'
 
 export type Method = keyof Methods
 export type Input<M extends Method> = Methods[M]['input']
@@ -117,6 +118,10 @@ export class Http {
   #tooLarge?: { first: number; last: number; length: number }
   /** The owners of conversations by id, least recently used first. */
   readonly #owners = new Map<string, string>()
+  /** For each running request, the function that makes it give up soon unless the server responds. */
+  readonly #doubts = new Set<() => void>()
+  /** Set while the idle connections are being tested. */
+  #probing?: Promise<void>
 
   constructor(
     private readonly options: Pick<AccountOptions, 'service' | 'fetch'>,
@@ -126,6 +131,14 @@ export class Http {
 
   url(method: string): URL {
     return new URL(`/xrpc/${PREFIX}${method}`, this.options.service)
+  }
+
+  /** Gives up the requests and the idle connections that stay silent for a moment. New requests wait for that. */
+  doubtConnections(): void {
+    for (const doubt of this.#doubts) doubt()
+    this.#probing ??= dropDeadConnections(this.options.service, this.options.fetch).then(() => {
+      this.#probing = undefined
+    })
   }
 
   async request<M extends Method>(method: M, input: Input<M>, token: string): Promise<Output<M>> {
@@ -185,6 +198,7 @@ export class Http {
   }
 
   async #exchange(url: URL, init: RequestInit & { body?: string | Uint8Array<ArrayBuffer> }) {
+    if (this.#probing) await this.#probing
     const { fetch = globalThis.fetch } = this.options
     const controller = new AbortController()
     const aborted = new Deferred<never>()
@@ -192,11 +206,20 @@ export class Http {
       aborted.reject(new Error('the server does not respond'))
       controller.abort()
     }
-    let timer = setTimeout(abort, SILENCE_TIMEOUT_MS + (init.body?.length ?? 0) / UPLOAD_BYTES_PER_MS)
-    const onProgress = () => {
+    const uploadMs = (init.body?.length ?? 0) / UPLOAD_BYTES_PER_MS
+    const uploadedAt = performance.now() + uploadMs
+    let timer = setTimeout(abort, SILENCE_TIMEOUT_MS + uploadMs)
+    const abortAfter = (ms: number) => {
       clearTimeout(timer)
-      if (!controller.signal.aborted) timer = setTimeout(abort, SILENCE_TIMEOUT_MS)
+      if (!controller.signal.aborted) timer = setTimeout(abort, ms)
     }
+    const onProgress = () => {
+      abortAfter(SILENCE_TIMEOUT_MS)
+    }
+    const doubt = () => {
+      abortAfter(PROBE_TIMEOUT_MS + Math.max(uploadedAt - performance.now(), 0))
+    }
+    this.#doubts.add(doubt)
     const send = async () => {
       const response = await fetch(url, { ...init, signal: controller.signal })
       return { response, json: await readObject(response, MAX_RESPONSE_BYTES, onProgress) }
@@ -204,6 +227,7 @@ export class Http {
     try {
       return await this.lifetime.during(() => Promise.race([send(), aborted.promise]), abort)
     } finally {
+      this.#doubts.delete(doubt)
       clearTimeout(timer)
     }
   }

@@ -68,6 +68,14 @@ export function memoryStore(): Store {
 
 /** The time after which an operation of the store counts as failed. */
 export const STORE_TIMEOUT_MS = 120_000
+const RESUME_TIMEOUT_MS = 10_000
+
+/** Limits an operation. The limit has two parts, because one timer is already overdue when a suspended app resumes. */
+function inTime<T>(operation: Promise<T>): Promise<T> {
+  const timedOut = () => Promise.reject(new Error(`no result after ${STORE_TIMEOUT_MS / 1000} s`))
+  const lastChance = () => within<unknown>(RESUME_TIMEOUT_MS, operation, timedOut)
+  return within<unknown>(STORE_TIMEOUT_MS - RESUME_TIMEOUT_MS, operation, lastChance) as Promise<T>
+}
 
 /** How many values are read at once. Each can be a message of 10 MiB. */
 export const MAX_READ_TOGETHER = 16
@@ -170,7 +178,7 @@ export class Records {
     const result = this.#last.then(async () => {
       this.lifetime.throwIfEnded()
       try {
-        return await within(STORE_TIMEOUT_MS, operation())
+        return await inTime(operation())
       } catch (cause) {
         const error = new CatbirdError('StoreFailed', `cannot ${action}: ${cause}`, { cause })
         this.lifetime.end(error)
