@@ -158,6 +158,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 		checkDocumented(t, exposedMetrics(t, nodes[0]), append(always, clustered, traced, sections["Only with PostgreSQL"])...)
 		all := scrapeMetrics(t, alone)
 		maps.Copy(all, scrapeMetrics(t, nodes[0]))
+		const certificate = "certificate_expiry_timestamp_seconds"
+		all[certificate] = scrapeMetrics(t, startSite(t, func(c *config.Config) { c.Site.CA = "https://127.0.0.1:1" }))[certificate]
 		checkMetricsList(t, all)
 	})
 }

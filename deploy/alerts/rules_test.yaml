@@ -753,6 +753,25 @@ tests:
     exp_samples:
     - {labels: '{alertname="CatbirdEventsLost"}', value: 1}
     - {labels: '{alertname="CatbirdPushFails"}', value: 1}
+- name: 'one node has no certificate, one has six days left, and one eight'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'certificate_expiry_timestamp_seconds{job="catbird",instance="a"}'
+    values: '0x60'
+  - series: 'certificate_expiry_timestamp_seconds{job="catbird",instance="b"}'
+    values: '518400x60'
+  - series: 'certificate_expiry_timestamp_seconds{job="catbird",instance="c"}'
+    values: '691200x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 10m
+    exp_samples: []
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="CatbirdCertificateExpires"}', value: 2}
 - name: 'metrics of another service'
   interval: 30s
   input_series:

@@ -107,6 +107,14 @@ groups:
       summary: A Catbird node is overloaded
       description: '{{ $labels.instance }} rejects {{ $value | humanize }} requests per second with MailboxFull or Overloaded.'
       runbook_url: docs/runbooks.md#catbirdshedding
+  - alert: CatbirdCertificateExpires
+    expr: certificate_expiry_timestamp_seconds{job=~".*catbird.*"} - time() < 7 * 86400
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Catbird's certificate is missing or expires within a week
+      description: '{{ $labels.instance }} cannot get or renew its certificate. Its log says why.'
+      runbook_url: docs/runbooks.md#catbirdcertificateexpires
 
 - name: catbird-data
   rules:

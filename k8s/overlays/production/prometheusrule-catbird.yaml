@@ -132,6 +132,17 @@ spec:
       for: 5m
       labels:
         severity: warning
+    - alert: CatbirdCertificateExpires
+      annotations:
+        description: '{{ $labels.instance }} cannot get or renew its certificate.
+          Its log says why.'
+        runbook_url: docs/runbooks.md#catbirdcertificateexpires
+        summary: Catbird's certificate is missing or expires within a week
+      expr: certificate_expiry_timestamp_seconds{job=~".*catbird.*"} - time() < 7
+        * 86400
+      for: 15m
+      labels:
+        severity: warning
   - name: catbird-data
     rules:
     - alert: CatbirdDuplicateEpochs
