@@ -19,9 +19,9 @@ func (s *Server) describeService() admin.Service {
 	}
 	host, isWeb := strings.CutPrefix(did, "did:web:")
 	switch {
-	case d.URL != "":
 	case d.App:
 		d.URL = s.cfg.Site.Origin()
+	case d.URL != "":
 	case isWeb && !strings.Contains(host, ":") && !bool(s.cfg.Auth.DevTokens): // as in the DID document
 		d.URL = "https://" + strings.Replace(strings.ToLower(host), "%3a", ":", 1)
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"catbird/persistence/sqlite"
 	"catbird/server/config"
@@ -41,13 +40,15 @@ func isPrivate(access map[string]string) bool {
 // whether PRIVATE_SERVICE is set at all.
 func applyRestoredAccess(c *config.Config, privateGiven bool) (applied bool, err error) {
 	m := &c.Moderation
-	if !c.Embedded() || privateGiven || strings.TrimSpace(m.AllowedAccounts) != "" {
+	if privateGiven || strings.TrimSpace(m.AllowedAccounts) != "" {
 		return false, nil
 	}
-	access, err := config.ReadEnvFile(filepath.Join(c.Database.DataDir, restoredAccessName))
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	path := filepath.Join(c.Database.DataDir, restoredAccessName)
+	if !exists(path) {
 		return false, nil
-	} else if err != nil {
+	}
+	access, err := config.ReadEnvFile(path)
+	if err != nil {
 		return false, fmt.Errorf("DATA_DIR: %w", err)
 	}
 	m.Private, m.AllowedAccounts = access["PRIVATE_SERVICE"] != "false", access["ALLOWED_ACCOUNTS"]
@@ -57,17 +58,14 @@ func applyRestoredAccess(c *config.Config, privateGiven bool) (applied bool, err
 
 // recordAccess updates both files. The node must have locked its data directory. It also starts with a full disk.
 func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
-	if !c.Embedded() {
-		return
-	}
 	path, fromBackup := accessPath(c.Database.DataDir), filepath.Join(c.Database.DataDir, restoredAccessName)
 	if restored {
 		log.Warn("the service is private because its backup was: copy the lines of this file to your settings, or set PRIVATE_SERVICE=false", "file", fromBackup)
-	} else if err := os.Remove(fromBackup); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	} else if err := os.Remove(fromBackup); err != nil && exists(fromBackup) {
 		log.Warn("cannot delete the restored settings", "error", err)
 	}
 	text := formatAccess(c.Moderation)
-	if old, err := os.ReadFile(path); err == nil && string(old) == text {
+	if old, _ := os.ReadFile(path); string(old) == text || !c.Embedded() {
 		return
 	}
 	partial := filepath.Join(filepath.Dir(path), "."+accessName) // backups skip it
@@ -102,4 +100,9 @@ func reportAccess(s streams, access map[string]string) {
 	case isPrivate(access):
 		fmt.Fprintln(s.out, "The service was private, and stays so unless you set PRIVATE_SERVICE=false.")
 	}
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
 }

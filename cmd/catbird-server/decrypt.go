@@ -34,7 +34,7 @@ func (c *restoreCmd) decrypt(ctx context.Context) (plain string, remove func(), 
 	source := bufio.NewReader(f)
 	header, _ := source.Peek(len(ageHeader))
 	// The restore refuses a directory that has a database, whose disk the copy must not fill.
-	if _, err := os.Lstat(filepath.Join(c.DataDir, server.EmbeddedFile)); err == nil || string(header) != ageHeader {
+	if exists(filepath.Join(c.DataDir, server.EmbeddedFile)) || string(header) != ageHeader {
 		return c.File, func() {}, nil
 	}
 	identities, err := c.readKey()

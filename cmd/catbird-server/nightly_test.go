@@ -16,6 +16,7 @@ import (
 	"catbird/server/config"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
+	"catbird/test/servers"
 	"catbird/test/smalldisk"
 	"catbird/test/sqlitetest"
 )
@@ -33,11 +34,6 @@ func addBackup(t *testing.T, dir string, days, size int) string {
 	name := backups.Next(dir, time.Now().AddDate(0, 0, -days)).Name
 	check(t, os.WriteFile(name, make([]byte, size), 0o600))
 	return name
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // The machine is lost with its settings. The host has only the key, and the copy in the bucket.
@@ -87,10 +83,12 @@ func TestPrivateServiceIsRestoredFromTheBucket(t *testing.T) {
 		t.Error("the decrypted copy is left")
 	}
 
+	postgres := "DATABASE_URL=" + servers.Postgres(t)
+	expectExit(t, []string{postgres}, exitOK, "", "transfer", "--data-dir", data)
 	for _, start := range []struct {
 		env    []string
 		public bool
-	}{{nil, false}, {nil, false}, {[]string{"PRIVATE_SERVICE=false"}, true}, {nil, true}} {
+	}{{nil, false}, {[]string{postgres}, false}, {[]string{"PRIVATE_SERVICE=false"}, true}, {nil, true}} {
 		node = startNode(t, harness.DataDir(data), start.env...)
 		n, err := node.Node("a")
 		check(t, err)

@@ -135,9 +135,12 @@ func TestStatusReportsFailingPushes(t *testing.T) {
 	h := newHost(t, func(c *config.Config) { c.Push.AllowHosts = []string{"127.0.0.1"} })
 	g := harness.NewAcceptedGroup(t, h.api, 4)
 	for _, did := range g.Members[1:] {
-		subscription, err := harness.NewPushSubscription(t.Context(), h.api.As(did), service.URL+"/"+did)
+		phone := harness.Client(t, func(c *catbird.Config) { c.DeviceID = "phone" }, h.node.URL).As(did)
+		_, err := phone.PublishKeyPackages(t.Context(), []catbird.NewKeyPackage{{KeyPackage: []byte(did), CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}}, false)
+		h.expect(err, "", "register")
+		subscription, err := harness.NewPushSubscription(t.Context(), phone, service.URL+"/"+did)
 		h.expect(err, "", "create a subscription")
-		h.expect(h.api.As(did).PutPushSubscription(t.Context(), subscription), "", "subscribe")
+		h.expect(phone.PutPushSubscription(t.Context(), subscription), "", "subscribe")
 	}
 	_, err := h.api.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("hello")})
 	h.expect(err, "", "send")

@@ -25,7 +25,11 @@ func (m *Machine) check(ctx context.Context, embedded bool) (found []Finding) {
 		found = append(found, ok("settings", "The settings can be read."))
 	}
 	found = append(found, checkBackups(&m.Settings.Backups, embedded, time.Now()))
-	found = append(found, m.checkUnit(ctx, "backup job", "catbird-backup", "The last nightly backup", backUpNow)...)
+	job := m.checkUnit(ctx, "backup job", "catbird-backup", "The last nightly backup", backUpNow)
+	if len(job) > 0 && job[0].State == OK && (!embedded || m.Settings.Backups.Days == 0) {
+		job[0].Text = "The nightly job makes no backup."
+	}
+	found = append(found, job...)
 	found = append(found, m.checkUnit(ctx, "data", "catbird-check", "The last nightly check of the data", "systemctl start catbird-check")...)
 	if m.Settings.Alerts.URL == "" {
 		found = append(found, note("alerts", "Problems are only written to the journal.").advise("To receive them, set ALERT_URL. See docs/monitoring.md."))
