@@ -27,6 +27,7 @@ export type {
   Attachment,
   Custom,
   FileUsage,
+  FileKind,
   LastMessage,
   NewFile,
   Typed,

@@ -4,7 +4,7 @@ import { Lifetime, within } from './base/async.js'
 import { CatbirdError, toError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
-import type { Custom, Options } from './model/types.js'
+import type { Custom, FileKind, Options } from './model/types.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
 import { Reader } from './push/reader.js'
@@ -34,6 +34,8 @@ export interface NotifiedMessage {
   text: string
   /** The number of attachments. */
   files: number
+  /** Set if all of them are of one kind. */
+  fileKind?: FileKind
   custom?: Custom
   /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
   expiresAt?: string

@@ -15,7 +15,7 @@ import { Icon } from './ui/index.js'
 
 /** The list of conversations beside one pane. A narrow window shows one of them at a time. */
 export function App({ me, ...actions }: { me: Catbird } & Omit<Shell, 'show' | 'hide'>) {
-  const session = useNamedSession(me)
+  const session = useNamedSession(me, actions.account)
   const route = useRoute()
   const [dialog, show] = useState<VNode | undefined>(undefined)
   const hide = () => {

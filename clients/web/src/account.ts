@@ -13,6 +13,8 @@ export interface Account {
   open: (options: Pick<Options, 'readReceipts' | 'protection' | 'renewPush'>) => Promise<Catbird>
   /** Returns the options for managing devices and reading notifications, which need no open client. */
   options: () => Promise<Options>
+  /** Returns the address of the page where the user signs other devices out and changes the password. */
+  securityPage?: () => Promise<string>
   /** Starts a new session of the same account. */
   signInAgain: () => Promise<void>
   /** Ends the session, and goes to the sign-in page. */

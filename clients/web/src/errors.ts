@@ -1,23 +1,37 @@
 import { CatbirdError } from '@catbird/client'
 
+const BUSY = 'The server has a problem at the moment. Try again in a minute.'
+
 const TEXTS: Partial<Record<string, string>> = {
   NetworkError: 'The server cannot be reached. Check your connection, and try again.',
-  IdentityUnavailable: 'The server of an account cannot be reached. Try again later.',
-  TokenUnavailable: 'The server of your account cannot be reached. Try again later.',
+  IdentityUnavailable: 'The account cannot be looked up at the moment. Try again later.',
+  TokenUnavailable: 'The service where you sign in cannot be reached. Try again later.',
   SignedOut: 'Your session has expired. Sign in again.',
-  NoKeyPackages: 'This account cannot be invited at the moment.',
+  NoKeyPackages: 'This account cannot be invited at the moment. Ask them to open Catbird, and try again.',
   StoreFull: 'This device has no room for more photos and files. You can free space in the settings.',
   PictureUnreadable: 'This file is not a picture that the browser can read. Choose a PNG, JPEG or WebP file.',
-  UploadTooLarge: 'The file is too large for this server.',
-  TransferEnded: 'The transfer was canceled on the other device, or has expired.',
-  WrongAccount: 'This backup belongs to another account.',
+  UploadTooLarge: 'The file is too large for this server. Send a smaller one.',
+  FileDamaged: 'This file is damaged. Ask the sender to send it again.',
+  Overloaded: BUSY,
+  Unavailable: BUSY,
+  Draining: BUSY,
+  InternalServerError: BUSY,
+  RateLimitExceeded: 'That was too much at once. Try again in a minute.',
+  QueueFull: 'Too many messages are waiting. Try again when they have been sent.',
+  UntrustedDevice: 'A device of this account could not be verified. Ask them to open Catbird, and try again.',
+  UnconfirmedMembers: 'First answer the question about the new members of this conversation.',
+  TooManyTransfers: 'This device has sent its history too often today. Try again tomorrow, or use a backup.',
+  TransferTampered: 'Something has interfered with the transfer, so it was stopped. Try again, or use a backup.',
+  ArchiveTooNew: 'A newer version of Catbird has made this backup. Reload the page, and try again.',
+  TransferEnded: 'The transfer was canceled on the other device, or has expired. Start it again on the new device.',
+  WrongAccount: 'This backup belongs to another account. Sign in with that one to restore it.',
   ArchiveDamaged: 'This file is not a Catbird backup, or it is damaged.',
 }
 
 /** The server does not say why an account has no device, so the advice covers both usual causes. */
 export const cannotInvite = (names: string): string =>
   `There is no device to invite for ${names}. They need to sign in to this app first. ` +
-  'If this service is private, ask its operator to allow them.'
+  'If they cannot, ask whoever runs this chat to let them in.'
 
 /** Returns the code of a CatbirdError. */
 export const codeOf = (error: unknown): string | undefined => (error instanceof CatbirdError ? error.code : undefined)
@@ -29,6 +43,7 @@ export const isServerFull = (error: unknown): boolean =>
 /** Returns a sentence for the user. A string stays as it is. */
 export function describe(error: unknown): string {
   if (typeof error === 'string') return error
-  const text = TEXTS[codeOf(error) ?? ''] ?? (error instanceof Error ? error.message : 'Something went wrong.')
+  const message = error instanceof Error ? error.message : 'Something went wrong. Try again.'
+  const text = TEXTS[codeOf(error) ?? ''] ?? message.replace(/did:plc:\w+(#[\w-]*)?/g, 'this account')
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? '' : '.')
 }

@@ -1,3 +1,4 @@
+import type { FileKind } from '@catbird/client'
 import { listedName } from './people/devicenames.js'
 
 const DAY_MS = 86_400_000
@@ -22,10 +23,12 @@ export function dayOrTime(time: string): string {
 
 export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
 
-/** Without a name, it shortens a random id, and keeps one that an app has chosen. */
-export function deviceName(deviceId: string): string {
-  const name = listedName(deviceId)
-  if (name) return name
-  if (/^[\da-f-]{24,}$/.test(deviceId)) return `Device ${deviceId.slice(0, 8)}`
-  return deviceId || 'Default device'
-}
+const FILE_NOUNS = { image: 'photo', video: 'video', audio: 'recording' }
+
+export const countFiles = (count: number, kind?: FileKind): string => countOf(count, kind ? FILE_NOUNS[kind] : 'file')
+
+/** Keeps the id of a device if an app has chosen it. A random one means nothing to people. */
+export const idName = (deviceId: string): string => (/^([\da-f-]{24,})?$/.test(deviceId) ? 'Unnamed device' : deviceId)
+
+/** Names a device of the user's account. */
+export const deviceName = (deviceId: string): string => listedName(deviceId, idName)

@@ -1,6 +1,9 @@
 import type { Catbird, ConversationInfo, Person } from '@catbird/client'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import type { Account } from './account.js'
+import { keepNames, keptNames } from './people/kept.js'
 import { lookOf } from './people/lookalike.js'
+import { PENDING, unknownName } from './people/unknown.js'
 import type { Session } from './session.js'
 
 const MAX_NAMES = 10_000
@@ -15,6 +18,8 @@ interface Entry {
   staleAt: number
   /** The state of the lookup of its handle. */
   lookup?: 'running' | 'done'
+  /** Whether a lookup has ended, with or without a result. */
+  wasAsked?: boolean
 }
 
 /** The accounts that the app has shown. */
@@ -23,8 +28,16 @@ class Names {
 
   constructor(
     private readonly me: Catbird,
+    kept: Person[],
     private readonly onChange: () => void,
-  ) {}
+  ) {
+    for (const person of kept)
+      this.#known.set(person.did, { person, look: person.displayName && lookOf(person.displayName), staleAt: 0 })
+  }
+
+  get all(): Person[] {
+    return Array.from(this.#known.values(), ({ person }) => person)
+  }
 
   get(did: string): Person {
     if (this.#known.size >= MAX_NAMES) this.#known.clear()
@@ -38,12 +51,16 @@ class Names {
     return entry.person
   }
 
+  name(did: string): string {
+    return this.get(did).handle ?? (this.#known.get(did)?.wasAsked ? unknownName(did) : PENDING)
+  }
+
   /** Returns the display name, unless another account has one that looks the same. */
   shortName(did: string): string {
-    const { handle = did, displayName } = this.get(did)
+    const { displayName } = this.get(did)
     const look = this.#known.get(did)?.look
     const isTwin = (other: Entry) => other.person.did !== did && other.look === look
-    return displayName === undefined || [...this.#known.values()].some(isTwin) ? handle : displayName
+    return displayName === undefined || [...this.#known.values()].some(isTwin) ? this.name(did) : displayName
   }
 
   update({ did, ...change }: Person): void {
@@ -56,6 +73,14 @@ class Names {
       return
     entry.person = after
     entry.look = after.displayName && lookOf(after.displayName)
+    this.onChange()
+  }
+
+  /** Drops the people who are in no conversation. */
+  prune(): void {
+    const dids = this.me.conversations().flatMap(({ info }) => [...info.members, info.directWith])
+    const needed = new Set([this.me.did, ...dids])
+    for (const did of this.#known.keys()) if (!needed.has(did)) this.#known.delete(did)
     this.onChange()
   }
 
@@ -87,6 +112,8 @@ class Names {
         this.onChange()
       }, RETRY_MS)
     }
+    entry.wasAsked = true
+    if (!entry.person.handle) this.onChange()
   }
 }
 
@@ -95,11 +122,11 @@ function isSamePicture({ picture: a }: Person, { picture: b }: Person): boolean 
 }
 
 /** Returns the session of a client. It is a new object whenever a person has changed, so that its users render again. */
-export function useNamedSession(me: Catbird): Session {
+export function useNamedSession(me: Catbird, account: Account): Session {
   const [version, setVersion] = useState(0)
   const names = useMemo(
     () =>
-      new Names(me, () => {
+      new Names(me, keptNames(account), () => {
         setVersion(count => count + 1)
       }),
     [me],
@@ -117,17 +144,23 @@ export function useNamedSession(me: Catbird): Session {
         if (states.get(id) !== stateOf(info)) names.doubt(info.members)
         states.set(id, stateOf(info))
       }),
-      me.on('forgotten', ({ id }) => states.delete(id)),
+      me.on('forgotten', ({ id }) => {
+        states.delete(id)
+        names.prune()
+      }),
     ]
     return () => {
       for (const stop of stops) stop()
     }
   }, [names])
+  useLayoutEffect(() => {
+    keepNames(account, names.all)
+  }, [names, version])
 
   return useMemo(
     () => ({
       me,
-      nameOf: did => names.get(did).handle ?? did,
+      nameOf: did => names.name(did),
       shortNameOf: did => names.shortName(did),
       personOf: did => names.get(did),
     }),

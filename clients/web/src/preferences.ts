@@ -5,6 +5,7 @@ import { useRefresh } from './session.js'
 type Name =
   | 'readReceipts'
   | 'newDevices'
+  | 'names'
   | 'historyOffered'
   | 'backupSuggested'
   | 'recentEmoji'

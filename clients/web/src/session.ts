@@ -5,7 +5,7 @@ import { useContext, useLayoutEffect, useReducer } from 'preact/hooks'
 /** The open client, and the names of accounts. */
 export interface Session {
   me: Catbird
-  /** Returns the handle once it is known, and the DID until then. */
+  /** Returns the handle, or words that stand in for it. It never returns the DID. */
   nameOf: (did: string) => string
   /** Returns the display name, or else `nameOf`. Use it only where the handle is one tap away, and in no question. */
   shortNameOf: (did: string) => string

@@ -5,8 +5,9 @@ const NAMED_MEMBERS = 3
 
 /** Returns the title of a conversation. That of a direct one always has the handle, which nobody can choose. */
 export function titleOf(info: ConversationInfo, session: Session): string {
-  const { did, handle, displayName } = info.directWith ? session.personOf(info.directWith) : {}
-  return displayName ? `${displayName} (${handle ? `@${handle}` : String(did)})` : shortTitleOf(info, session)
+  const person = info.directWith ? session.personOf(info.directWith) : undefined
+  if (!person?.displayName) return shortTitleOf(info, session)
+  return `${person.displayName} (${person.handle ? `@${person.handle}` : session.nameOf(person.did)})`
 }
 
 /** Like `titleOf`, for the places that show `Handle` beside it. */

@@ -294,6 +294,8 @@ export interface ConversationInfo extends Profile {
   activeAt: string
 }
 
+export type FileKind = 'image' | 'video' | 'audio'
+
 export interface LastMessage {
   id: string
   sender: string
@@ -301,6 +303,8 @@ export interface LastMessage {
   text: string
   /** The number of files. */
   files: number
+  /** Set if all of them are of one kind. */
+  fileKind?: FileKind
   at: string
 }
 

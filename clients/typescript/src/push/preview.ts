@@ -1,3 +1,4 @@
+import { fileKindOf } from '../content/filekind.js'
 import { inOrder } from '../content/fold.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Found } from './reader.js'
@@ -20,9 +21,11 @@ export function previewOf({ item, later }: Found, convoId: string, now: number) 
     edits.push({ change, signed, seq: other.seq, at: other.createdAt })
   }
   const { text, files, custom } = inOrder(edits).at(-1)?.change ?? first
+  const fileKind = fileKindOf(files)
   return {
     text,
     files: files.length,
+    ...(fileKind && { fileKind }),
     ...(custom && { custom }),
     ...(first.expiresAt && { expiresAt: first.expiresAt }),
   }

@@ -1,4 +1,5 @@
 // Turns messages into rows, and applies references to their targets, whichever comes first.
+import { fileKindOf } from '../content/filekind.js'
 import {
   defer,
   erase,
@@ -14,6 +15,7 @@ import {
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sharedIdOf, type Meaning } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
+import type { FileKind } from '../model/types.js'
 import { subjectsOf } from '../state/failed.js'
 import { adminsFor } from '../state/missed.js'
 import type { Item } from '../state/snapshot.js'
@@ -35,6 +37,7 @@ const MAX_COPIES = 10
 export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files' | 'custom'> {
   id: string
   files: number
+  fileKind?: FileKind
   /** The files that it holds. */
   uploads: Upload[]
   /** Its shared id, or the id that it may have on a device where release 0.2 has stored it. */
@@ -69,6 +72,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     byAdmin,
     erased,
     files: files.length,
+    fileKind: fileKindOf(files),
     ...meaning,
     ...short,
   }

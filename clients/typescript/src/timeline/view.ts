@@ -285,7 +285,8 @@ export async function lastMessageOf(history: History): Promise<LastMessage | und
     if (row.kind !== 'message' || row.erased) continue
     const source = row.edits?.at(-1) ?? row.source
     const fact = await owner.holderOf(source)?.factAt(source)
-    return { id: row.id, sender: row.sender, text: fact?.text ?? '', files: fact?.files ?? 0, at: row.source.at }
+    const { text = '', files = 0, fileKind } = fact ?? {}
+    return { id: row.id, sender: row.sender, text, files, ...(fileKind && { fileKind }), at: row.source.at }
   }
   return undefined
 }

@@ -1,5 +1,6 @@
 import type { Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { useOffline } from '../inbox/offline.js'
 import { useInfo, useSession } from '../session.js'
 import { count, formatList } from './format.js'
 import { plain } from './text.js'
@@ -44,16 +45,18 @@ export function Activity({ chat }: { chat: Conversation }) {
   const { lastMessage, held, status, accepted } = useInfo(chat)
   const openedWith = useRef(lastMessage?.at ?? '')
   const typists = useTypists(chat)
+  const offline = useOffline()
   const isNew = lastMessage && lastMessage.at > openedWith.current && lastMessage.sender !== me.did
 
   let text = ''
   if (typists.length > MAX_NAMES) text = 'Several people are typing…'
   else if (typists.length > 0)
     text = `${formatList(typists.map(shortNameOf))} ${typists.length > 1 ? 'are' : 'is'} typing…`
-  else if (held > 0) text = `Verifying the sender of ${count(held, 'message')}…`
+  else if (held > 0) text = `Checking who sent ${count(held, 'message')}…`
   else if (status === 'joining' && accepted) text = 'Joining the conversation…'
   return (
     <div class="activity">
+      {offline && <small class="ellipsis offline-hint">Offline. Messages are sent when you are back.</small>}
       <small class="ellipsis">{text}</small>
       <span class="visually-hidden" aria-live="polite">
         {isNew && `New message from ${nameOf(lastMessage.sender)}. ${plain(lastMessage.text)}`}

@@ -34,7 +34,7 @@ export function UnprotectedBar() {
   const text = (
     <>
       <p>You cannot write here yet, because the server could add a reader to this conversation.</p>
-      <small>It becomes protected once all members have updated their apps, and its creator has been online.</small>
+      <small>Ask its members to update their apps, and the one who started it to open theirs.</small>
     </>
   )
   return <Bar label="Not protected" text={text} />
@@ -72,7 +72,7 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
   }
   if (info.status === 'broken') {
     const mayReplace = info.direct || !info.protected || info.admins.includes(me.did)
-    const text = `This device cannot join the conversation. ${mayReplace ? 'You' : 'An admin'} can restart it with the same members, who keep their messages.`
+    const text = `This device cannot join the conversation. ${mayReplace ? 'You can' : 'Ask an admin to'} restart it with the same members, who keep their messages.`
     return (
       <Bar label="Broken" text={text}>
         {mayReplace && button('Restart conversation', () => chat.replace())}

@@ -19,7 +19,7 @@ export function DeliveryBar({ chat }: { chat: Conversation }) {
       <>
         <p>
           <bdi>{formatList(names)}</bdi> {names.length > 1 ? 'have' : 'has'} no device in this conversation, and cannot
-          read what you send now.
+          read what you send now. Ask them to open Catbird.
         </p>
         {directWith && <small>You can send it again once they have signed in.</small>}
       </>

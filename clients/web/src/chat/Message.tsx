@@ -20,15 +20,17 @@ const FAILURES: Record<string, string | undefined> = {
   NotMember: 'Not sent, because you are no longer a member.',
   ConvoReplaced: 'Not sent, because the conversation has moved.',
   MessageTooLarge: 'Not sent, because it is too large.',
-  OutcomeUnknown: 'This message may not have been sent.',
-  QuotaExceeded: 'Not sent, because your storage is full.',
+  OutcomeUnknown: 'This message may not have been sent. If you retry, it may arrive twice.',
+  QuotaExceeded: 'Not sent, because your space on the server is full. Delete messages with large files.',
   UploadTooLarge: 'Not sent, because a file is too large.',
   UploadsDisabled: 'Not sent, because this server accepts no files.',
   UploadFailed: 'Not sent, because a file could not be uploaded.',
 }
 
 const explainFailure = (error: MessageEntry['error']): string =>
-  isServerFull(error) ? 'Not sent, because the server is full.' : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
+  isServerFull(error)
+    ? 'Not sent, because the server is full. Tell whoever runs this chat.'
+    : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
 
 const partlyMissed = (names: string[]) => `Sent, but not to a device of ${formatList(names)} that had yet to join.`
 

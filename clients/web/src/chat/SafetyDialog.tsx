@@ -1,6 +1,7 @@
 import type { Conversation, MemberDevice } from '@catbird/client'
 import { useEffect, useState } from 'preact/hooks'
 import { codeOf, describe } from '../errors.js'
+import { idName } from '../format.js'
 import { useInfo } from '../session.js'
 import { Dialog, Icon } from '../ui/index.js'
 import { Name } from './Name.js'
@@ -36,7 +37,7 @@ export function SafetyDialog({ chat, did, onClose }: { chat: Conversation; did: 
             {result[1].map(({ deviceId, verified }) => (
               <li key={deviceId}>
                 <Icon name="device" />
-                <bdi class="ellipsis">{deviceId || 'Default device'}</bdi>
+                <bdi class="ellipsis">{idName(deviceId)}</bdi>
                 {!verified && <small class="member-badge">Not verified yet</small>}
               </li>
             ))}

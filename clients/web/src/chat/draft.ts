@@ -1,5 +1,6 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
+import { countFiles } from '../format.js'
 import { toast } from '../ui/index.js'
 import type { Attached } from './attached.js'
 import { Attachments, FILES_CHANNEL } from './attachments.js'
@@ -13,6 +14,7 @@ const MAX_TEXT_LENGTH = 65_536
 const drafts = new WeakMap<Conversation, Draft>()
 /** The latest draft for each key in localStorage. */
 const shared = new Map<string, Draft>()
+const watchers = new Set<(key: string) => void>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
 
 function load(key: string): Record<string, unknown> {
@@ -23,18 +25,46 @@ function load(key: string): Record<string, unknown> {
   }
 }
 
+function announce(key: string): void {
+  for (const watcher of watchers) watcher(key)
+}
+
 // Another tab has changed a draft. A tab that kept its own copy would overwrite that, or send it again.
-addEventListener('storage', ({ key }) => shared.get(key ?? '')?.reload())
-new BroadcastChannel(FILES_CHANNEL).onmessage = ({ data }: MessageEvent<string>) => shared.get(data)?.reloadFiles()
+addEventListener('storage', ({ key }) => {
+  shared.get(key ?? '')?.reload()
+  announce(key ?? '')
+})
+new BroadcastChannel(FILES_CHANNEL).onmessage = ({ data }: MessageEvent<string>) => {
+  void shared.get(data)?.reloadFiles()
+  announce(data)
+}
 
 addEventListener('beforeunload', event => {
   if ([...shared.values()].some(draft => !draft.isSaved)) event.preventDefault()
 })
 
-/** Counts the conversations in which the account has a draft. */
-export async function countDrafts(did: string): Promise<number> {
-  const texts = Object.keys(localStorage).filter(key => key.startsWith(prefixOf(did)))
-  return new Set([...texts, ...(await draftsWithFiles(prefixOf(did)))]).size
+/** Returns the text of each of the account's drafts, or else the number of its files, by the id of its conversation. */
+export async function listDrafts(did: string): Promise<Map<string, string>> {
+  const prefix = prefixOf(did)
+  const files = await draftsWithFiles(prefix)
+  const texts = Object.keys(localStorage).filter(key => key.startsWith(prefix))
+  const drafts = new Map<string, string>()
+  for (const key of new Set([...texts, ...files])) {
+    const { text, editedText } = load(key)
+    const written = [editedText, text].find((one): one is string => typeof one === 'string' && one.trim() !== '')
+    const count = files.filter(other => other === key).length
+    if (written ?? count) drafts.set(key.slice(prefix.length), written ?? countFiles(count))
+  }
+  return drafts
+}
+
+/** Reports each conversation whose draft any tab has stored anew. It returns a function that stops. */
+export function watchDrafts(did: string, listener: (convoId: string) => void): () => void {
+  const watcher = (key: string) => {
+    if (key.startsWith(prefixOf(did))) listener(key.slice(prefixOf(did).length))
+  }
+  watchers.add(watcher)
+  return () => void watchers.delete(watcher)
 }
 
 /** Deletes the account's drafts from this browser. */
@@ -318,6 +348,7 @@ export class Draft {
     } catch {
       this.#isUnsaved = true // Without storage, the draft lasts until the page is closed.
     }
+    announce(this.#key)
     this.#changed()
   }
 

@@ -10,6 +10,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { devicesChanged, loadDevices, useDevices } from '../devices.js'
 import { countOf, deviceName } from '../format.js'
 import { useAction, useLoaded } from '../hooks.js'
+import { recognizeDevice } from '../inbox/NewDevice.js'
 import { setPreference } from '../preferences.js'
 import { useSession } from '../session.js'
 import { IncludeFiles } from '../settings/FileSpace.js'
@@ -33,12 +34,13 @@ interface Props {
 
 /** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
 function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
-  const { hide } = useShell()
+  const { account, hide } = useShell()
   const action = useAction()
   const [confirmed, setConfirmed] = useState(false)
   const [progress, setProgress] = useState<HistoryProgress | undefined>(undefined)
   const shown = useLoaded(async signal => (await code(signal)) ?? 'compared', [])
   const start = () => {
+    if (typeof shown.value === 'object') recognizeDevice(account, shown.value.deviceId)
     setConfirmed(true)
     action.run(async signal => {
       toast(await transfer({ signal, onProgress: setProgress }))

@@ -12,6 +12,7 @@ import { useShell } from '../shell.js'
 import { titleOf } from '../titles.js'
 import { Icon } from '../ui/index.js'
 import { Archived } from './Archived.js'
+import { useDrafts } from './drafts.js'
 import { useEnded } from './ended.js'
 import { NewDirect, NewGroup } from './NewChat.js'
 import { Link, Row } from './Row.js'
@@ -35,6 +36,7 @@ export function Inbox({ route }: { route: string }) {
   const accepted = found.filter(info => !hasEnded(info) && info.accepted && !info.archived)
   const archived = found.filter(info => !hasEnded(info) && info.archived)
   const former = found.filter(hasEnded)
+  const drafts = useDrafts(me.did, route)
   const ref = useListFocus(route)
   useUnreadCount(all)
   useShortcuts(
@@ -80,9 +82,9 @@ export function Inbox({ route }: { route: string }) {
       )}
       <div class="inbox-rows" onKeyDown={moveFocus}>
         <Rows title="Invitations" infos={invitations} route={route} />
-        <Rows title="Chats" infos={accepted} route={route} hideTitle={invitations.length === 0} />
+        <Rows title="Chats" infos={accepted} route={route} drafts={drafts} hideTitle={invitations.length === 0} />
         <Archived count={archived.length} shown={wanted !== ''}>
-          <Rows title="Archived" infos={archived} route={route} hideTitle={!wanted} />
+          <Rows title="Archived" infos={archived} route={route} drafts={drafts} hideTitle={!wanted} />
         </Archived>
         <Rows title="Ended" infos={former} route={route} />
         {wanted && <h2>Messages</h2>}
@@ -115,7 +117,15 @@ export function Inbox({ route }: { route: string }) {
   )
 }
 
-function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationInfo[]; route: string }) {
+interface RowsProps {
+  title: string
+  hideTitle?: boolean
+  infos: ConversationInfo[]
+  route: string
+  drafts?: Map<string, string>
+}
+
+function Rows(props: RowsProps) {
   const [limit, setLimit] = useState(PAGE)
   if (props.infos.length === 0) return null
   return (
@@ -123,7 +133,12 @@ function Rows(props: { title: string; hideTitle?: boolean; infos: ConversationIn
       <h2 class={props.hideTitle ? 'visually-hidden' : undefined}>{props.title}</h2>
       <ul aria-label={props.title}>
         {props.infos.slice(0, limit).map(info => (
-          <Row key={info.id} info={info} route={props.route} />
+          <Row
+            key={info.id}
+            info={info}
+            route={props.route}
+            draft={props.drafts?.get(info.id) ?? props.drafts?.get(info.replaces ?? '')}
+          />
         ))}
       </ul>
       {props.infos.length > limit && (

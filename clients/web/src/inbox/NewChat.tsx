@@ -29,7 +29,7 @@ function NewConversation({ title, label, accounts, start, children }: Props) {
     const names = await resolveAll(me, accounts)
     const chat = await start([...names.keys()].filter(did => did !== me.did)).catch((cause: unknown) => {
       if (!(cause instanceof CatbirdError) || !cause.dids?.length) throw cause
-      const missing = list.format(cause.dids.map(did => names.get(did) ?? did))
+      const missing = list.format(cause.dids.map(did => names.get(did) ?? 'one of them'))
       throw new Error(cannotInvite(missing), { cause })
     })
     if (!chat || signal.aborted) return

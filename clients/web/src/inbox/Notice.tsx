@@ -4,17 +4,20 @@ import { Icon, type IconName } from '../ui/index.js'
 interface Props {
   icon: IconName
   action?: [label: string, onClick: () => void]
+  /** The other answer to a question. */
+  instead?: Props['action']
   onDismiss?: () => void
   children: ComponentChildren
 }
 
-/** A line above both panes. */
-export function Notice({ icon, action, onDismiss, children }: Props) {
+/** A banner above both panes. Only the first of several is visible. */
+export function Notice({ icon, action, instead, onDismiss, children }: Props) {
   return (
     <div class="app-notice">
       <Icon name={icon} />
       <p>{children}</p>
       {action && <button onClick={action[1]}>{action[0]}</button>}
+      {instead && <button onClick={instead[1]}>{instead[0]}</button>}
       {onDismiss && (
         <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}>
           <Icon name="close" />

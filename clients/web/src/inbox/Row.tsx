@@ -1,7 +1,8 @@
 import type { ConversationInfo } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { isInvitation } from '../chat/rights.js'
-import { countOf, shortTime } from '../format.js'
+import { excerpt, plain } from '../chat/text.js'
+import { countFiles, shortTime } from '../format.js'
 import { ChatFace } from '../people/Person.js'
 import { navigate, routeOf } from '../route.js'
 import { useSession, type Session } from '../session.js'
@@ -24,22 +25,42 @@ export function Link({ to, route, children }: { to: string; route: string; child
   )
 }
 
-function previewOf(info: ConversationInfo, { me, nameOf, shortNameOf }: Session): string {
+function statusOf(info: ConversationInfo, { nameOf }: Session): string {
   if (isInvitation(info)) {
     if (info.acceptedElsewhere) return 'Check the members to continue'
     if (info.direct) return 'Wants to chat with you'
     return info.invitedBy ? `Invited by ${nameOf(info.invitedBy)}` : 'You are invited'
   }
+  if (info.gaps.length > 0) return 'Earlier messages are not on this device'
+  return info.status === 'joining' ? 'Joining…' : 'No messages yet'
+}
+
+/** The name and the text each keep their direction, and each is shortened at its own end. */
+function Line({ label, text, marked }: { label?: string; text: string; marked?: boolean }) {
+  return (
+    <span class="inbox-preview">
+      {label && (
+        <span class={marked ? 'inbox-draft' : undefined}>
+          <bdi class="ellipsis">{label}</bdi>:{' '}
+        </span>
+      )}
+      <bdi class="ellipsis">{plain(excerpt(text.trim(), 4))}</bdi>
+    </span>
+  )
+}
+
+function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
+  const session = useSession()
   const last = info.lastMessage
-  if (!last && info.gaps.length > 0) return 'Earlier messages are not on this device'
-  if (!last) return info.status === 'joining' ? 'Joining…' : 'No messages yet'
-  const text = last.text || (last.files ? countOf(last.files, 'attachment') : 'A message')
-  if (last.sender === me.did) return `You: ${text}`
-  return info.direct ? text : `${shortNameOf(last.sender)}: ${text}`
+  if (draft) return <Line label="Draft" text={draft} marked />
+  if (!last || isInvitation(info)) return <Line text={statusOf(info, session)} />
+  const text = last.text || (last.files ? countFiles(last.files, last.fileKind) : 'A message')
+  if (last.sender === session.me.did) return <Line label="You" text={text} />
+  return <Line label={info.direct ? undefined : session.shortNameOf(last.sender)} text={text} />
 }
 
 /** One conversation in the list. */
-export function Row({ info, route }: { info: ConversationInfo; route: string }) {
+export function Row({ info, route, draft }: { info: ConversationInfo; route: string; draft?: string }) {
   const session = useSession()
   const title = info.directWith ? session.shortNameOf(info.directWith) : titleOf(info, session)
   return (
@@ -48,13 +69,13 @@ export function Row({ info, route }: { info: ConversationInfo; route: string }) 
         <ChatFace info={isInvitation(info) ? { ...info, picture: undefined } : info} />
         <span class="inbox-text">
           <span>
-            <strong class="ellipsis" title={titleOf(info, session)}>
-              <bdi>{title}</bdi>
+            <strong class="ellipsis" dir="auto" title={titleOf(info, session)}>
+              {title}
             </strong>
             <time dateTime={info.activeAt}>{shortTime(info.activeAt)}</time>
           </span>
           <span>
-            <span class="ellipsis">{previewOf(info, session)}</span>
+            <Preview info={info} draft={draft} />
             {info.muted && (
               <span class="inbox-muted" role="img" aria-label="Muted">
                 <Icon name="muted" />

@@ -9,7 +9,7 @@ const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, 
 
 /** It asks rather than refuses, because the draft may be in a conversation that no longer has a message field. */
 async function reload(): Promise<void> {
-  const text = 'An unsent message would lose its quote, or what is not stored yet. To keep that, send it first.'
+  const text = 'A message that you have not sent yet could lose its quote or its files. To keep them, send it first.'
   if (!hasFragileDraft() || (await confirm({ title: 'Update now?', text, action: 'Update' }))) location.reload()
 }
 

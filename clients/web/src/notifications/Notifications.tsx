@@ -95,8 +95,9 @@ function explain(on: boolean, problem: string): string {
     return needsHomeScreen() ? 'Add Catbird to your Home Screen first.' : 'This browser cannot show notifications.'
   if (Notification.permission === 'denied') return BLOCKED
   if (!on || !problem) return 'Also when Catbird is closed.'
-  const reason = problem === 'server' ? 'this server sends no push messages' : 'push messages could not be set up'
-  return `Only while Catbird is open, because ${reason}.`
+  return problem === 'server'
+    ? 'Only while Catbird is open. Whoever runs this chat can change that.'
+    : 'Only while Catbird is open. Turn this off and on to try again, or use another browser.'
 }
 
 /** The section of the settings. */

@@ -1,7 +1,7 @@
 // Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
-import type { Person } from '@catbird/client'
+import type { FileKind, Person } from '@catbird/client'
 import { excerpt, plain } from '../chat/text.js'
-import { countOf } from '../format.js'
+import { countFiles } from '../format.js'
 import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipients.js'
 
 const MAX_LINES = 4
@@ -28,22 +28,23 @@ interface Content {
   invitation: boolean
   text: string
   files: number
+  fileKind?: FileKind
   expiresAt?: string
 }
 
 export function wordAlert(content: Content, sender: Person, { hideText }: Pick<Recipient, 'hideText'>): Alert {
-  const { name, direct, invitation, text, files, expiresAt } = content
+  const { name, direct, invitation, text, files, fileKind, expiresAt } = content
   // What a stranger has written is not verified, so none of it is shown.
   if (invitation) return { title: 'Catbird', body: direct ? 'Somebody wants to chat with you' : 'New invitation' }
   // Anybody can choose any name, and a long title is cut off. So the handle comes first.
-  const who = (sender.handle ?? sender.did) + (sender.displayName ? ` (${sender.displayName})` : '')
+  const who = (sender.handle ?? 'Somebody') + (sender.displayName ? ` (${sender.displayName})` : '')
   const title = direct || !name.trim() ? who : `${who} in ${plain(name)}`
   if (hideText) return { title, body: 'New message' }
   // A closed app cannot take a notification back in time.
   if (expiresAt) return { title, body: 'Disappearing message' }
   const start = excerpt(text, MAX_LINES)
   const body = plain(start) + (start.length < text.length ? '…' : '')
-  return { title, body: body.trim() || (files > 0 ? countOf(files, 'attachment') : 'New message') }
+  return { title, body: body.trim() || (files > 0 ? countFiles(files, fileKind) : 'New message') }
 }
 
 const dataOf = (notification: Notification): Partial<AlertData> => ({ ...(notification.data as AlertData | null) })

@@ -27,7 +27,11 @@ async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): 
   const entry = invitation ? undefined : info.lastMessage && (await chat.entry(info.lastMessage.id))
   if (!invitation && (entry?.convoId !== convoId || entry.own)) return
   const content = { ...info, invitation, text: entry?.text ?? '', files: entry?.files.length ?? 0 }
-  const alert = wordAlert({ ...content, expiresAt: entry?.expiresAt }, sender, recipient)
+  const alert = wordAlert(
+    { ...content, fileKind: lastMessage?.fileKind, expiresAt: entry?.expiresAt },
+    sender,
+    recipient,
+  )
   await showAlert(await navigator.serviceWorker.ready, recipient, alert, { convoId, seq: entry?.seq ?? 0 }, 'page')
 }
 

@@ -7,7 +7,7 @@ import { Avatar } from '../ui/index.js'
 
 /** The picture of an account, or else its initial. */
 export function Face({ did }: { did: string }) {
-  const { handle = did, displayName = handle, picture } = useSession().personOf(did)
+  const { handle = '', displayName = handle, picture } = useSession().personOf(did)
   return <Avatar name={displayName} picture={picture} />
 }
 
@@ -27,7 +27,8 @@ export function ChatName({ info }: { info: ConversationInfo }) {
 
 /** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */
 export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
-  const { handle, displayName } = useSession().personOf(did)
+  const { nameOf, personOf } = useSession()
+  const { displayName } = personOf(did)
   return (
     <span class={stacked ? 'who stacked' : 'who'}>
       {displayName ? (
@@ -35,7 +36,7 @@ export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
           <bdi class="ellipsis">{displayName}</bdi> <Handle did={did} />
         </>
       ) : (
-        <bdi>{handle ?? did}</bdi>
+        <bdi>{nameOf(did)}</bdi>
       )}
     </span>
   )
@@ -43,7 +44,7 @@ export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
 
 /** The handle that belongs beside a display name. Without such a name, it is already shown in its place. */
 export function Handle({ did }: { did?: string }) {
-  const { personOf } = useSession()
+  const { nameOf, personOf } = useSession()
   const { handle, displayName } = did ? personOf(did) : {}
-  return displayName ? <bdi class="handle">{handle ? `@${handle}` : did}</bdi> : null
+  return did && displayName ? <bdi class="handle">{handle ? `@${handle}` : nameOf(did)}</bdi> : null
 }

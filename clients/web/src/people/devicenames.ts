@@ -6,9 +6,14 @@ let listed: DeviceInfo[] = []
 /** Records the latest list of devices, and returns it. */
 export const noteDevices = (devices: DeviceInfo[]): DeviceInfo[] => (listed = devices)
 
-/** Returns the name of a listed device. Two with the same name also get the start of their ids. */
-export function listedName(deviceId: string): string | undefined {
-  const name = listed.find(device => device.deviceId === deviceId)?.name
-  const hasTwin = listed.some(device => device.name === name && device.deviceId !== deviceId)
-  return name && hasTwin ? `${name} (${deviceId.replace(/^([\da-f]{8})[\da-f-]{16,}$/, '$1')})` : name
+/** Returns the name of a device, or else `nameOfId`. Two with the same name also say when they were added. */
+export function listedName(deviceId: string, nameOfId: (deviceId: string) => string): string {
+  const nameOf = (device: DeviceInfo) => device.name ?? nameOfId(device.deviceId)
+  const device = listed.find(other => other.deviceId === deviceId) ?? { deviceId }
+  const twins = listed.filter(other => other !== device && nameOf(other) === nameOf(device))
+  if (twins.length === 0 || !device.registeredAt) return nameOf(device)
+  const added = ({ registeredAt = '' }: DeviceInfo, timeStyle?: 'short' | 'medium') =>
+    new Date(registeredAt).toLocaleString(undefined, { dateStyle: 'medium', timeStyle })
+  const isShared = (timeStyle?: 'short') => twins.some(twin => added(twin, timeStyle) === added(device, timeStyle))
+  return `${nameOf(device)} (added ${added(device, isShared('short') ? 'medium' : isShared() ? 'short' : undefined)})`
 }

@@ -1,5 +1,7 @@
-import { useState } from 'preact/hooks'
+import { useContext, useState } from 'preact/hooks'
 import { deviceName } from '../format.js'
+import { useLoaded } from '../hooks.js'
+import { ShellContext } from '../shell.js'
 import { Dialog } from '../ui/Dialog.js'
 
 const ANSWERS = [
@@ -11,7 +13,7 @@ const ANSWERS = [
   {
     retire: false,
     title: 'Yes, it is lost, stolen or not mine',
-    text: 'People who have been offline may miss its messages. First end its session at your account’s server, or it can come back.',
+    text: 'People who have been offline may miss its messages.',
   },
 ]
 
@@ -19,6 +21,25 @@ interface Props {
   deviceId: string
   onRemove: (retire: boolean) => void
   onClose: () => void
+}
+
+/** A new password alone does not end an OAuth session. */
+function LockOut() {
+  const account = useContext(ShellContext)?.account
+  const { value: page } = useLoaded(async () => account?.securityPage?.(), [])
+  return (
+    <p>
+      To keep it from coming back, first open{' '}
+      {page ? (
+        <a href={page} target="_blank" rel="noopener noreferrer">
+          your account at {new URL(page).host}
+        </a>
+      ) : (
+        'your account on the site where you enter your password'
+      )}
+      . Sign out Catbird and any device that you do not have, and change your password.
+    </p>
+  )
 }
 
 /** Asks whether a device was stolen. Unless the user says no, it counts as stolen. */
@@ -45,6 +66,7 @@ export function RemoveDeviceDialog({ deviceId, onRemove, onClose }: Props) {
           </label>
         ))}
       </div>
+      {!retire && <LockOut />}
       <div class="dialog-actions">
         <button autofocus onClick={onClose}>
           Cancel

@@ -39,9 +39,8 @@ export function Settings({ onBack }: { onBack: () => void }) {
           <Face did={me.did} />
           <div>
             <strong>
-              <Who did={me.did} />
+              <Who did={me.did} stacked />
             </strong>
-            <small>{me.did}</small>
           </div>
         </div>
         <h3>Share</h3>

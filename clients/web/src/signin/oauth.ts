@@ -129,6 +129,7 @@ export class OAuth {
       url: home,
       open: more => openWithAgent(agent, { ...options, ...more }),
       options: () => optionsFor(agent, options),
+      securityPage: async () => new URL('/account', (await this.client.restore(did, false)).serverMetadata.issuer).href,
       signInAgain: () => this.signIn(did),
       endSession: async () => {
         await this.client.revoke(did).catch(console.warn) // It deletes the tokens even if their server is unreachable.

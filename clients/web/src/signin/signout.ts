@@ -1,5 +1,5 @@
 import type { Catbird, DeviceInfo } from '@catbird/client'
-import { countDrafts } from '../chat/draft.js'
+import { listDrafts } from '../chat/draft.js'
 import { formatList } from '../chat/format.js'
 import { countOf, deviceName } from '../format.js'
 import { confirm } from '../ui/index.js'
@@ -17,13 +17,13 @@ function within<T>(ms: number, answer: Promise<T>): Promise<T | undefined> {
 }
 
 async function describeUnsent(me: Catbird): Promise<string> {
-  const [messages, drafts] = await Promise.all([me.countUnsent(), countDrafts(me.did)])
+  const [messages, { size: drafts }] = await Promise.all([me.countUnsent(), listDrafts(me.did)])
   const parts = [
     messages > 0 ? countOf(messages, 'unsent message') : [],
     drafts > 0 ? countOf(drafts, 'draft') : [],
   ].flat()
   if (parts.length === 0) return ''
-  const chance = messages > 0 ? 'Waiting messages get one last, short try. ' : ''
+  const chance = messages > 0 ? 'Catbird first tries once more to send what is waiting. ' : ''
   return `You would lose ${parts.join(' and ')}. ${chance}`
 }
 

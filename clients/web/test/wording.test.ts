@@ -1,0 +1,45 @@
+// What the app calls people, devices, files and errors.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { CatbirdError } from '@catbird/client'
+import { describe } from '../src/errors.js'
+import { deviceName } from '../src/format.js'
+import { wordAlert } from '../src/notifications/alert.js'
+import { noteDevices } from '../src/people/devicenames.js'
+
+const did = 'did:plc:ewvi7nxzyoun6zhxrhs64oiz'
+const content = { name: 'Climbing', direct: false, invitation: false, text: '', files: 0 }
+const shown = { hideText: false }
+
+test('a notification has no raw id', () => {
+  assert.equal(wordAlert(content, { did }, shown).title, 'Somebody in Climbing')
+})
+
+test('a notification says what kind of files a message has', () => {
+  const bodyOf = (files: number, fileKind?: 'image' | 'video' | 'audio') =>
+    wordAlert({ ...content, files, fileKind }, { did }, shown).body
+  assert.deepEqual(
+    [bodyOf(5, 'image'), bodyOf(1, 'video'), bodyOf(2, 'audio'), bodyOf(2)],
+    ['5 photos', '1 video', '2 recordings', '2 files'],
+  )
+})
+
+test('devices are told apart by when they were added, and never by a random id', () => {
+  const namesOf = (...times: string[]) =>
+    noteDevices(
+      times.map(registeredAt => ({ deviceId: crypto.randomUUID(), name: 'Safari on iPhone', registeredAt })),
+    ).map(({ deviceId }) => deviceName(deviceId))
+  assert.deepEqual(namesOf('2026-03-01T12:00:00Z'), ['Safari on iPhone'])
+  for (const other of ['2026-03-09T12:00:00Z', '2026-03-01T12:05:00Z', '2026-03-01T12:00:07Z']) {
+    const names = namesOf('2026-03-01T12:00:00Z', other)
+    assert.equal(new Set(names).size, 2)
+    for (const name of names) assert.match(name, /^Safari on iPhone \(added .*2026.*\)$/)
+  }
+  assert.equal(deviceName(crypto.randomUUID()), 'Unnamed device')
+})
+
+test('an error has no raw id, and a common one says what to do', () => {
+  assert.equal(describe(new CatbirdError('Other', `${did} is not a member`)), 'This account is not a member.')
+  for (const code of ['RateLimitExceeded', 'Overloaded', 'InternalServerError', 'QueueFull', 'TransferTampered'])
+    assert.match(describe(new CatbirdError(code, 'jargon')), /try again/i, code)
+})
