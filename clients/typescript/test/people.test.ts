@@ -190,6 +190,17 @@ test('a display name cannot pass for a handle or for the user', () => {
     'علی\u200cرضا',
     '👩\u200d🚀',
     'Al @ home',
+    ...[
+      'Lee You-jin',
+      'You Chen',
+      'Kim, You Na',
+      'Thank you',
+      'Dr.Smith',
+      'Mary St.John',
+      'J.R.R.Tolkien',
+      'Anna @home',
+    ],
+    ...['А.С.Пушкин', '田中。太郎', 'محمد.علي', 'Bob 2.10', 'What I did: nothing'],
   ])
     assert.equal(toDisplayName(name), name)
   assert.equal(toDisplayName(' \u2067Alice\u0000\n\tMo\u200breno\u202e '), 'Alice Moreno')
@@ -203,8 +214,22 @@ test('a display name cannot pass for a handle or for the user', () => {
     'bob\u200d.\u200dtest',
     'bоb。test',
     'did:plc:bob',
+    ...['Bob.Bsky.Social', 'BOB.COM', 'Bob.example.club', 'Anna @bob.test', '@Dr.Smith', 'bob.0rg', 'ꓐꓳꓐ.ꓚꓳꓟ'],
   ]
-  const users = ['You', ' y o u ', 'Yоu', 'Y0U', '𝐘𝐨𝐮', 'Yo\u200du', 'You: hello', 'Bob (you)', 'Only you']
+  const users = [
+    'You',
+    ' y o u ',
+    'Yоu',
+    'Y0U',
+    '𝐘𝐨𝐮',
+    'Yo\u200du',
+    'You: hello',
+    'Bob (you)',
+    'Only you',
+    'You 🙂',
+    'Bob - you',
+    'You and Bob',
+  ]
   for (const name of [...handles, ...users, '', '\u3164\u2800', '\u200d', '...', 7])
     assert.equal(toDisplayName(name), undefined, String(name))
 })

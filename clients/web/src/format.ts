@@ -1,4 +1,5 @@
 import type { FileKind } from '@catbird/client'
+import { isolate } from './chat/text.js'
 import { listedName } from './people/devicenames.js'
 
 const DAY_MS = 86_400_000
@@ -28,7 +29,8 @@ const FILE_NOUNS = { image: 'photo', video: 'video', audio: 'recording' }
 export const countFiles = (count: number, kind?: FileKind): string => countOf(count, kind ? FILE_NOUNS[kind] : 'file')
 
 /** Keeps the id of a device if an app has chosen it. A random one means nothing to people. */
-export const idName = (deviceId: string): string => (/^([\da-f-]{24,})?$/.test(deviceId) ? 'Unnamed device' : deviceId)
+export const idName = (deviceId: string): string =>
+  /^([\da-f-]{24,})?$/.test(deviceId) ? 'Unnamed device' : isolate(deviceId)
 
 /** Names a device of the user's account. */
 export const deviceName = (deviceId: string): string => listedName(deviceId, idName)

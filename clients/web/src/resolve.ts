@@ -1,4 +1,5 @@
 import type { Catbird } from '@catbird/client'
+import { isolate } from './chat/text.js'
 import { codeOf } from './errors.js'
 
 const MAX_INVITED = 99
@@ -14,7 +15,7 @@ export async function resolveAll(me: Catbird, typed: string[]): Promise<Map<stri
       return ''
     })
   const pairs = await Promise.all(typed.map(async name => [await resolve(name), name] as const))
-  const unknown = pairs.filter(([did]) => !did).map(([, name]) => `“${name}”`)
+  const unknown = pairs.filter(([did]) => !did).map(([, name]) => `“${isolate(name)}”`)
   if (unknown.length) throw new Error(`No account was found for ${list.format(unknown)}.`)
   return new Map(pairs)
 }

@@ -1,4 +1,5 @@
 import type { ConversationInfo } from '@catbird/client'
+import { isolate, plain } from './chat/text.js'
 import type { Session } from './session.js'
 
 const NAMED_MEMBERS = 3
@@ -7,15 +8,15 @@ const NAMED_MEMBERS = 3
 export function titleOf(info: ConversationInfo, session: Session): string {
   const person = info.directWith ? session.personOf(info.directWith) : undefined
   if (!person?.displayName) return shortTitleOf(info, session)
-  return `${person.displayName} (${person.handle ? `@${person.handle}` : session.nameOf(person.did)})`
+  return `${isolate(person.displayName)} (${person.handle ? `@${person.handle}` : session.nameOf(person.did)})`
 }
 
 /** Like `titleOf`, for the places that show `Handle` beside it. */
 export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, shortNameOf }: Session): string {
   if (info.directWith) return personOf(info.directWith).displayName ?? nameOf(info.directWith)
-  if (info.name.trim()) return info.name
+  if (info.name.trim()) return plain(info.name)
   const others = info.members.filter(did => did !== me.did)
   if (others.length === 0) return 'Only you'
-  const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).join(', ')
+  const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).map(isolate).join(', ')
   return others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
 }

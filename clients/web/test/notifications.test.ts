@@ -97,6 +97,21 @@ test('notifications', async t => {
     await worker.shows()
   })
 
+  await t.test('come while nobody is at an open chat, which reads only after new input', async () => {
+    await bob.evaluate(() => {
+      const { now } = Date
+      Date.now = () => now() + 30_000
+    })
+    const id = await chat.post('Are you there?')
+    await message(bob, 'Are you there?').waitFor()
+    await worker.shows('alice in Climbing: Are you there?')
+    await pushFor(id)
+    await counts(1)
+    await bob.mouse.move(600, 300)
+    await counts(0)
+    await worker.shows()
+  })
+
   await t.test('lead an open app to the conversation without a reload', async () => {
     await box(bob).fill('A draft')
     await openSettings(bob)

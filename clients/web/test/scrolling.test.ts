@@ -99,6 +99,7 @@ test('a long conversation', async t => {
   const unread = () => alice.evaluate(id => me.conversation(id).info.unread, small)
 
   await t.test('follows new messages only at the end, and pages both ways without jumps', async () => {
+    await alice.mouse.move(1, 1) // Reading needs recent input.
     await post(['at the end'])
     await message(alice, 'at the end').waitFor()
     await atEnd(alice)
@@ -128,6 +129,7 @@ test('a long conversation', async t => {
     await show(alice, large)
     await post(Array.from({ length: 30 }, (_, i) => `News ${i}`))
     await alice.waitForFunction(id => me.conversation(id).info.unread === 30, small)
+    await alice.mouse.move(2, 2)
     await show(alice, small)
     await alice.getByRole('heading', { name: 'New messages' }).waitFor()
     await alice.waitForFunction(id => me.conversation(id).info.unread < 30, small)

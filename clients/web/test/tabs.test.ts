@@ -9,19 +9,20 @@ import { Demo } from './support.js'
 const shows = (page: Page, text: string) =>
   page.waitForFunction(text => document.querySelector<HTMLTextAreaElement>('.composer textarea')?.value === text, text)
 
-test('the field keeps a text until it is stored', () => {
+test('the field is free at once, and a sent text is kept until it is stored', () => {
   const field = new Field()
   field.text = 'one'
-  const first = field.claim()
-  field.text = 'onetwo'
-  const second = field.claim()
-  field.text = 'onetwothr'
+  const first = field.send()
+  assert.deepEqual([field.text, field.unstored], ['', 'one'])
+  field.text = 'two'
+  const second = field.send()
+  field.text = 'thr'
   first(true)
-  assert.deepEqual([field.text, field.unsent], ['twothr', 'thr'])
-  field.text = 'other'
-  assert.equal(field.unstored, 'two\nother')
+  assert.deepEqual([field.text, field.unstored], ['thr', 'two\nthr'])
+  field.unstored = 'two\nother' // from another tab
+  assert.equal(field.text, 'other')
   second(false)
-  assert.deepEqual([field.text, field.unsent], ['two\nother', 'two\nother'])
+  assert.deepEqual([field.text, field.unstored], ['two\nother', 'two\nother'])
 })
 
 test('nothing that was typed is dropped', async t => {
@@ -47,9 +48,10 @@ test('nothing that was typed is dropped', async t => {
     const kept = await tab.evaluate(async () => {
       for (let i = 0; i < 2; i++) document.querySelector<HTMLFormElement>('.composer')?.requestSubmit()
       await new Promise(requestAnimationFrame)
-      return document.querySelector<HTMLTextAreaElement>('.composer textarea')?.value
+      const field = document.querySelector<HTMLTextAreaElement>('.composer textarea')
+      return [field?.value, Object.values(localStorage).join().includes('Second')]
     })
-    assert.equal(kept, 'Second')
+    assert.deepEqual(kept, ['', true])
     await message(bob, 'Second').waitFor()
     await shows(tab, '')
     await say(bob, 'Third')

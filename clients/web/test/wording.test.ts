@@ -1,11 +1,13 @@
 // What the app calls people, devices, files and errors.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CatbirdError } from '@catbird/client'
+import { CatbirdError, type ConversationInfo } from '@catbird/client'
 import { describe } from '../src/errors.js'
 import { deviceName } from '../src/format.js'
 import { wordAlert } from '../src/notifications/alert.js'
 import { noteDevices } from '../src/people/devicenames.js'
+import type { Session } from '../src/session.js'
+import { titleOf } from '../src/titles.js'
 
 const did = 'did:plc:ewvi7nxzyoun6zhxrhs64oiz'
 const content = { name: 'Climbing', direct: false, invitation: false, text: '', files: 0 }
@@ -22,6 +24,18 @@ test('a notification says what kind of files a message has', () => {
     [bodyOf(5, 'image'), bodyOf(1, 'video'), bodyOf(2, 'audio'), bodyOf(2)],
     ['5 photos', '1 video', '2 recordings', '2 files'],
   )
+})
+
+test('a name from right to left is isolated from the words around it', () => {
+  const [name, isolated] = ['דנה 2', '\u2068דנה 2\u2069']
+  const person = { did, handle: 'dana.test', displayName: name }
+  assert.equal(wordAlert({ ...content, name }, person, shown).title, `dana.test (${isolated}) in ${isolated}`)
+  const session = { me: { did: 'me' }, personOf: () => person, shortNameOf: () => name } as unknown as Session
+  const title = (info: Partial<ConversationInfo>) => titleOf({ name: '', ...info } as ConversationInfo, session)
+  assert.equal(title({ directWith: did }), `${isolated} (@dana.test)`)
+  assert.equal(title({ members: ['a', 'b'] }), `${isolated}, ${isolated}`)
+  noteDevices([{ deviceId: 'phone', name: `\u2069${name}` }])
+  assert.equal(deviceName('phone'), isolated)
 })
 
 test('devices are told apart by when they were added, and never by a random id', () => {

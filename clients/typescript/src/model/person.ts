@@ -30,14 +30,30 @@ const INVISIBLE = /(?!\u200c|\u200d|\ufe0f)[\p{Cf}\p{Cs}\p{Co}\p{Default_Ignorab
 const STACKED_MARKS = /(\p{M}{3})[\p{M}\p{Cf}]+/gu
 
 // These apply to a skeleton, and include the letters and dots of other scripts that look the same.
-const LIKE_ACCOUNT = /@\S|\bdid:|[\p{L}\p{N}][.\u3002\u0660\u06f0\u0701\u0702\ua4f8\ua60e][\p{L}\p{N}]{2}/u
-const LIKE_YOU = /(?<!\p{L})[yуүγυʏꭹꓬ]\P{L}?[o0оοօᴏꓳ]\P{L}?[uυսᴜʋцꓴ](?!\p{L})/u
+const DOT = /[.\u3002\u0660\u06f0\u0701\u0702\ua4f8\ua60e]/u
+/** Only scripts with two cases, and Lisu, have letters that look like those of a handle. */
+const DOTTED = /@?[\p{LC}\p{N}\ua4d0-\ua4f7-]+(\.[\p{LC}\p{N}\ua4d0-\ua4f7-]+)+/gu
+const USUAL_ENDING = /\.(app|blue|c[o0]m?|dev|example|i[o0]|me|net|[o0]rg|team|test|xyz)$|\.bsky\.|s[o0]cia[il1]$/i
+const LIKE_ID = /^\P{L}*@\S|\bdid:\w+:/iu
+const LIKE_YOU = /^(only)?[yуүγυʏꭹꓬ][o0оοօᴏꓳ][uυսᴜʋцꓴ]$/u
+/** What can set a word apart, as in "Bob (you)" or "You: hello". */
+const SEPARATOR = /[:,;/|&·•\p{Ps}\p{Pe}]|\s\p{Pd}|\p{Pd}\s|\sand\s/u
 
-const skeletonOf = (name: string) =>
-  name
-    .normalize('NFKD')
-    .replace(/[\p{M}\p{Cf}]/gu, '')
-    .toLowerCase()
+const skeletonOf = (name: string) => name.normalize('NFKD').replace(/[\p{M}\p{Cf}]/gu, '')
+
+/** Handles are shown in lower case, so capitals as in "Dr.Smith" mark a name, unless it ends as handles do. */
+function isLikeHandle(skeleton: string): boolean {
+  const words = skeleton.split(DOT).join('.').match(DOTTED) ?? []
+  const hasEnding = (word: string) => /\.(?=[^.]*\p{L})[^.]{2}/u.test(word)
+  const isName = (word: string) => word.split('.').every(part => /^\p{Lu}/u.test(part)) && !USUAL_ENDING.test(word)
+  return LIKE_ID.test(skeleton) || words.some(word => hasEnding(word) && !isName(word))
+}
+
+/** "You" is also a name, and a syllable of others. It passes for the user only where it stands alone. */
+function isLikeUser(skeleton: string): boolean {
+  const name = skeleton.toLowerCase()
+  return [name, ...name.split(SEPARATOR)].some(part => LIKE_YOU.test(part.replace(/[^\p{L}0]/gu, '')))
+}
 
 /** Returns one line of limited length, without the characters that hide text or change its direction. */
 export function toLabel(text: unknown): string {
@@ -51,5 +67,5 @@ export function toDisplayName(text: unknown): string | undefined {
   const name = toLabel(text)
   const skeleton = skeletonOf(name)
   const isVisible = /[\p{L}\p{N}\p{S}]/u.test(skeleton)
-  return isVisible && !LIKE_ACCOUNT.test(skeleton) && !LIKE_YOU.test(skeleton) ? name : undefined
+  return isVisible && !isLikeHandle(skeleton) && !isLikeUser(skeleton) ? name : undefined
 }

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { useOffline } from '../inbox/offline.js'
 import { useInfo, useSession } from '../session.js'
 import { count, formatList } from './format.js'
-import { plain } from './text.js'
+import { isolate, plain } from './text.js'
 
 /** Clients repeat their signal every two seconds, and send none when the typing stops. */
 const TYPING_MS = 5000
@@ -51,7 +51,7 @@ export function Activity({ chat }: { chat: Conversation }) {
   let text = ''
   if (typists.length > MAX_NAMES) text = 'Several people are typing…'
   else if (typists.length > 0)
-    text = `${formatList(typists.map(shortNameOf))} ${typists.length > 1 ? 'are' : 'is'} typing…`
+    text = `${formatList(typists.map(shortNameOf).map(isolate))} ${typists.length > 1 ? 'are' : 'is'} typing…`
   else if (held > 0) text = `Checking who sent ${count(held, 'message')}…`
   else if (status === 'joining' && accepted) text = 'Joining the conversation…'
   return (

@@ -20,7 +20,6 @@ import { draftOf } from './draft.js'
 import { count } from './format.js'
 import { InvitationBar, UnconfirmedBar } from './Questions.js'
 import { canWrite, isDeserted, isInvitation, isMember, isOpen } from './rights.js'
-import { plain } from './text.js'
 import { Timeline } from './Timeline.js'
 import { Viewport } from './viewport.js'
 
@@ -44,7 +43,7 @@ export function ChatView({ chat, onBack }: Props) {
   const viewport = useMemo(() => new Viewport(chat), [chat])
   const [showsDetails, setShowsDetails] = useState(false)
   const [dragging, setDragging] = useState(false)
-  const title = plain(shortTitleOf(info, session))
+  const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
@@ -75,8 +74,8 @@ export function ChatView({ chat, onBack }: Props) {
         </button>
         <ChatFace info={info} />
         <div class="chat-title">
-          <h2 class={directWith && !hasName ? 'account' : 'ellipsis'} tabIndex={-1}>
-            <bdi>{title}</bdi>
+          <h2 class={directWith && !hasName ? 'account' : 'ellipsis'} tabIndex={-1} dir="auto">
+            {title}
           </h2>
           <small>
             <Handle did={directWith} />

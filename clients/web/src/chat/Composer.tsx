@@ -89,6 +89,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           ))}
         </ul>
       )}
+      {draft.sending && attached.some(file => file.isSending) && (
+        <small class="composer-sending ellipsis" dir="auto">
+          {plain(excerpt(draft.sending, 4))}
+        </small>
+      )}
       <div class="composer-line">
         <input
           ref={chooser}

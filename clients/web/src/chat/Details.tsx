@@ -22,7 +22,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   const info = useInfo(chat)
   const [editing, setEditing] = useState(false)
   const [busy, run] = useAction()
-  const title = plain(shortTitleOf(info, session))
+  const title = shortTitleOf(info, session)
   const clear = async () => {
     const text = 'The messages are erased from this device. Other devices and members keep theirs.'
     if (!(await confirm({ title: 'Clear the history?', text, action: 'Clear' }))) return

@@ -11,7 +11,6 @@ import { titleOf } from '../titles.js'
 import { Form } from '../ui/Form.js'
 import { Dialog, Icon, toast } from '../ui/index.js'
 import { canWrite, isDeserted } from './rights.js'
-import { plain } from './text.js'
 
 const MAX_SHOWN = 50
 const NONE_CHOSEN = 'Choose a conversation.'
@@ -50,7 +49,7 @@ export function ForwardDialog({ from, entry }: { from: Conversation; entry: Mess
   const [query, setQuery] = useState('')
   const [chosen, setChosen] = useState<Conversation[]>([])
   const action = useAction()
-  const title = ({ info }: Conversation) => plain(titleOf(info, session))
+  const title = ({ info }: Conversation) => titleOf(info, session)
   const wanted = query.trim().replace(/^@/, '')
   // The order is fixed, so that a new message does not move a row under the pointer.
   const [all] = useState(() => session.me.inbox().filter(({ info }) => canWrite(info) && !isDeserted(info)))

@@ -9,8 +9,9 @@ import { Files } from './Files.js'
 import { formatList, formatMoment, formatSize, formatTime } from './format.js'
 import { Forwarded } from './Forward.js'
 import { isTouch } from './hooks.js'
+import { toSpans } from './links.js'
 import { Name } from './Name.js'
-import { excerpt, isEmojiOnly, plain, toSpans } from './text.js'
+import { excerpt, isEmojiOnly, plain } from './text.js'
 
 const FIRST_LINES = 24
 const MAX_REACTIONS = 24

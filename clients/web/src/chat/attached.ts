@@ -1,5 +1,6 @@
 // A file that waits in the composer.
 import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
+import { isolate } from './text.js'
 
 /** Some systems state no type for these. */
 const PICTURE_NAME = /\.(a?png|avif|bmp|gif|hei[cf]|jfif|jpe?g|jxl|tiff?|webp|dng|arw|cr[23]|nef|orf|raf|rw2)$/i
@@ -65,4 +66,4 @@ export class Attached {
 }
 
 export const explainUnreadable = ({ file }: Attached): string =>
-  `This browser cannot read ${file.name}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.`
+  `This browser cannot read ${isolate(file.name)}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.`

@@ -84,10 +84,17 @@ export function forgetDraft(chat: Conversation, did: string): void {
 /** Reports whether a reload would lose a part of a draft. */
 export const hasFragileDraft = (): boolean => [...shared.values()].some(draft => draft.isFragile)
 
+interface Edit {
+  entry: MessageEntry
+  text: string
+}
+
 export class Draft {
   replyTo?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
-  editing?: { entry: MessageEntry; text: string; submitted?: boolean }
+  editing?: Edit
+  /** The edit that the client is about to store. */
+  #sentEdit?: Edit
   readonly #files: Attachments
   /** The messages that the client is about to store. */
   #posting = 0
@@ -119,7 +126,7 @@ export class Draft {
   /** Takes what is stored in the browser. */
   reload(): void {
     const { text } = load(this.#key)
-    this.#field.text = typeof text === 'string' ? text : ''
+    this.#field.unstored = typeof text === 'string' ? text : ''
     this.#changed()
   }
 
@@ -141,8 +148,8 @@ export class Draft {
   /** Takes over the draft of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
     void this.#files.inherit(earlier.#files)
-    const { unsent } = earlier.#field
-    const editing = earlier.editing?.submitted ? undefined : earlier.editing
+    const unsent = earlier.#field.text
+    const { editing } = earlier
     if (unsent === '' && !editing && !earlier.replyTo) return
     this.#field.text = joinLines(unsent, this.#field.text)
     this.replyTo ??= earlier.replyTo
@@ -161,6 +168,11 @@ export class Draft {
     return this.editing?.text ?? this.#field.text
   }
 
+  /** The texts of the messages that the client is about to store. */
+  get sending(): string {
+    return this.#field.sending
+  }
+
   /** The files of the next message. */
   get files(): Attached[] {
     return this.#files.unsent
@@ -172,10 +184,7 @@ export class Draft {
   }
 
   get isEmpty(): boolean {
-    if (this.editing?.submitted) return true
-    return (
-      (this.editing?.text ?? this.#field.unsent).trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
-    )
+    return this.text.trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
   }
 
   /** A picture that keeps the message from being sent, until the user decides. */
@@ -235,7 +244,7 @@ export class Draft {
   #interruptEdit(): void {
     const { editing } = this
     this.editing = undefined
-    if (editing && !editing.submitted && editing.text !== editing.entry.text) this.#keepEdit(editing.text)
+    if (editing && editing.text !== editing.entry.text) this.#keepEdit(editing.text)
   }
 
   #keepEdit(text: string): void {
@@ -285,28 +294,33 @@ export class Draft {
     return undefined
   }
 
-  async #submitEdit(editing: NonNullable<Draft['editing']>): Promise<void> {
+  async #submitEdit(editing: Edit): Promise<void> {
     if (!(await mayEdit(this.chat, editing)) || this.editing !== editing) return
-    if (editing.submitted) return
-    const onStored = () => {
-      if (this.editing === editing) this.cancel()
-    }
-    editing.submitted = true
-    this.#changed()
-    try {
-      await this.chat.edit(editing.entry.id, tidy(editing.text), { onStored })
-    } catch (error) {
-      toast(error)
-      editing.submitted = false
-      this.editing ??= editing
+    const settle = () => {
+      if (this.#sentEdit === editing) this.#sentEdit = undefined
       this.#save()
     }
+    this.#sentEdit = editing
+    this.cancel()
+    try {
+      await this.chat.edit(editing.entry.id, tidy(editing.text), { onStored: settle })
+    } catch (error) {
+      toast(error)
+      this.#resume(editing)
+    }
+    settle()
+  }
+
+  /** Brings back an edit that has failed. It does not take the field from somebody who has typed on. */
+  #resume(failed: Edit): void {
+    if (this.editing ?? this.#field.text) this.#keepEdit(failed.text)
+    else this.editing = failed
   }
 
   async #post(): Promise<void> {
     const { replyTo, files } = this
-    const text = this.#field.unsent
-    const settle = this.#field.claim()
+    const text = this.#field.text
+    const settle = this.#field.send()
     const progress = { stored: false }
     const onStored = () => {
       progress.stored = true
@@ -336,7 +350,7 @@ export class Draft {
   }
 
   #save(): void {
-    const edit = this.editing?.text === this.editing?.entry.text ? undefined : this.editing
+    const edit = [this.editing, this.#sentEdit].find(one => one && one.text !== one.entry.text)
     const own = { editedId: edit?.entry.id, editedText: edit?.text }
     const { editedId, editedText } = (edit ?? this.#hasSavedEdit) ? own : load(this.#key)
     const saved = { text: this.#field.unstored, editedId, editedText }

@@ -1,5 +1,6 @@
 // The part of a conversation that is on the screen: which entries are loaded, where the view is, and what is read.
 import type { Conversation, MessageEntry, Timeline, TimelineEntry } from '@catbird/client'
+import { isAttended, onReturn } from '../attention.js'
 import { toast } from '../ui/index.js'
 import { Scroller } from './scroller.js'
 
@@ -42,9 +43,11 @@ export class Viewport {
     document.addEventListener('visibilitychange', onMove)
     document.addEventListener('focusin', onMove) // A dialog has closed.
     addEventListener('focus', onMove)
+    const stopWaiting = onReturn(onMove)
     void this.#open(undefined, this.chat.info.unread)
     return () => {
       this.#opening++
+      stopWaiting()
       clearTimeout(this.#readTimer)
       document.removeEventListener('visibilitychange', onMove)
       document.removeEventListener('focusin', onMove)
@@ -148,11 +151,7 @@ export class Viewport {
 
   async #markRead(): Promise<void> {
     const { chat, timeline } = this
-    const isSeen =
-      document.visibilityState === 'visible' &&
-      document.hasFocus() &&
-      this.#view?.clientHeight &&
-      !document.querySelector(':modal')
+    const isSeen = isAttended() && this.#view?.clientHeight && !document.querySelector(':modal')
     if (!timeline || timeline.hasNewer || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
     if (!this.away) return chat.markRead()
     const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))

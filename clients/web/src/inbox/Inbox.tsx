@@ -71,6 +71,7 @@ export function Inbox({ route }: { route: string }) {
       {(all.length > 0 || search) && (
         <input
           type="search"
+          dir="auto"
           aria-label="Search conversations and messages"
           maxLength={MAX_QUERY_LENGTH}
           placeholder="Search"

@@ -69,6 +69,7 @@ export function NewGroup() {
       <label class="field">
         Name
         <input
+          dir="auto"
           value={name}
           maxlength={MAX_NAME}
           autocomplete="off"

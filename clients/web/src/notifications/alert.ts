@@ -1,6 +1,6 @@
 // Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
 import type { FileKind, Person } from '@catbird/client'
-import { excerpt, plain } from '../chat/text.js'
+import { excerpt, isolate, plain } from '../chat/text.js'
 import { countFiles } from '../format.js'
 import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipients.js'
 
@@ -37,8 +37,8 @@ export function wordAlert(content: Content, sender: Person, { hideText }: Pick<R
   // What a stranger has written is not verified, so none of it is shown.
   if (invitation) return { title: 'Catbird', body: direct ? 'Somebody wants to chat with you' : 'New invitation' }
   // Anybody can choose any name, and a long title is cut off. So the handle comes first.
-  const who = (sender.handle ?? 'Somebody') + (sender.displayName ? ` (${sender.displayName})` : '')
-  const title = direct || !name.trim() ? who : `${who} in ${plain(name)}`
+  const who = (sender.handle ?? 'Somebody') + (sender.displayName ? ` (${isolate(sender.displayName)})` : '')
+  const title = direct || !name.trim() ? who : `${who} in ${isolate(name)}`
   if (hideText) return { title, body: 'New message' }
   // A closed app cannot take a notification back in time.
   if (expiresAt) return { title, body: 'Disappearing message' }

@@ -1,5 +1,6 @@
 // Alerts from an open page, which is faster than a push and also works without one.
 import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
+import { isAttended } from '../attention.js'
 import { isInvitation } from '../chat/rights.js'
 import { closeAlerts, forgetAlerts, showAlert, wordAlert } from './alert.js'
 import type { Recipient } from './recipients.js'
@@ -22,7 +23,7 @@ async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): 
   const sender = accepted && lastMessage ? await senderOf(me, lastMessage.sender) : { did: '' }
   const { id: convoId, info } = chat
   if (info.lastMessage?.id !== lastMessage?.id) return
-  if (document.hasFocus() || countWaiting(info) === 0 || info.acceptedElsewhere) return
+  if (isAttended() || countWaiting(info) === 0 || info.acceptedElsewhere) return
   const invitation = isInvitation(info)
   const entry = invitation ? undefined : info.lastMessage && (await chat.entry(info.lastMessage.id))
   if (!invitation && (entry?.convoId !== convoId || entry.own)) return
@@ -43,7 +44,7 @@ function hasNews(before: ConversationInfo | undefined, info: ConversationInfo): 
   return was?.id === is?.id ? was?.text !== is?.text : (is?.at ?? '') >= (was?.at ?? '')
 }
 
-/** Shows a notification for what arrives while the page lacks the focus. It returns a function that stops. */
+/** Shows a notification for what arrives while nobody is at the page. It returns a function that stops. */
 export function watchConversations(me: Catbird, recipient: Recipient): () => void {
   const known = new Map(me.conversations().map(({ id, info }) => [id, info]))
   const timers = new Map<string, number>()

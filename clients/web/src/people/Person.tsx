@@ -1,6 +1,5 @@
 import './people.css'
 import type { ConversationInfo } from '@catbird/client'
-import { plain } from '../chat/text.js'
 import { useSession } from '../session.js'
 import { titleOf } from '../titles.js'
 import { Avatar } from '../ui/index.js'
@@ -22,7 +21,7 @@ export function ChatFace({ info }: { info: ConversationInfo }) {
 export function ChatName({ info }: { info: ConversationInfo }) {
   const session = useSession()
   if (info.directWith) return <Who did={info.directWith} stacked />
-  return <bdi class="ellipsis">{plain(titleOf(info, session))}</bdi>
+  return <bdi class="ellipsis">{titleOf(info, session)}</bdi>
 }
 
 /** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */

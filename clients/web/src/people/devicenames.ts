@@ -1,5 +1,6 @@
 // The names of the account's devices. Events and transfers identify a device only by its id.
 import type { DeviceInfo } from '@catbird/client'
+import { isolate } from '../chat/text.js'
 
 let listed: DeviceInfo[] = []
 
@@ -8,7 +9,7 @@ export const noteDevices = (devices: DeviceInfo[]): DeviceInfo[] => (listed = de
 
 /** Returns the name of a device, or else `nameOfId`. Two with the same name also say when they were added. */
 export function listedName(deviceId: string, nameOfId: (deviceId: string) => string): string {
-  const nameOf = (device: DeviceInfo) => device.name ?? nameOfId(device.deviceId)
+  const nameOf = (device: DeviceInfo) => (device.name ? isolate(device.name) : nameOfId(device.deviceId))
   const device = listed.find(other => other.deviceId === deviceId) ?? { deviceId }
   const twins = listed.filter(other => other !== device && nameOf(other) === nameOf(device))
   if (twins.length === 0 || !device.registeredAt) return nameOf(device)

@@ -31,6 +31,7 @@ export function ChatSearch({ chat, onClose }: { chat: Conversation; onClose: () 
       <div class="chat-search-field">
         <input
           type="search"
+          dir="auto"
           aria-label="Search this conversation"
           placeholder="Search this conversation"
           maxLength={MAX_QUERY_LENGTH}

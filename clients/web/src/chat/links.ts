@@ -1,0 +1,60 @@
+// Finds the web links in a message.
+import { LinkifyIt, REBuilder } from 'linkify-it'
+import { plain } from './text.js'
+
+/** A piece of a message. It is a link if it has an `href`. */
+export interface Span {
+  text: string
+  href?: string
+}
+
+const MAX_URL_LENGTH = 2048
+const SCHEME = /^https?:\/\//i
+/** Without a scheme or `www.`, anything else is more likely a full stop that lacks its space. */
+const BARE_DOMAIN = /^[\w.-]+\.[a-z]+([:/?#]|$)/
+
+/** What ends a link, although the library takes it for a letter. */
+const BOUNDARIES = [
+  /[\p{C}\p{Extended_Pictographic}]/gu,
+  // Some scripts have no spaces between words.
+  /[^\0-\x7f](?=https?:\/\/|www\.)/giu,
+  /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}](?<=(\/\/|www\.)[a-z\d.-]{1,200}\.[a-z]{2,20}.)/gu,
+]
+
+class Patterns extends REBuilder {
+  /** Titles in encyclopedias have this punctuation inside their words. */
+  override get_path_extra(): RegExp {
+    return new RegExp(`[–’·・׳״](?=${this.get_pseudo_letter().source})|`)
+  }
+}
+
+const linkify = new LinkifyIt({ fuzzyLink: true, urlAuth: true, rebuilder: new Patterns() }).add('www.', {
+  // The library knows only the common top-level domains.
+  validate: (text, at, self) => Math.max(0, self.testSchemaAt(`//${text.slice(at)}`, 'http:', 0) - '//'.length),
+})
+
+function toLink(typed: string, schema: string): Span | undefined {
+  const isWeb = schema === '' ? BARE_DOMAIN.test(typed) : schema === 'www.' || SCHEME.test(typed)
+  const url = SCHEME.test(typed) ? typed : `https://${typed}`
+  if (!isWeb || typed.length > MAX_URL_LENGTH || !URL.canParse(url)) return undefined
+  const { href, origin, username, password } = new URL(url)
+  if (username || password) return undefined // https://bank.example@evil.example
+  // A host with look-alike letters is shown in the form that the browser will use.
+  return { href, text: url.toLowerCase().startsWith(origin) ? typed : href }
+}
+
+/** Splits a text into web links, and the text between them. */
+export function toSpans(message: string): Span[] {
+  const text = plain(message)
+  const spaced = BOUNDARIES.reduce((all, pattern) => all.replace(pattern, found => ' '.repeat(found.length)), text)
+  const spans: Span[] = []
+  let end = 0
+  for (const { raw, schema, index } of linkify.match(spaced) ?? []) {
+    const typed = raw.replace(/[:*]{1,3}$/, '')
+    const link = toLink(typed, schema)
+    if (!link) continue
+    spans.push({ text: text.slice(end, index) }, link)
+    end = index + typed.length
+  }
+  return [...spans, { text: text.slice(end) }].filter(span => span.text !== '')
+}
