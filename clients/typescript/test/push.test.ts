@@ -91,6 +91,20 @@ test('push: a message is shown across commits, and neither the store nor the ser
   await assertTexts(chat, 'stored', 'later', 'answer')
 })
 
+test('push: a notification and the inbox say what kind of files a message has', async t => {
+  const { alice, bob, chat } = await start(t)
+  for (const [kind, ...types] of [
+    ['image', 'image/png', 'image/jpeg'],
+    [undefined, 'image/png', 'video/mp4'],
+    [undefined, 'image/svg+xml'],
+  ]) {
+    const id = await chat.post({ files: types.map(type => new File(['x'], 'a', { type })) })
+    await until(alice, 'change', () => chat.info.lastMessage?.id === id)
+    const notified = await readNotification(bob.options, await newest(alice, chat))
+    assert.deepEqual([chat.info.lastMessage?.fileKind, notified?.fileKind], [kind, kind])
+  }
+})
+
 test('push: a typed message has its latest text, and shows nothing once it is deleted', async t => {
   const { alice, bob, chat, shown } = await start(t)
   await bob.close()

@@ -28,6 +28,8 @@ test('requests and devices that are gone', async t => {
     await session.send('Storage.clearDataForOrigin', { origin: demo.cluster.url, storageTypes })
     await phone.goto(home)
     const tablet = await demo.open('bob', { device: 'tablet' })
+    await tablet.getByText(asking).waitFor()
+    await press(tablet, 'Dismiss')
     await press(tablet, 'Get history')
     await phone.getByText(asking).filter({ hasText: 'tablet' }).waitFor()
     const shown = await phone.getByText(asking).count()

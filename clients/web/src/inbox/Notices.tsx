@@ -37,6 +37,8 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   const { me } = useSession()
   const { show } = useShell()
   const [requests, setRequests] = useState<HistoryRequest[]>([])
+  // The request of a device that is gone lasts until it expires, and must not hide the other banners.
+  const [dismissed, setDismissed] = useState<string[]>([])
   useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
   useEffect(() => {
     if (requests.length > 0) devicesChanged() // The requester may be new.
@@ -44,8 +46,9 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   return (
     <>
       {requests
-        .filter(({ status }) => status !== 'sent')
+        .filter(({ id, status }) => status !== 'sent' && !dismissed.includes(id))
         .filter(request => others.some(({ deviceId }) => deviceId === request.deviceId))
+        .sort((a, b) => b.createdAt.localeCompare(a.createdAt))
         .map(request => (
           <Notice
             key={request.id}
@@ -56,6 +59,9 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
                 show(<SendHistory request={request} />)
               },
             ]}
+            onDismiss={() => {
+              setDismissed([...dismissed, request.id])
+            }}
           >
             <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
           </Notice>

@@ -37,7 +37,8 @@ function LockOut() {
       ) : (
         'your account on the site where you enter your password'
       )}
-      . Sign out Catbird and any device that you do not have, and change your password. You may then have to sign in here again.
+      . Sign out Catbird and any device that you do not have, and change your password. You may then have to sign in
+      here again.
     </p>
   )
 }

@@ -264,6 +264,20 @@ test('a link survives the sign-in, and a profile is read from its PDS only after
   }
 })
 
+test('a device that is not the user’s leads to the page where sessions end', async () => {
+  const stolen = await openWithAgent(alice.agent, { ...network.options, store: memoryStore() })
+  await stolen.close()
+  await press(page, 'No')
+  const href = await page.getByRole('link', { name: 'your account at' }).getAttribute('href')
+  assert.equal(href, new URL('/account', network.pdsUrls[0]).href)
+  const tab = await page.context().newPage()
+  assert.equal((await tab.goto(href))?.status(), 200)
+  await tab.close()
+  await screenshots(page, 'real-not-mine')
+  await press(page, 'Remove device')
+  await page.getByText('Is it yours?').waitFor({ state: 'detached' })
+})
+
 test('signing out leaves nothing of the account', async () => {
   await openSettings(page)
   await screenshots(page, 'real-account')
