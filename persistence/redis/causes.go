@@ -28,7 +28,7 @@ var (
 		outage:  true, setup: true,
 	}, {
 		Cause: rejection.Cause{Name: "permission", Problem: "the Redis user lacks a permission: " +
-			"allow the commands in docs/redis.md, the keys ~LABEL:* and the channels &LABEL:*, where LABEL is CLUSTER_LABEL"},
+			"allow the commands in docs/postgresql.md#permissions, the keys ~LABEL:* and the channels &LABEL:*, where LABEL is CLUSTER_LABEL"},
 		replies: []string{"NOPERM", "ACL failure", "The user executing the script"},
 		setup:   true,
 	}, {
@@ -45,7 +45,7 @@ var (
 		setup:   true,
 	}, {
 		Cause: rejection.Cause{Name: "command", Problem: "the server lacks a command: " +
-			"enable the commands in docs/redis.md, or use redis-sentinel:// in REDIS_URL if it is a Sentinel"},
+			"enable the commands in docs/postgresql.md#permissions, or use redis-sentinel:// in REDIS_URL if it is a Sentinel"},
 		replies: []string{"unknown command", "unknown subcommand"},
 		setup:   true,
 	}, {

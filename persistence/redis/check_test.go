@@ -39,10 +39,10 @@ func runLine(t *testing.T, client *redis.Client, line string) {
 	run(t, client, args...)
 }
 
-// documentedACL returns the commands in docs/redis.md: for every server, and in addition for a cluster.
+// documentedACL returns the commands in docs/postgresql.md: for every server, and in addition for a cluster.
 func documentedACL(t *testing.T) (always, cluster string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/redis.md")
+	text, err := os.ReadFile("../../docs/postgresql.md")
 	if err != nil {
 		t.Fatal(err)
 	}
