@@ -21,11 +21,11 @@ func checkErrorIsDocumented(t testing.TB, method string, code conversation.Code)
 	}
 }
 
-// The requests in docs/devices.md succeed in a shell, and each response contains the comment
+// The requests in docs/api.md succeed in a shell, and each response contains the comment
 // below its request.
 func TestDevicesGuide(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../docs/devices.md")
+	guide, err := os.ReadFile("../docs/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
