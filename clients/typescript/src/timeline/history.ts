@@ -38,6 +38,8 @@ export interface Progress {
   members?: string[]
   /** Missing in an index of release 0.4 or earlier, until hideDisproved() has checked it. */
   membersChecked?: true
+  /** The name that the entries account for. The state lacks the earlier one if the app was closed before they did. */
+  name?: string
   /** When the account first joined, or 0 if it was there from the start. */
   joinedAt?: number
   /** When it last joined, if that was later. */
@@ -191,12 +193,12 @@ export class History {
     // After a restore, the server uses the seqs again.
     const { reading } = this.rows.progress
     if (snapshot.seq < before.seq) reading.seq = Math.min(reading.seq, snapshot.seq)
+    // The first snapshot follows a blank one.
+    const isRenamed = this.#noteName(this.#hasNotedMembers ? before : snapshot, snapshot)
     const membersChanged = this.#noteMembers(before, snapshot)
-    const renaming = renamingBetween(before, snapshot)
-    if (renaming) this.#note(renaming, renaming.did && snapshot.epochStart?.createdAt)
     const isNews =
       membersChanged ||
-      renaming !== undefined ||
+      isRenamed ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
       snapshot.delivery !== before.delivery ||
@@ -369,8 +371,7 @@ export class History {
       if (gap.position === position && !cleared?.gaps.includes(gapVersion(gap))) await this.#updateGap(gap, gaps, at)
     for (let note; (note = this.#notes[0]) && note.position <= position; this.#notes.shift()) {
       if ('members' in note) this.#addMembers(note, note.at)
-      else if ('name' in note)
-        this.#addEvent({ kind: 'renamed', id: randomId(), at: note.at, did: note.did, name: note.name })
+      else if ('name' in note) this.#addRenaming(note, note.at)
       else this.#addEvent({ kind: 'device', id: randomId(), at: note.at, did: note.did, deviceId: note.deviceId })
     }
   }
@@ -402,6 +403,11 @@ export class History {
       const joinedAt = change.earlierMessages && progress.joinedAt ? new Date(progress.joinedAt).toISOString() : now
       this.#addEvent({ ...change, ...(by !== undefined && { by }), id: randomId(), at: at ?? joinedAt })
     }
+  }
+
+  #addRenaming({ did, name }: Renaming, at: string): void {
+    this.rows.progress.name = name
+    this.#addEvent({ kind: 'renamed', id: randomId(), at, did, name })
   }
 
   /** Unlike chain(), it finds the predecessor before the server has confirmed the link from this side. */
@@ -456,6 +462,15 @@ export class History {
     const differs = update.changes.length > 0 || (known === undefined) !== (update.members === undefined)
     if (differs) this.#note(update)
     return differs
+  }
+
+  #noteName(before: Snapshot, after: Snapshot): boolean {
+    const { progress } = this.rows
+    const noted = this.#notes.findLast(note => 'name' in note)
+    const renaming = renamingBetween(before, after, (noted ?? progress).name)
+    if (renaming) this.#note(renaming, renaming.did && after.epochStart?.createdAt)
+    else if (!noted) progress.name = after.info.name
+    return renaming !== undefined
   }
 
   #note(change: Change, at = this.#now()): void {
