@@ -1,10 +1,13 @@
 import type { Attachment, Conversation } from '@catbird/client'
+import { wasAccepted } from '../inbox/ended.js'
 import { matchesIn, Marked } from '../search/Marked.js'
+import { useShell } from '../shell.js'
 import { Icon } from '../ui/index.js'
 import { isPicture, isPlayable, keyOf, save, useDownload } from './downloads.js'
 import { formatSize } from './format.js'
 import { Photo } from './Photo.js'
 import { Player } from './Player.js'
+import { isMember } from './rights.js'
 
 interface Props {
   chat: Conversation
@@ -14,7 +17,8 @@ interface Props {
 
 /** The attachments of a message. An invitation shows no pictures, and fetches nothing without a click. */
 export function Files({ chat, files, query }: Props & { files: Attachment[] }) {
-  const { accepted } = chat.info
+  const { account } = useShell()
+  const accepted = chat.info.accepted || (!isMember(chat.info) && wasAccepted(account, chat))
   const pictures = accepted ? files.filter(isPicture) : []
   const others = files.filter(file => !pictures.includes(file))
   const download = (file: Attachment) => <Download key={keyOf(file)} chat={chat} file={file} query={query} />

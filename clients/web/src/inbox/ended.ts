@@ -5,22 +5,27 @@ import type { Account } from '../account.js'
 import { forgetDraft } from '../chat/draft.js'
 import { isInvitation } from '../chat/rights.js'
 
+const keyOf = (account: Account, id: string) => `${account.storeName}/accepted/${id}`
+
+/** Tells a conversation that has ended from an invitation that has. */
+export const wasAccepted = (account: Account, { id, info }: Conversation): boolean =>
+  (localStorage.getItem(keyOf(account, id)) ?? (info.lastMessage && 'yes')) === 'yes'
+
 /**
  * Returns the conversations that the inbox leaves out: those that the account has left or was removed
  * from, and direct ones that the other account has left for a new one.
  * A declined invitation has the same info, so the browser notes which conversations were never more than that.
  */
 export function useEnded(me: Catbird, account: Account, inbox: Conversation[]): Conversation[] {
-  const keyOf = (id: string) => `${account.storeName}/accepted/${id}`
   useLayoutEffect(() => {
     const note = ({ id, info }: Conversation) => {
-      const noted = localStorage.getItem(keyOf(id))
-      if (info.accepted && noted !== 'yes') localStorage.setItem(keyOf(id), 'yes')
-      else if (isInvitation(info) && !noted) localStorage.setItem(keyOf(id), 'no')
+      const noted = localStorage.getItem(keyOf(account, id))
+      if (info.accepted && noted !== 'yes') localStorage.setItem(keyOf(account, id), 'yes')
+      else if (isInvitation(info) && !noted) localStorage.setItem(keyOf(account, id), 'no')
     }
     me.conversations().forEach(note)
     const forget = (chat: Conversation) => {
-      localStorage.removeItem(keyOf(chat.id))
+      localStorage.removeItem(keyOf(account, chat.id))
       forgetDraft(chat, me.did)
     }
     const stops = [me.on('conversation', note), me.on('change', note), me.on('forgotten', forget)]
@@ -30,10 +35,8 @@ export function useEnded(me: Catbird, account: Account, inbox: Conversation[]): 
   }, [me])
   const shown = new Set(inbox)
   const ids = new Set(me.conversations().map(({ id }) => id))
-  const wasAccepted = ({ id, info }: Conversation) =>
-    (localStorage.getItem(keyOf(id)) ?? (info.lastMessage && 'yes')) === 'yes'
   return me
     .conversations()
-    .filter(chat => !shown.has(chat) && !ids.has(chat.info.replacedBy ?? '') && wasAccepted(chat))
+    .filter(chat => !shown.has(chat) && !ids.has(chat.info.replacedBy ?? '') && wasAccepted(account, chat))
     .sort((a, b) => b.info.activeAt.localeCompare(a.info.activeAt))
 }
