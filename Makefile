@@ -102,7 +102,7 @@ install-servers:
 
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
-	test-host test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
+	test-week test-host test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
 	test-phones test-runtimes soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
@@ -143,7 +143,7 @@ test-web: client-js demo-race ## Test the chat app in Chromium
 	@NEED_CHROMIUM=1 $(WITH_DEMO) $(WEB) test
 
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
-.PHONY: pds test-pds pds-network test-unifiedpush
+.PHONY: pds test-pds test-week pds-network test-unifiedpush
 pds-network: build web
 	@sh clients/typescript/test/pds/install.sh
 
@@ -153,6 +153,9 @@ pds: pds-network ## Run a PLC directory, two PDSes with an account each, a serve
 test-pds: pds-network ## Test with real accounts at the reference PDS: handles, OAuth, the proxy, account status, key rotation and migration
 	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:pds
+
+test-week: pds-network ## Play a club's ordinary week in Chromium with real accounts, and judge every screen
+	@NEED_CHROMIUM=1 $(WEB) run --silent test:week
 
 .PHONY: test-host
 test-host: ## Host a chat from this platform's release archive, with Pebble and the reference PDS. Replaces dist/ (needs GoReleaser or micromamba)

@@ -86,7 +86,7 @@ if (process.argv.includes('--tests')) {
   await rm('build/test', { recursive: true, force: true })
   await build({
     ...common,
-    entryPoints: ['test/*.test.ts', 'test/pds/*.test.ts', 'test/host/*.test.ts'],
+    entryPoints: ['test/*.test.ts', 'test/pds/*.test.ts', 'test/host/*.test.ts', 'test/week/*.test.ts'],
     outdir: 'build/test',
     platform: 'node',
     packages: 'external',

@@ -30,6 +30,6 @@ export async function serveApp(network: Network): Promise<string> {
     const headers = { 'content-type': TYPES[extname(name)] ?? 'text/plain' }
     response.writeHead(files.has(name) ? 200 : 404, headers).end(files.get(name))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
 }

@@ -1,0 +1,89 @@
+// Understands the lines between the messages. A sentence that is not listed here counts as false.
+import type { Chat, Device, Fact, Truth } from './truth.js'
+
+/** Who looks at a screen, in a visit that began at the time `since`. */
+export interface Viewer {
+  truth: Truth
+  device: Device
+  since: number
+}
+
+/** What a sentence says about one person. A name is as the screen shows it. */
+export interface Claim {
+  kinds: Fact['kind'][]
+  by?: string
+  who?: string
+  name?: string
+}
+
+const SENTENCES: [RegExp, ...Fact['kind'][]][] = [
+  [/^(?<who>.+) (?:was|were) added$/, 'added'],
+  [/^(?<who>.+) (?:is|are) no longer (?:a member|members)$/, 'left', 'removed'],
+  [/^(?<by>.+) added (?<who>.+)$/, 'added'],
+  [/^(?<by>.+) removed (?<who>.+)$/, 'removed'],
+  [/^(?<who>.+) left$/, 'left'],
+  [/^(?<who>.+) (?:has|have) (?:a new device|new devices)$/, 'signedIn'],
+]
+const RENAMED = /^(?<by>.+) renamed the group to “(?<name>.*)”$/
+
+export const EARLIER_MESSAGES = 'Messages from before you were added are not shown.'
+
+/** Returns the claims of a line, or nothing if it has an unknown sentence. */
+export function claimsOf(line: string): Claim[] | undefined {
+  const renamed = RENAMED.exec(line)?.groups
+  if (renamed) return [{ kinds: ['renamed'], ...renamed }]
+  const claims: Claim[] = []
+  for (const sentence of line.replace(/\.$/, '').split('. ')) {
+    const [pattern, ...kinds] = SENTENCES.find(([pattern]) => pattern.test(sentence)) ?? []
+    const { by, who } = pattern?.exec(sentence)?.groups ?? {}
+    if (!who) return undefined
+    claims.push(...who.split(/,? and |, /).map(who => ({ kinds, by, who })))
+  }
+  return claims
+}
+
+/** Returns the person whom a name means. It may be followed by a handle. */
+export function personIn(label: string, { truth, device }: Viewer): string | undefined {
+  return /^you$/i.test(label) ? device.person : truth.names.get(label.replace(/ @.*/, ''))
+}
+
+/** Returns the facts that make a claim true. */
+export function factsFor({ kinds, by, who, name }: Claim, chat: Chat, viewer: Viewer): Fact[] {
+  const { truth } = viewer
+  const is = (label: string | undefined, person: string) => label === undefined || personIn(label, viewer) === person
+  // The app announces a new device in all shared chats, if it has known the account without that device.
+  const isShared = (people: string[], time: number) =>
+    truth.all('added').some(({ chat }) => people.every(person => truth.members(chat, time).includes(person)))
+  if (kinds.includes('signedIn'))
+    return truth
+      .laterDevices()
+      .filter(({ device, start }) => is(who, device.person) && isShared([device.person, viewer.device.person], start))
+  return truth
+    .in(chat, 'added', 'left', 'removed', 'renamed')
+    .filter(fact => kinds.includes(fact.kind) && (fact.kind === 'left' || is(by, fact.by)))
+    .filter(fact => (fact.kind === 'renamed' ? fact.name === name : is(who, fact.who)))
+}
+
+/** Reports whether there were messages before the viewer was first added. */
+export function joinedLate(chat: Chat, { truth, device }: Viewer): boolean {
+  const added = truth.in(chat, 'added').find(({ who }) => who === device.person)
+  return truth.in(chat, 'said').some(({ start }) => start < (added?.start ?? 0))
+}
+
+/** The lines that describe the conversation or the device, and when each is true. */
+export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) | undefined> = {
+  'Messages are end-to-end encrypted.': () => true,
+  'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
+  [EARLIER_MESSAGES]: joinedLate,
+  'This device has missed the messages from before you signed in here.': (chat, { truth, device, since }) =>
+    !truth.all('gotHistory').some(fact => fact.device === device && fact.end <= since) &&
+    truth
+      .in(chat, 'said')
+      .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said)),
+  'Some messages were sent while this device was out of the conversation.': (chat, { truth, device }) => {
+    const first = truth.in(chat, 'left', 'removed').find(({ who }) => who === device.person)
+    return truth
+      .in(chat, 'said')
+      .some(said => first && said.start > first.start && !truth.witnessed(device, chat, said))
+  },
+}

@@ -1,0 +1,90 @@
+// What the app may ask or announce, and when the story calls for it. Anything else is a fault.
+import type { Viewer } from './lines.js'
+import type { Chat } from './truth.js'
+
+interface Question {
+  pattern: RegExp
+  isCalledFor(viewer: Viewer, chat?: Chat): boolean
+}
+
+/** The questions that nobody can judge, each with the button that people press. They are counted, but do not fail. */
+export const ABOUT_MEMBERS = [
+  { pattern: /Is it yours, with /, button: 'Continue' },
+  { pattern: /this device did not see /i, button: 'Approve' },
+]
+
+/** The alerts that are no errors. */
+export const GOOD_NEWS = /^(Sign in to Catbird|Received \d+ messages?\.|Your history was sent\.)$/
+
+/** Reports whether a deed had not ended when the visit began. */
+const isOpen = ({ end }: { end: number }, { since }: Viewer) => end > since
+
+export const BANNERS = {
+  notifications: { pattern: /notification/, isCalledFor: () => true },
+  backup: { pattern: /backup/, isCalledFor: () => true },
+  /** It ends when the user has compared codes with that device. */
+  newDevice: {
+    pattern: /Is it yours\?/,
+    isCalledFor: viewer =>
+      viewer.truth
+        .laterDevices()
+        .some(
+          ({ device }) =>
+            device.person === viewer.device.person &&
+            device !== viewer.device &&
+            !viewer.truth.all('gotHistory').some(fact => fact.device === device && !isOpen(fact, viewer)),
+        ),
+  },
+  historyOffer: {
+    pattern: /Get history/,
+    isCalledFor: viewer =>
+      viewer.truth.laterDevices().some(({ device }) => device === viewer.device) &&
+      !viewer.truth.all('gotHistory').some(fact => fact.device === viewer.device && !isOpen(fact, viewer)),
+  },
+  historyRequest: {
+    pattern: /asks for your message history/,
+    isCalledFor: viewer =>
+      viewer.truth.all('gotHistory').some(fact => fact.from === viewer.device && isOpen(fact, viewer)),
+  },
+} satisfies Record<string, Question>
+
+export function isBannerCalledFor(text: string, viewer: Viewer): boolean {
+  const { truth, device, since } = viewer
+  return Object.entries<Question>(BANNERS).some(
+    ([name, banner]) =>
+      banner.pattern.test(text) &&
+      banner.isCalledFor(viewer) &&
+      !truth.all('dismissed').some(fact => fact.device === device && fact.banner === name && fact.end <= since),
+  )
+}
+
+export const INVITATION = /invited you to this group|wants to chat with you/
+
+const PROMPTS: Question[] = [
+  { pattern: /^(New group|New chat|Details|Edit group|Get your history|Send your history)$/, isCalledFor: () => true },
+  {
+    pattern: INVITATION,
+    isCalledFor: ({ truth, device, since }, chat) => !!chat && truth.isInvited(chat, device.person, since),
+  },
+  {
+    // It is also the last that a device knows, until it has fetched a second invitation.
+    pattern: /^You are no longer a member/,
+    isCalledFor: ({ truth, device: { person }, since }, chat) =>
+      !!chat &&
+      truth.in(chat, 'left', 'removed').some(({ who }) => who === person) &&
+      (!truth.members(chat).includes(person) || truth.isInvited(chat, person, since)),
+  },
+  {
+    pattern: /^Leave this conversation\?$/,
+    isCalledFor: viewer =>
+      viewer.truth.all('left').some(fact => fact.who === viewer.device.person && isOpen(fact, viewer)),
+  },
+  {
+    pattern: /^Remove .+\?$/,
+    isCalledFor: viewer =>
+      viewer.truth.all('removed').some(fact => fact.by === viewer.device.person && isOpen(fact, viewer)),
+  },
+]
+
+export const isPromptCalledFor = (text: string, viewer: Viewer, chat?: Chat): boolean =>
+  PROMPTS.some(prompt => prompt.pattern.test(text) && prompt.isCalledFor(viewer, chat))

@@ -1,0 +1,82 @@
+// Reads the app's screen. This is the only file of the judge that depends on the app's markup.
+
+export type Entry =
+  | { kind: 'message'; sender: string; text: string; photos: number; loaded: number; sent: boolean }
+  | { kind: 'line'; text: string }
+  | { kind: 'separator' }
+
+/** What is visible in one frame, including what scrolling would reveal. */
+export interface Screen {
+  text: string
+  banners: string[]
+  /** The bars below a conversation, and the titles of dialogs. */
+  prompts: string[]
+  /** Alerts, toasts, failures below a message, and the title of a page that replaces the app. */
+  alerts: string[]
+  chat?: { route: string; title: string; subtitle: string; entries: Entry[]; writable: boolean }
+  /** The rows of the member list. */
+  members?: string[]
+}
+
+declare global {
+  function reportScreen(screen: Screen): Promise<void>
+}
+
+/** Runs in the page, and reports each frame that differs from the last, so that text that only flashes is read too. */
+export function watchScreen(origin: string): void {
+  if (location.origin !== origin) return
+  const visible = (selector: string, scope: ParentNode = document) =>
+    [...scope.querySelectorAll<HTMLElement>(selector)].filter(element => element.checkVisibility())
+  const textOf = (element?: HTMLElement) => element?.innerText.replace(/\s+/g, ' ').trim() ?? ''
+  const texts = (selector: string) => visible(selector).map(textOf).filter(Boolean)
+
+  function entryOf(element: HTMLElement): Entry {
+    if (element.matches('h3')) return { kind: 'separator' }
+    if (element.matches('p')) return { kind: 'line', text: textOf(element) }
+    return {
+      kind: 'message',
+      sender: textOf(visible('.bubble > :first-child', element)[0]),
+      text: textOf(visible('.message-text', element)[0]),
+      photos: visible('.pictures button', element).length,
+      loaded: [...element.querySelectorAll<HTMLImageElement>('.pictures img')].filter(img => img.naturalWidth).length,
+      sent: visible('time', element).length > 0,
+    }
+  }
+
+  function read(): Screen {
+    const members = texts('.members > li')
+    return {
+      text: `${document.title} ${textOf(document.body)}`,
+      banners: texts('.app-notice'),
+      prompts: texts('.chat-bar, dialog h2'),
+      alerts: texts('[role=alert], .toast, .failure, .screen h1'),
+      members: members.length > 0 ? members : undefined,
+      chat: visible('.chat')[0] && {
+        route: location.hash,
+        title: texts('.chat-title h2').join(),
+        subtitle: texts('.chat-title small').join(),
+        entries: visible('.timeline-entries > :is(article, p, h3)').map(entryOf),
+        writable: visible('.composer').length > 0,
+      },
+    }
+  }
+
+  let last = ''
+  let frame: number | undefined
+  const changed = () => {
+    frame ??= requestAnimationFrame(() => {
+      frame = undefined
+      const screen = read()
+      const json = JSON.stringify(screen)
+      if (json !== last) void reportScreen(screen)
+      last = json
+    })
+  }
+  new MutationObserver(changed).observe(document, {
+    subtree: true,
+    childList: true,
+    characterData: true,
+    attributes: true,
+  })
+  document.addEventListener('load', changed, true) // A picture has loaded.
+}

@@ -1,0 +1,58 @@
+// The week in short, with the three accounts of the demo.
+import { after } from 'node:test'
+import { Cluster } from '../../../typescript/test/support/cluster.js'
+import { each, Stage } from './stage.js'
+import type { Chat, Device } from './truth.js'
+
+const cluster = await Cluster.start({}, 1, 'build/demo')
+after(() => cluster.close())
+const stage = new Stage()
+const cast = (name: string, kind: Device['kind']) =>
+  stage.cast(name, kind, {
+    handle: name,
+    url: `${cluster.url}/?user=${name}&plain&offline`,
+    signIn: () => Promise.resolve(),
+  })
+
+const [alice, bob, carol] = [cast('alice', 'laptop'), cast('bob', 'phone'), cast('carol', 'phone')]
+const bobsLaptop = bob.at('laptop')
+const club: Chat = { name: 'Climbing club' }
+
+stage.play({
+  async 'Alice founds a club'() {
+    await each([bob, carol], person => person.signsIn())
+    await alice.visits(async () => {
+      await alice.signsIn()
+      await alice.creates(club, [bob])
+      await alice.says(club, 'Welcome!')
+      await alice.checksMembers(club)
+    })
+    await bob.accepts(club, 'Hello')
+  },
+
+  async 'Carol is added while Bob’s app is closed'() {
+    await alice.visits(async () => {
+      await alice.adds(club, carol)
+      await alice.says(club, 'Say hello to Carol')
+      await alice.renames(club, 'Boulder Buddies')
+    })
+    await bob.glances(200)
+    await carol.visits(async () => {
+      await carol.accepts(club, 'Good to be here')
+      await carol.sendsPhotos(club, 2)
+    })
+  },
+
+  async 'Bob gets a laptop, and Carol leaves'() {
+    await bob.visits(() =>
+      bobsLaptop.visits(async () => {
+        await bob.reads(club)
+        await bobsLaptop.signsIn(club)
+        await bobsLaptop.getsHistory(bob)
+      }),
+    )
+    await carol.leaves(club)
+    await bobsLaptop.saysInAHurry(club, 'Just the two of us')
+    await each([alice, bob, carol], person => person.rereads(club))
+  },
+})

@@ -1,0 +1,91 @@
+// Compares the messages and lines of a conversation with the truth.
+import type { Finding } from './judge.js'
+import { claimsOf, EARLIER_MESSAGES, factsFor, joinedLate, personIn, REMARKS, type Viewer } from './lines.js'
+import type { Entry } from './screen.js'
+import type { Chat, Fact } from './truth.js'
+
+/** A message without a text is known by the number of its photos. */
+export const labelOf = ({ text, photos }: { text: string; photos: number }) => text || `${photos} photos`
+
+export interface Reading {
+  faults: Finding[]
+  /** The entries with a name that means nobody. It may be a placeholder while the name loads. */
+  unnamed: string[]
+  /** The facts that are shown in full, and the remarks. */
+  shown: Set<Fact | string>
+}
+
+export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Reading {
+  const { truth, device } = viewer
+  const reading: Reading = { faults: [], unnamed: [], shown: new Set() }
+  const said = new Map(truth.in(chat, 'said').map(fact => [labelOf(fact), fact]))
+  const messages = entries.map(entry => (entry.kind === 'message' ? said.get(labelOf(entry)) : undefined))
+  const fail = (kind: Finding['kind'], detail: string) => void reading.faults.push({ kind, detail })
+
+  function readMessage(entry: Entry & { kind: 'message' }, i: number) {
+    const [fact, label, sender] = [messages[i], labelOf(entry), personIn(entry.sender, viewer)]
+    if (!fact) return fail('false line', `nobody wrote: ${label}`)
+    if (messages.indexOf(fact) < i) return fail('doubled line', label)
+    if (!truth.members(chat, fact.start).includes(device.person)) return fail('false line', `for others: ${label}`)
+    if (messages.slice(0, i).some(other => other && other.start > fact.end)) fail('false line', `too late: ${label}`)
+    if (!sender) reading.unnamed.push(`${entry.sender}: ${label}`)
+    else if (sender !== fact.by) fail('false line', `${entry.sender} did not write: ${label}`)
+    if (entry.sent && entry.loaded === fact.photos) reading.shown.add(fact)
+  }
+
+  function readRemark(text: string) {
+    if (!REMARKS[text]?.(chat, viewer)) fail('false line', text)
+    else if (reading.shown.has(text)) fail('doubled line', text)
+    reading.shown.add(text)
+  }
+
+  function readLine(text: string, i: number) {
+    if (REMARKS[text]) return readRemark(text)
+    if (text.endsWith(EARLIER_MESSAGES)) readRemark(EARLIER_MESSAGES)
+    const claims = claimsOf(text.replace(`. ${EARLIER_MESSAGES}`, ''))
+    if (!claims) return fail('false line', text)
+    if (claims.some(({ by, who }) => [by, who].some(name => name !== undefined && !personIn(name, viewer))))
+      return void reading.unnamed.push(text)
+    if (isAboutMembers(entries[i]) && isAboutMembers(entries[i - 1])) fail('doubled line', `second in a row: ${text}`)
+    const [before, after] = [messages.slice(0, i).findLast(Boolean), messages.slice(i).find(Boolean)]
+    // A new device is announced when it is noticed, which can be anywhere among the messages.
+    const isInPlace = ({ kind, start, end }: Fact) =>
+      kind === 'signedIn' || (end > (before?.start ?? 0) && start < (after?.end ?? Infinity))
+    for (const claim of claims) {
+      const facts = factsFor(claim, chat, viewer)
+      const fact = facts.find(fact => isInPlace(fact) && !reading.shown.has(fact))
+      if (fact) reading.shown.add(fact)
+      else if (facts.some(fact => reading.shown.has(fact))) fail('doubled line', text)
+      else fail('false line', facts.length > 0 ? `in the wrong place: ${text}` : text)
+    }
+  }
+
+  for (const [i, entry] of entries.entries()) {
+    if (entry.kind === 'message') readMessage(entry, i)
+    if (entry.kind === 'line') readLine(entry.text, i)
+  }
+  return reading
+}
+
+const isAboutMembers = (entry?: Entry) =>
+  entry?.kind === 'line' && !REMARKS[entry.text] && claimsOf(entry.text)?.[0]?.who !== undefined
+
+/** Returns what a device must show in a chat, and is not among `shown`. */
+export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewer): Finding[] {
+  const { truth, device } = viewer
+  const messages = truth.messagesFor(device, chat)
+  const missing: Finding[] = messages
+    .filter(fact => !shown.has(fact))
+    .map(fact => ({ kind: 'missing message', detail: labelOf(fact) }))
+  for (const fact of truth.in(chat, 'added', 'left', 'removed', 'renamed')) {
+    // A departure reaches the log with another member's commit, at the latest before the next message.
+    const isDue = fact.kind === 'left' ? messages.some(({ start }) => start > fact.end) : fact.end <= truth.now
+    const isOwn = fact.kind !== 'renamed' && fact.who === device.person
+    if (isDue && !isOwn && !shown.has(fact) && truth.witnessed(device, chat, fact))
+      missing.push({ kind: 'missing line', detail: `${fact.kind} ${fact.kind === 'renamed' ? fact.name : fact.who}` })
+  }
+  const isFirstDevice = !truth.laterDevices().some(fact => fact.device === device)
+  if (isFirstDevice && joinedLate(chat, viewer) && !shown.has(EARLIER_MESSAGES))
+    missing.push({ kind: 'missing line', detail: EARLIER_MESSAGES })
+  return missing
+}
