@@ -13,7 +13,6 @@ import (
 	"maps"
 	"net"
 	"net/http"
-
 	"time"
 
 	"catbird/router"
