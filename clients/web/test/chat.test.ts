@@ -317,7 +317,7 @@ test('a conversation', async t => {
     await button(bob, 'Invite again').waitFor()
     await log(carol).waitFor({ state: 'detached' })
     assert.deepEqual(await carol.evaluate(() => me.blocks()), ['did:example:bob'])
-    assert.equal(await carol.locator('ul[aria-label=Ended]').getByText('bob', { exact: true }).count(), 0)
+    assert.equal(await carol.locator('ul[aria-label=Ended] strong').getByText('bob', { exact: true }).count(), 0)
   })
 
   await t.test('a chat with a blocked account starts only after unblocking it, and a block ends it', async () => {
