@@ -229,6 +229,7 @@ test('a display name cannot pass for a handle or for the user', () => {
     'You 🙂',
     'Bob - you',
     'You and Bob',
+    'You added Bob',
   ]
   for (const name of [...handles, ...users, '', '\u3164\u2800', '\u200d', '...', 7])
     assert.equal(toDisplayName(name), undefined, String(name))

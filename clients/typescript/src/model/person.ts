@@ -49,10 +49,11 @@ function isLikeHandle(skeleton: string): boolean {
   return LIKE_ID.test(skeleton) || words.some(word => hasEnding(word) && !isName(word))
 }
 
-/** "You" is also a name, and a syllable of others. It passes for the user only where it stands alone. */
+/** "You" is also a name, and a syllable of others. It passes for the user where it stands alone or starts a sentence. */
 function isLikeUser(skeleton: string): boolean {
   const name = skeleton.toLowerCase()
-  return [name, ...name.split(SEPARATOR)].some(part => LIKE_YOU.test(part.replace(/[^\p{L}0]/gu, '')))
+  const subject = /^\S+(?= \p{Ll})/u.exec(skeleton)?.[0].toLowerCase() ?? ''
+  return [name, subject, ...name.split(SEPARATOR)].some(part => LIKE_YOU.test(part.replace(/[^\p{L}0]/gu, '')))
 }
 
 /** Returns one line of limited length, without the characters that hide text or change its direction. */
