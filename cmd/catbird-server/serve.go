@@ -22,6 +22,9 @@ type serveCmd struct {
 
 // Run serves until ctx is canceled, and then shuts down gracefully.
 func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) error {
+	if err := config.CheckEnvironment(); err != nil {
+		return &usageError{err}
+	}
 	restored, err := applyRestoredAccess(&c.Config, isGiven(command, "private-service"))
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -68,6 +69,7 @@ func loadSettings() (settings config.Config, invalid, err error) {
 		return settings, nil, explainUnread(err)
 	}
 	config.SetDefaults(installed)
+	_, invalid = config.CheckNames(slices.Sorted(maps.Keys(installed)))
 	vars := map[string]string{}
 	for _, name := range config.Vars() {
 		if value := os.Getenv(name); value != "" {

@@ -165,12 +165,12 @@ func TestValuesFromVariablesAndFlags(t *testing.T) {
 func TestInvalidValues(t *testing.T) {
 	const key31 = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=="
 	for env, values := range map[string][]string{
-		"ENABLE_ACTOR_SYSTEM":      {"yes", "TRUE", "on", "2", "", " true"},
+		"ENABLE_ACTOR_SYSTEM":      {"yes", "ture", "on", "2", "", " "},
 		"DEV_TOKENS":               {"yes"},
 		"ENFORCE_LXM":              {"no"},
 		"PLC_URL":                  {"plc.directory", "ftp://plc.test", "http://", "https://u:hunter2@plc.test", "https://plc.test?a"},
 		"LEGACY_SERVER":            {"on"},
-		"ENFORCE_JTI":              {"True"},
+		"ENFORCE_JTI":              {"t"},
 		"SERVER_PORT":              {"http", "-1", "65536"},
 		"INTERNAL_PORT":            {"8080", "99999"},
 		"SERVER_HOST":              {"a b", "http://x", "x:80"},
@@ -193,7 +193,7 @@ func TestInvalidValues(t *testing.T) {
 		"LEASE_TTL":                {"100ms", "1h", "5"},
 		"MAX_MEMBERS":              {"0"},
 		"REMOVE_POLICY":            {"anyone", "Member"},
-		"MESSAGE_RETENTION":        {"-1h", "30d", "1ms"},
+		"MESSAGE_RETENTION":        {"-1h", "30", "1ms"},
 		"COMMIT_RETENTION":         {"-1h"},
 		"DRAIN_DELAY":              {"-1s", "x"},
 		"DRAIN_TIMEOUT":            {"0s"},

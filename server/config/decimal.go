@@ -6,12 +6,14 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 )
 
 // DecimalNumbers makes a parser read the numbers in all flags and variables as decimal. Without it,
-// kong reads 050 as 40 and 0x10 as 16. Every command must pass it to [kong.New].
+// kong reads 050 as 40 and 0x10 as 16. It also accepts durations such as 90d, and sizes such as 100MB
+// in flags whose name ends in -bytes. Every command must pass it to [kong.New].
 func DecimalNumbers() kong.Option {
 	return kong.OptionFunc(func(k *kong.Kong) error {
 		for _, kind := range []reflect.Kind{
@@ -23,7 +25,7 @@ func DecimalNumbers() kong.Option {
 				return err
 			}
 		}
-		return nil
+		return kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)).Apply(k)
 	})
 }
 
@@ -35,9 +37,15 @@ func decodeDecimal(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	text := token.String()
+	text := strings.TrimSpace(token.String())
 	if decimalNumber.MatchString(text) && setNumber(target, strings.ReplaceAll(text, "_", "")) {
 		return nil
+	}
+	if strings.HasSuffix(ctx.Value.Name, "-bytes") {
+		if setSize(target, text) {
+			return nil
+		}
+		return fmt.Errorf("%q is not a size such as 100MB, 1.5GiB or a decimal number of bytes", text)
 	}
 	if target.CanFloat() {
 		return fmt.Errorf("%q is not a decimal number such as 2.5", text)

@@ -2,19 +2,20 @@ package config
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/alecthomas/kong"
 )
 
-// Switch is a boolean setting. Only true, 1, false and 0 are valid, so that a typo cannot turn a
-// feature on or off.
+// Switch is a boolean setting. Only true, 1, false and 0 are valid, in any case, so that a typo
+// cannot turn a feature on or off.
 type Switch bool
 
 var errSwitch = errors.New("must be true, 1, false or 0")
 
 // ParseSwitch parses a Switch.
 func ParseSwitch(s string) (Switch, error) {
-	switch s {
+	switch strings.ToLower(strings.TrimSpace(s)) {
 	case "true", "1":
 		return true, nil
 	case "false", "0":
