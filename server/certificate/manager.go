@@ -1,8 +1,12 @@
 // Package certificate gets the TLS certificate of one domain from an ACME certificate authority, and renews it.
 //
 // A [Manager] keeps its account key and the certificate in a directory, so a restart needs no authority. It renews
-// after two thirds of the certificate's lifetime, and serves the old one until that succeeds. The authority can verify
-// the domain on port 443 (TLS-ALPN-01) or on port 80 (HTTP-01).
+// when the authority advises it, or else after two thirds of the certificate's lifetime, and serves the old one until
+// that succeeds.
+//
+// The authority verifies the domain on port 443 (TLS-ALPN-01) or on port 80 (HTTP-01). An attempt uses one of them, so
+// it costs at most one failure, and the next attempt uses the other. Retry-After and the limit of failures also hold
+// across restarts.
 package certificate
 
 import (
@@ -27,7 +31,7 @@ const (
 	orderTimeout   = 5 * time.Minute
 
 	minRetry = 2 * time.Second
-	// minRetryAfterRefusal stays near the limit of Let's Encrypt, five failed verifications in an hour.
+	// minRetryAfterRefusal leaves some of the allowed failures for a restart after a repair.
 	minRetryAfterRefusal = 5 * time.Minute
 	// maxWait also bounds the wait for a renewal, because timers stop while a machine is suspended.
 	maxWait = time.Hour
@@ -50,6 +54,11 @@ type Manager struct {
 	challenges challenges
 	current    atomic.Pointer[tls.Certificate]
 	problem    atomic.Pointer[string]
+
+	// Only Run uses these.
+	attempts   attempts
+	advice     acme.RenewalInfo // for the current certificate
+	nextAdvice time.Time
 }
 
 // New loads the stored certificate, if there is one. It sends no request.
@@ -59,6 +68,7 @@ func New(cfg Config) (m *Manager, err error) {
 		return nil, err
 	}
 	m.current.Store(m.loadCertificate())
+	m.attempts = m.loadAttempts()
 	return m, nil
 }
 
@@ -114,9 +124,10 @@ func (m *Manager) Expiry() (time.Time, bool) {
 func (m *Manager) Run(ctx context.Context) {
 	unsaved := false
 	for retry := time.Duration(0); ; {
+		m.refreshAdvice(ctx)
 		var err error
 		if !time.Now().Before(m.renewalTime()) {
-			err = m.obtain(ctx)
+			err = m.attempt(ctx, retry == 0)
 			unsaved = unsaved || err == nil
 		}
 		if unsaved && err == nil {
@@ -126,7 +137,7 @@ func (m *Manager) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		wait := max(time.Until(m.renewalTime()), minRetry)
+		wait := max(min(time.Until(m.renewalTime()), time.Until(m.nextAdvice)), minRetry)
 		if err == nil {
 			retry = 0
 			m.problem.Store(nil)
@@ -143,12 +154,14 @@ func (m *Manager) Run(ctx context.Context) {
 // report logs a failure, and returns the time until the next attempt.
 func (m *Manager) report(err error, previous time.Duration) (retry time.Duration) {
 	retry = max(2*previous, minRetry)
-	var refusal acme.Problem
-	if errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
+	if isRefusal(err) {
 		retry = max(retry, minRetryAfterRefusal)
-		err = fmt.Errorf("the certificate authority has refused; check that the domain leads to ports 80 and 443 of this node, and restart it: %w", err)
 	}
 	retry = min(retry, maxWait)
+	if wait := time.Until(m.attempts.NotBefore); wait > 0 {
+		retry = max(retry, wait.Truncate(time.Second)+time.Second)
+		err = fmt.Errorf("%w; the authority's limits allow no attempt before %s, even after a restart", err, m.attempts.NotBefore.UTC().Format(time.RFC3339))
+	}
 	problem := fmt.Sprintf("the certificate of %s: %v", m.cfg.Domain, err)
 	m.problem.Store(&problem)
 	log := m.cfg.Logger
@@ -159,24 +172,36 @@ func (m *Manager) report(err error, previous time.Duration) (retry time.Duration
 	return retry
 }
 
-func (m *Manager) renewalTime() time.Time {
-	cert := m.current.Load()
-	if cert == nil {
-		return time.Time{}
-	}
-	return cert.Leaf.NotAfter.Add(-cert.Leaf.NotAfter.Sub(cert.Leaf.NotBefore) / 3)
+func (m *Manager) newClient() (*acme.Client, *patientTransport) {
+	transport := &patientTransport{Transport: http.Transport{Proxy: http.ProxyFromEnvironment}}
+	return &acme.Client{Directory: m.cfg.Directory, UserAgent: "catbird", HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout}}, transport
 }
 
-// obtain orders a certificate with a new key, and starts to serve it.
-func (m *Manager) obtain(ctx context.Context) error {
+// attempt gets a certificate if the authority's limits allow an order, and records a failure.
+func (m *Manager) attempt(ctx context.Context, first bool) error {
+	if time.Now().Before(m.attempts.NotBefore) {
+		return errors.New(m.attempts.Reason)
+	}
+	client, transport := m.newClient()
+	defer transport.CloseIdleConnections()
+	err := m.obtain(ctx, client, first)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if isRefusal(err) && transport.retryAfter.IsZero() {
+		err = fmt.Errorf("the certificate authority has refused; check that the domain leads to ports 80 and 443 of this node: %w", err)
+	}
+	m.attempts.failed(err, time.Now(), transport.retryAfter)
+	m.saveAttempts()
+	return err
+}
+
+// obtain orders a certificate with a new key, and starts to serve it. Only a first attempt names the certificate that
+// it replaces, because the authority refuses that if another account has ordered it.
+func (m *Manager) obtain(ctx context.Context, acmeClient *acme.Client, first bool) error {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment}
-	defer transport.CloseIdleConnections()
-	client := acmez.Client{
-		Client:           &acme.Client{Directory: m.cfg.Directory, UserAgent: "catbird", HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout}},
-		ChallengeSolvers: map[string]acmez.Solver{acme.ChallengeTypeHTTP01: &m.challenges, acme.ChallengeTypeTLSALPN01: &m.challenges},
-	}
+	client := acmez.Client{Client: acmeClient, ChallengeSolvers: map[string]acmez.Solver{m.attempts.challenge(): &m.challenges}}
 	// For a key that it already has, the authority returns the existing account.
 	account, err := client.NewAccount(ctx, acme.Account{PrivateKey: m.accountKey, TermsOfServiceAgreed: true})
 	if err != nil {
@@ -186,8 +211,20 @@ func (m *Manager) obtain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	chains, err := client.ObtainCertificateForSANs(ctx, account, key, []string{m.cfg.Domain})
+	request, err := acmez.NewCSR(key, []string{m.cfg.Domain})
 	if err != nil {
+		return err
+	}
+	order, err := acmez.OrderParametersFromCSR(account, request)
+	if err != nil {
+		return err
+	}
+	if first && m.advice.HasWindow() {
+		order.Replaces = m.current.Load().Leaf
+	}
+	chains, err := client.ObtainCertificate(ctx, order)
+	if err != nil {
+		m.attempts.UseHTTP = !m.attempts.UseHTTP
 		return fmt.Errorf("ordering a certificate: %w", err)
 	}
 	if len(chains) == 0 {
@@ -198,6 +235,7 @@ func (m *Manager) obtain(ctx context.Context) error {
 		return fmt.Errorf("reading the new certificate: %w", err)
 	}
 	m.current.Store(&cert)
+	m.advice, m.nextAdvice = acme.RenewalInfo{}, time.Now().Add(firstAdviceDelay)
 	m.cfg.Logger.Info("new certificate", "domain", m.cfg.Domain, "expires", cert.Leaf.NotAfter)
 	if !time.Now().Before(m.renewalTime()) { // it would be replaced again and again
 		return fmt.Errorf("the new certificate expires at %v: check the clock of this machine", cert.Leaf.NotAfter)

@@ -54,10 +54,15 @@ func newManager(t *testing.T, cfg Config) (*Manager, logLines) {
 // storeCertificate stores a certificate that is due for renewal.
 func storeCertificate(t *testing.T, cfg Config) {
 	t.Helper()
+	storeCertificateFor(t, cfg, -70*time.Hour, 20*time.Hour)
+}
+
+func storeCertificateFor(t *testing.T, cfg Config, from, to time.Duration) {
+	t.Helper()
 	m, _ := newManager(t, cfg)
 	key, _, err := newKey()
 	check(t, err)
-	template := &x509.Certificate{DNSNames: []string{cfg.Domain}, NotBefore: time.Now().Add(-70 * time.Hour), NotAfter: time.Now().Add(20 * time.Hour)}
+	template := &x509.Certificate{DNSNames: []string{cfg.Domain}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(to)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	check(t, err)
 	check(t, m.saveCertificate(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}))
