@@ -2,107 +2,176 @@
 # Usage, as root in an unpacked release: sh deploy/install.sh [SETTING=value]...
 #
 # Installs or upgrades Catbird as a systemd service, and restarts it. The given settings replace those in
-# /etc/catbird/catbird.env, unless the server does not start with them. All others and the data stay. DESTDIR is put
-# before every path. See docs/install.md.
+# /etc/catbird/catbird.env. All others and the data stay. If the server does not start, the script puts every file
+# back. DESTDIR is put before every path, and skips the checks of the public address. See docs/install.md.
 set -eu
 cd "$(dirname "$0")/.."
 bin=${DESTDIR-}/usr/local/bin
 units=${DESTDIR-}/etc/systemd/system
 settings=${DESTDIR-}/etc/catbird/catbird.env
+backups=${DESTDIR-}/var/backups/catbird
+ports=$units/catbird-server.service.d/ports.conf
+timers=$(cd deploy/systemd && echo *.timer)
 
+say() { printf 'install.sh: %s\n' "$1" >&2; }
 fail() {
-	printf 'install.sh: %s\n' "$1" >&2
+	say "$1"
 	exit 1
 }
+refuse() { fail "nothing was changed: $1"; }
 confirm() {
 	printf '%s [y/N] ' "$1"
 	read -r answer || echo
-	case $answer in [yY] | [yY][eE][sS]) ;; *) fail "nothing was changed: $2" ;; esac
+	case $answer in [yY] | [yY][eE][sS]) ;; *) refuse "$2" ;; esac
 }
-# value TEXT NAME prints the value of a setting.
-value() { printf '%s\n' "$1" | sed -n "s/^$2=//p" | tail -n 1; }
+
+# value TEXT NAME prints the value of a setting, without quotes and white space around it.
+value() { printf '%s\n' "$1" | sed -n "s/^[[:space:]]*$2[[:space:]]*=//p" | tail -n 1 | sed "s/^[[:space:]\"']*//; s/[[:space:]\"']*\$//"; }
 has() { [ -n "$(value "$text" "$1")" ]; }
-put() { text=$(printf '%s\n' "$text" | sed "/^${1%%=*}=/d" && if [ -n "${1#*=}" ]; then printf '%s\n' "$1"; fi); }
+put() { text=$(printf '%s\n' "$text" | sed "/^[[:space:]]*${1%%=*}[[:space:]]*=/d" && if [ -n "${1#*=}" ]; then printf '%s\n' "$1"; fi); }
 needs_certificate() { has SERVICE_DOMAIN && ! value "$text" BEHIND_PROXY_PORT | grep -q '[1-9]'; }
-save() {
-	(umask 077 && printf '%s\n' "$1" >"$settings.new")
-	mv "$settings.new" "$settings"
-}
-log() { journalctl --unit=catbird-server --since="@$started" --output=cat --no-pager; }
-logged() { log | grep -Eq "$1"; }
 # domain_in TEXT prints SERVICE_DOMAIN without what an address bar adds.
-domain_in() { value "$1" SERVICE_DOMAIN | tr '[:upper:]' '[:lower:]' | sed -E 's,^ *(https?://)?,,; s,\.?(:443)?/* *$,,'; }
-# restart fails if the server exits before it is ready.
-restart() {
-	systemctl stop catbird-server
-	started=$(date +%s)
-	systemctl start catbird-server || return
-	# After an exit, systemd waits five seconds until it starts the server again, so this loop cannot miss one.
-	for _ in $(seq 30); do
-		sleep 1
-		systemctl is-active --quiet catbird-server || return
-		logged 'node ready' || continue
-		if ! needs_certificate || logged 'new certificate|certificate loaded|cannot update the certificate'; then break; fi
+domain_in() { value "$1" SERVICE_DOMAIN | tr '[:upper:]' '[:lower:]' | sed -E 's,^(https?://)?,,; s,\.?(:443)?/*$,,'; }
+check() { printf '%s\n' "$text" | ./catbird-server setup "$@" -; }
+
+choose_settings() {
+	previous=
+	[ ! -e "$settings" ] || previous=$(cat "$settings")
+	text=${previous:-$(grep -v '^SERVICE_DID=' deploy/systemd/catbird.env)}
+	for setting; do
+		name=${setting%%=*}
+		case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, such as SERVICE_DOMAIN=chat.example.org" ;; esac
+		printf '%s\n' "$help" | grep -qw -- "[$]$name" || has "$name" || fail "$name is not a setting: see docs/settings.md"
+		[ "$(printf %s "$setting" | wc -l)" -eq 0 ] || fail "the value of $name has several lines"
+		# systemd would remove quotes and backslashes.
+		case ${setting#*=} in *[\\\"\']*) setting="$name=\"$(printf %s "${setting#*=}" | sed 's/[\\"]/\\&/g')\"" ;; esac
+		put "$setting"
 	done
-	systemctl is-active --quiet catbird-server
+	has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org"
+	domain=$(domain_in "$previous")
+	if [ -n "$domain" ] && [ "$domain" != "$(domain_in "$text")" ]; then
+		confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/domain.md"
+	fi
+	if needs_certificate && ! has ACME_CA; then
+		confirm "The certificate comes from Let's Encrypt. Do you accept its terms, https://letsencrypt.org/repository/ ?" \
+			"answer yes, or set ACME_CA, or BEHIND_PROXY_PORT if your own proxy provides HTTPS"
+		put ACME_CA=letsencrypt
+	fi
+}
+
+check_machine() {
+	check settings || refuse "correct the setting in the arguments or in $settings"
+	pid=$(systemctl show --property=MainPID --value catbird-server)
+	if ! check ports --replaces="$pid"; then
+		if [ "$(systemctl is-active catbird-server)" = activating ]; then
+			disable
+			fail "the installed server kept failing and would have taken that port, so it is now disabled"
+		fi
+		refuse "Catbird needs that port"
+	fi
+	# A fault of DNS must not keep a running server from being upgraded. The status at the end reports it.
+	if [ -z "${DESTDIR-}" ] && { [ "$pid" = 0 ] || [ "$domain" != "$(domain_in "$text")" ]; } && ! check domain; then
+		confirm "Nobody can connect until the domain leads here. Install anyway?" "run this again when the domain leads here"
+	fi
+}
+
+# back_up uses the installed release, before the new one migrates the database.
+back_up() {
+	if [ -n "$(value "$previous" DATABASE_URL)" ]; then
+		say "this script does not back up PostgreSQL: see docs/backup.md"
+		return
+	fi
+	echo "Making a backup before the upgrade."
+	if [ -e "$units/catbird-backup.service" ]; then
+		systemctl start catbird-backup.service
+	else # Release 0.4 has no such unit. With this name, the file expires like the later backups.
+		install -d -m 0700 "$backups" && systemd-run --quiet --collect --unit=catbird-backup --service-type=oneshot \
+			--setenv=DATA_DIR=/var/lib/catbird --property=EnvironmentFile="$settings" \
+			"$bin/catbird-server" backup "$backups/nightly-$(date -u +%Y%m%d-%H%M%S).db"
+	fi || confirm "The backup has failed. Upgrade without one?" "journalctl -u catbird-backup says why the backup has failed"
+}
+
+# each_file COMMAND calls COMMAND TARGET MODE SOURCE for every file that the script installs.
+each_file() {
+	for file in catbird-server catbirdctl; do "$1" "$bin/$file" 0755 $file; done
+	for file in deploy/systemd/*.service deploy/systemd/*.timer; do "$1" "$units/${file##*/}" 0644 "$file"; done
+	if has SERVICE_DOMAIN; then "$1" "$ports" 0644 deploy/systemd/ports.conf; fi
+	printf '%s\n' "$text" | "$1" "$settings" 0600 /dev/stdin
+}
+# After stage, replacing a file and putting it back need no space on the disk.
+stage() {
+	(umask 022 && mkdir -p "${1%/*}")
+	install -m "$2" "$3" "$1.install-new"
+	[ ! -e "$1" ] || ln "$1" "$1.install-old"
+}
+replace() { mv -f "$1.install-new" "$1"; }
+put_back() {
+	[ ! -e "$1.install-new" ] || return 0
+	if [ -e "$1.install-old" ]; then mv -f "$1.install-old" "$1"; else rm -f "$1"; fi
+}
+clean() { rm -f "$1.install-new" "$1.install-old"; }
+
+disable() { for unit in $timers catbird-server; do systemctl disable --quiet --now "$unit" 2>/dev/null || true; done; }
+
+# await CHECK SECONDS fails if the server exits, or the time is over, before the check passes. After an exit, systemd
+# waits five seconds until it starts the server again, so the loop cannot miss one.
+await() {
+	deadline=$(($(date +%s) + $2))
+	until check "$1" 2>/dev/null; do
+		sleep 1
+		systemctl is-active --quiet catbird-server && [ "$(date +%s)" -lt $deadline ] || return
+	done
+}
+start() { systemctl daemon-reload && systemctl start catbird-server && await ready 300; }
+log() { journalctl --unit=catbird-server --since="@$started" --priority="$1" --output=cat --no-pager | sed '/database migrated/d' | tail -n 20; }
+
+# undo leaves either the previous server running, or nothing enabled.
+undo() {
+	trap '' HUP INT PIPE TERM
+	set +e
+	systemctl stop catbird-server
+	log info
+	[ "$pid" != 0 ] || disable
+	each_file put_back
+	each_file clean
+	text=$previous
+	if [ "$pid" = 0 ]; then
+		systemctl daemon-reload
+		fail "the server has not started, so the files are as before, and nothing is enabled: correct what its log names, and run this again"
+	fi
+	if start || systemctl is-active --quiet catbird-server; then # it may be waiting for its database
+		fail "the server has not started, so it runs with the previous programs and settings again: correct what its log names, and run this again"
+	fi
+	disable
+	fail "the server starts with neither the new nor the previous programs and settings, so it is now disabled: correct what its log names, and run this again"
 }
 
 command -v systemctl >/dev/null || fail "this machine has no systemd: use the image, or run ./catbird-server yourself"
 [ -n "${DESTDIR-}" ] || [ "$(id -u)" = 0 ] || fail "run this as root"
 help=$(./catbird-server serve --help) || fail "use an unpacked release for this machine's platform"
+choose_settings "$@"
+check_machine
+if [ -e "$bin/catbird-server" ] && [ -n "$previous" ] && ! cmp -s catbird-server "$bin/catbird-server"; then back_up; fi
 
-previous=
-[ ! -e "$settings" ] || previous=$(cat "$settings")
-text=${previous:-$(grep -v '^SERVICE_DID=' deploy/systemd/catbird.env)}
-for setting; do
-	name=${setting%%=*}
-	case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, such as SERVICE_DOMAIN=chat.example.org" ;; esac
-	printf '%s\n' "$help" | grep -qw -- "[$]$name" || fail "$name is not a setting: see docs/settings.md"
-	[ "$(printf %s "$setting" | wc -l)" -eq 0 ] || fail "the value of $name has several lines"
-	# systemd would remove quotes and backslashes.
-	case ${setting#*=} in *[\\\"\']*) setting="$name=\"$(printf %s "${setting#*=}" | sed 's/[\\"]/\\&/g')\"" ;; esac
-	put "$setting"
-done
-has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org"
-domain=$(domain_in "$previous")
-if [ -n "$domain" ] && [ "$domain" != "$(domain_in "$text")" ]; then
-	confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/domain.md"
-fi
-if needs_certificate && ! has ACME_CA; then
-	confirm "The certificate comes from Let's Encrypt. Do you accept its terms, https://letsencrypt.org/repository/ ?" \
-		"answer yes, or set ACME_CA, or BEHIND_PROXY_PORT if your own proxy provides HTTPS"
-	put ACME_CA=letsencrypt
-fi
-
-install -d -m 0755 "$bin" "$units" "$(dirname "$settings")"
-# A full disk must not leave half a program.
-trap 'rm -f "$bin/catbird-server.new" "$bin/catbirdctl.new"' EXIT
-for program in catbird-server catbirdctl; do install -m 0755 $program "$bin/$program.new"; done
-for program in catbird-server catbirdctl; do mv "$bin/$program.new" "$bin/$program"; done
-save "$text"
-install -m 0644 deploy/systemd/*.service deploy/systemd/*.timer "$units/"
-if has SERVICE_DOMAIN; then
-	install -D -m 0644 deploy/systemd/ports.conf "$units/catbird-server.service.d/ports.conf"
-fi
-
-systemctl daemon-reload
-systemctl enable --quiet --now catbird-check.timer
+trap 'exit 1' HUP INT PIPE TERM
+trap 'each_file clean' EXIT
+each_file clean
+each_file stage
+started=$(date +%s)
+trap undo EXIT
+[ ! -e "$units/catbird-server.service" ] || systemctl stop catbird-server
+started=$(date +%s)
+each_file replace
+start
 systemctl enable --quiet catbird-server
-running=true
-restart || running=false
-log | sed '/database migrated/d' | tail -n 20
+trap - EXIT
+each_file clean
 
-if ! $running; then
-	advice="correct what its log names, and run this again"
-	if [ -n "$previous" ] && [ "$previous" != "$text" ]; then
-		wanted=$text text=$previous
-		save "$previous"
-		if restart; then fail "the server does not start with the new settings, so it has the previous ones again: $advice"; fi
-		save "$wanted" # It may correct one of several mistakes.
-	fi
-	fail "the server has stopped: $advice"
-fi
-if logged 'cannot update the certificate' && ! logged 'new certificate|certificate loaded'; then
-	fail "the server is running, but has no certificate yet: its log says why"
+await settled 60 || true
+log warning
+systemctl start catbird-backup.service || true # the status reports a failure
+for timer in $timers; do systemctl enable --quiet --now "$timer"; done
+if [ -z "${DESTDIR-}" ] && ! "$bin/catbirdctl" status; then
+	fail "the server is installed and running, but needs your attention: do what the lines above say, and check with catbirdctl status"
 fi
 echo "Catbird is running. To follow its log: journalctl -fu catbird-server"

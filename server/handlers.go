@@ -108,6 +108,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 
 // serveClient serves the client port.
 func (s *Server) serveClient(w http.ResponseWriter, r *http.Request) {
+	s.site.proxy.Observe(r, s.log)
 	if r.URL.RawQuery == router.ProbeQuery {
 		router.ServeProbe(w, r, s.largestUpload().Bytes)
 		return

@@ -25,6 +25,7 @@ type siteState struct {
 	certificates *certificate.Manager // nil behind a proxy
 	public       *listener
 	redirect     *listener // nil behind a proxy
+	proxy        site.ProxyWatch
 }
 
 // PublicAddr returns the address of the public port, or "" without SERVICE_DOMAIN or before Start.

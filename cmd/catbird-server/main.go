@@ -37,6 +37,7 @@ type cli struct {
 	Export   exportFilesCmd   `cmd:"" name:"export-files" help:"Copy the files that the database lists to a directory, and verify them. Run it again to resume."`
 	Import   importFilesCmd   `cmd:"" name:"import-files" help:"Copy the files that S3_BUCKET or DATA_DIR lacks from a directory or a backup, and verify them. Run it again to resume."`
 	Reapply  reapplyCmd       `cmd:"" help:"List or repeat the bans and erasures that a restored database lacks."`
+	Setup    setupCmd         `cmd:"" help:"Run the checks of deploy/install.sh."`
 	Print    versionCmd       `cmd:"" name:"version" help:"Print the version."`
 	Version  kong.VersionFlag `name:"version" help:"Print the version."`
 }

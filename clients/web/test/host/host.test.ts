@@ -85,33 +85,36 @@ test('the script refuses wrong arguments, asks about the terms, and says if ther
   }).map(pair => pair.join('='))
   await assert.rejects(systemd.install(settings, '\n'), /nothing was changed: answer yes/)
   assert.ok(!existsSync(installed('')))
-  const refused = {
-    stderr: /no certificate yet/,
-    stdout: /accept its terms.*has refused; check that the domain .*connect/s,
-  }
-  await assert.rejects(systemd.install(settings, 'y\n'), refused)
+  assert.match(
+    await systemd.install(settings, 'y\n'),
+    /accept its terms.*has refused; check that the domain .*connect/s,
+  )
   assert.match(readFileSync(SETTINGS, 'utf8'), /^ACME_CA=letsencrypt$/m)
   assert.match(run('catbirdctl', 'nodes'), /degraded.*the certificate of .* has refused/s)
   assert.match(readFileSync(installed('etc/systemd/system/catbird-server.service.d/ports.conf'), 'utf8'), /NET_BIND/)
   await systemd.server!.stop()
 })
 
-test('the script keeps a correction if the previous settings do not start either', async () => {
+test('the script refuses a mistake in the file', async () => {
   const settings = readFileSync(SETTINGS, 'utf8')
   writeFileSync(SETTINGS, `${settings}PRIVATE_SERVICE=true\nLEASE_TTL=never\n`)
   const corrections = [`SERVICE_DOMAIN=${DOMAIN}`, 'LEASE_TTL='] // The domain is the same, so there is no question.
-  await assert.rejects(systemd.install(corrections), { stdout: /OPERATOR_CONTACT/, stderr: /has stopped/ })
-  assert.doesNotMatch(readFileSync(SETTINGS, 'utf8'), /LEASE_TTL=never/)
+  await assert.rejects(systemd.install(corrections), { stderr: /OPERATOR_CONTACT.*nothing was changed/s })
   writeFileSync(SETTINGS, settings)
 })
 
 test('either port is enough for a certificate, and the log warns about the DID of another domain', async () => {
-  const cases: [Record<string, string>, RegExp][] = [
-    [{ PUBLIC_HTTP_PORT: String(http) }, /"new certificate"/],
-    [{ PUBLIC_HTTPS_PORT: String(https), SERVICE_DID: 'did:web:old.test' }, /SERVICE_DID is not.*"new certificate"/s],
+  const cases: [string, Record<string, string>, RegExp][] = [
+    ['http', { PUBLIC_HTTP_PORT: String(http) }, /has refused/], // The first attempt uses the other port.
+    ['http', { PUBLIC_HTTP_PORT: String(http) }, /"new certificate"/],
+    [
+      'https',
+      { PUBLIC_HTTPS_PORT: String(https), SERVICE_DID: 'did:web:old.test' },
+      /SERVICE_DID is not.*"new certificate"/s,
+    ],
   ]
-  for (const [index, [settings, line]] of cases.entries()) {
-    const node = systemd.start({ ...settings, DATA_DIR: join(directory, `other-${index}`) })
+  for (const [name, settings, line] of cases) {
+    const node = systemd.start({ ...settings, DATA_DIR: join(directory, name) })
     await node.logs(line).finally(() => node.stop())
   }
 })
@@ -121,7 +124,7 @@ test('an upgrade keeps the settings, and so does a mistake', async () => {
   assert.match(output, /the service is public.*Catbird is running/s)
   const settings = readFileSync(SETTINGS, 'utf8')
   await assert.rejects(systemd.install(['SERVICE_DOMAIN=other.test']), { stdout: /Change the domain\?/ })
-  await assert.rejects(systemd.install(['PRIVATE_SERVICE=true']), { stdout: /OPERATOR_CONTACT/, stderr: /previous/ })
+  await assert.rejects(systemd.install(['PRIVATE_SERVICE=true']), { stderr: /OPERATOR_CONTACT.*nothing was changed/s })
   await systemd.server!.logs(/"node ready"/)
   await assert.rejects(systemd.install([], '', '1000')) // like a full disk
   assert.ok(run('catbird-server', 'version'))

@@ -32,7 +32,7 @@ export class Program {
   output = ''
   running = true
   private readonly events = new EventEmitter()
-  private readonly child: ChildProcess
+  readonly child: ChildProcess
   private readonly ended: Promise<unknown[]>
 
   constructor(path: string, args: string[], env: Record<string, string>) {
@@ -145,7 +145,7 @@ export class Systemd {
   server?: Program
   private readonly commands = join(directory, 'commands')
   private readonly listener = createServer((request, response) => {
-    void this.run(request.url!.slice(1)).then(output => response.end(output))
+    void this.run(request.url!.slice(1).split(',')).then(output => response.end(output))
   })
 
   constructor(private readonly pebble: Pebble) {}
@@ -154,7 +154,7 @@ export class Systemd {
     await once(this.listener.listen(0, '127.0.0.1'), 'listening')
     const url = `http://127.0.0.1:${(this.listener.address() as AddressInfo).port}/`
     const script = `#!${process.execPath}
-      fetch('${url}' + process.argv[2]).then(response => response.text()).then(text => {
+      fetch('${url}' + process.argv.slice(2)).then(response => response.text()).then(text => {
         if (text === 'inactive') process.exitCode = 3
         else process.stdout.write(text)
       })`
@@ -162,11 +162,14 @@ export class Systemd {
     for (const name of ['systemctl', 'journalctl']) writeFileSync(join(this.commands, name), script, { mode: 0o755 })
   }
 
-  private async run(verb: string): Promise<string> {
-    if (verb === 'stop' || verb === 'restart') await this.server?.stop()
-    if (verb === 'start' || verb === 'restart') this.start()
-    if (verb === 'is-active' && !this.server?.running) return 'inactive'
-    return verb.startsWith('--unit=') ? this.server!.output : ''
+  /** Only the server's unit does anything. make test-systemd tests the others. */
+  private async run([verb = '', ...args]: string[]): Promise<string> {
+    if (verb.startsWith('--unit=')) return this.server?.output ?? ''
+    if (args.at(-1) !== 'catbird-server') return ''
+    if (verb === 'stop') await this.server?.stop()
+    if (verb === 'start') this.start()
+    if (verb === 'show') return String(this.server?.running ? this.server.child.pid : 0)
+    return verb === 'is-active' && !this.server?.running ? 'inactive' : ''
   }
 
   /** Starts the installed server with the installed settings, and `more`. Pebble stands for Let's Encrypt. */
