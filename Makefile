@@ -102,14 +102,14 @@ install-servers:
 
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
-	test-week test-host test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
+	test-week test-host test-systemd test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
 	test-phones test-runtimes soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
 .PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
 LONG_TEST = $(TEST) $(GOTESTFLAGS) -count=1 -timeout 1h
 test-server-long: cc ## Run the Go tests without -short: all combinations of faults, failovers, and the commands of the guides
-	$(SERVERS) $(LONG_TEST) $(filter-out catbird/test/upgrade catbird/test/release,$(shell go list ./...))
+	$(SERVERS) $(LONG_TEST) $(filter-out catbird/test/upgrade catbird/test/release catbird/test/systemd,$(shell go list ./...))
 
 test-upgrade: cc ## Open the databases of earlier releases, and upgrade and roll back their clusters under load (FROM=7100726: only that rolling upgrade)
 	$(SERVERS) $(LONG_TEST) -v $(if $(FROM),-run 'TestRollingUpgrade/$(FROM)') ./test/upgrade
@@ -157,11 +157,18 @@ test-pds: pds-network ## Test with real accounts at the reference PDS: handles, 
 test-week: pds-network ## Play a club's ordinary week in Chromium with real accounts, and judge every screen
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:week
 
-.PHONY: test-host
-test-host: ## Host a chat from this platform's release archive, with Pebble and the reference PDS. Replaces dist/ (needs GoReleaser or micromamba)
+.PHONY: test-host test-systemd this-release
+this-release:
 	@$(MAKE) --no-print-directory release THIS_PLATFORM=1 \
 		GORELEASER="$$(command -v '$(GORELEASER)' || echo "$$(sh tools/conda.sh goreleaser=2.11)/bin/goreleaser")"
+
+test-host: this-release ## Host a chat from this platform's release archive, with Pebble and the reference PDS. Replaces dist/ (needs GoReleaser or micromamba)
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:host
+
+test-systemd: this-release ## Install, break, upgrade and restore that archive under a real systemd, as root (RUN=Upgrade: only those tests)
+	@sh test/systemd/prepare.sh
+	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" \
+		go test -count=1 -timeout 1h -run '$(RUN)' -exec 'sh isolate.sh' ./test/systemd
 
 # The TypeScript benchmarks use package mls through this program.
 mlscheck:

@@ -1,0 +1,136 @@
+package systemd
+
+import "testing"
+
+const (
+	install         = "sh /opt/release/deploy/install.sh "
+	installPrevious = "sh /opt/previous/deploy/install.sh "
+	local           = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
+	direct          = local + "ACME_CA=https://localhost:14000/dir "
+	private         = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
+	alice           = "did:plc:aaaaaaaaaaaaaaaaaaaaaaaa"
+	// withTokens lets smoke act as users.
+	withTokens = "DEV_TOKENS=true JWT_SECRET=0123456789abcdef0123456789abcdef "
+	smoke      = "catbirdctl smoke --url https://chat.example.org --without-health --audience did:web:chat.example.org --jwt-secret 0123456789abcdef0123456789abcdef"
+
+	running   = "Catbird is running"
+	untouched = "nothing was changed"
+	settings  = " /etc/catbird/catbird.env "
+
+	// installedFiles prints the programs, the settings, the units, and the links that enable them.
+	installedFiles = `find /usr/local/bin /etc -path '*catbird*' ! -type d | sort | xargs -r sha256sum`
+	serverProcess  = "systemctl show --property=MainPID catbird-server"
+	serving        = "curl -fsS https://chat.example.org/health/ready"
+	nothingRuns    = `! systemctl list-units --no-legend --state=active,activating 'catbird*' | grep .`
+	nothingEnabled = `! find /etc/systemd/system -path '*.wants/catbird*' | grep .`
+
+	// breakRelease creates /opt/broken, whose server passes all checks and does not start.
+	breakRelease = `cp -R /opt/release /opt/broken
+		printf '#!/bin/sh\n[ "$*" != serve ] || { echo cannot start; exit 1; }\nexec /opt/release/catbird-server "$@"\n' >/opt/broken/catbird-server`
+	installBroken = "sh /opt/broken/deploy/install.sh "
+)
+
+func TestInstallRebootAndUninstall(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(install+direct+"PRIVATE_SERVICE=True OPERATOR_CONTACT=\"Al O'Neil\" MAX_UPLOAD_BYTES=100MB MESSAGE_RETENTION=90d", "private", running)
+	m.run("catbirdctl allow " + alice)
+
+	m.powerOff()
+	m.powerOn()
+	m.await(serving)
+	m.run("catbirdctl status")
+	m.run("for timer in backup check status; do systemctl is-active catbird-$timer.timer; done")
+	m.run("systemctl start catbird-check.service")
+
+	const uninstall = "sh /opt/release/deploy/uninstall.sh "
+	m.run(uninstall, "stay in")
+	m.run(installedFiles, `^\w+  /etc/catbird/catbird.env\n$`)
+	m.run(nothingRuns)
+	m.run(install, running)
+	m.run("catbirdctl allowed", "private", alice)
+
+	m.unchanged(installedFiles, func() { m.fails("echo y | "+uninstall+"--delete-data", untouched) })
+	m.run("echo delete | " + uninstall + "--delete-data")
+	m.run(`find /etc /usr/local /var/backups /var/lib -name '*catbird*' ! -path '/var/lib/systemd/*'`, "^$")
+}
+
+func TestMistakesChangeNothing(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(install+direct, running)
+	m.unchanged(installedFiles+";"+serverProcess, func() {
+		m.fails(install+"PRIVATE_SERVICE=true", "OPERATOR_CONTACT", untouched)
+		m.fails(install+"MAX_UPLOAD_BYTES=1,5GB", "MAX_UPLOAD_BYTES: .* not a size", untouched)
+		m.fails(install+"SERVER_PORT=14000", "SERVER_PORT: port 14000 is in use by pebble", untouched)
+		for _, line := range []string{"PRIVATE_SERVISE=true", "export PRIVATE_SERVICE=true", "PRIVATE_SERVICE: true"} {
+			m.run("echo '" + line + "' >>" + settings)
+			m.fails(install, "write .*PRIVATE_SERVICE", untouched)
+			m.run("sed -i '$d'" + settings)
+		}
+	})
+
+	// The connection ends while the script waits for a server that hangs.
+	m.run(breakRelease + "; sed -i 's/echo cannot start/exec sleep 600/' /opt/broken/catbird-server")
+	m.unchanged(installedFiles, func() {
+		m.fails(installBroken+"& until pgrep -fx 'sleep 600'; do sleep 0.2; done; kill -HUP $!; wait $!", "previous programs and settings again")
+	})
+
+	// Only the server can find out that it cannot write there.
+	m.unchanged(installedFiles, func() { m.fails(install+"DATA_DIR=/usr/data", "/usr/data", "previous programs and settings again") })
+	m.run(serving)
+
+	m.run("printf 'GOMEMLIMIT=900MiB\nMY_NOTE=1\nPRIVATE_SERVISE=true\n' >>" + settings + "; systemctl restart catbird-server")
+	m.await("journalctl -u catbird-server | grep 'PRIVATE_SERVISE.*write PRIVATE_SERVICE'")
+	m.fails(serving)
+	m.fails("catbirdctl status", "PROBLEM +settings.*PRIVATE_SERVISE")
+	m.run(install+"PRIVATE_SERVISE=", `^[^\n]*"MY_NOTE" is not a setting`, running)
+}
+
+func TestFailedInstallLeavesNothing(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(breakRelease)
+	m.fails(installBroken+direct, "cannot start", "nothing is enabled")
+	m.run(installedFiles, "^$")
+	m.run(nothingRuns)
+}
+
+func TestNginxKeepsPort80(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run("systemctl start nginx")
+	m.fails(install+direct, "port 80 is in use by nginx.*BEHIND_PROXY_PORT", untouched)
+	m.run(installedFiles, "^$")
+
+	// Release 0.4 leaves its unit waiting for the port.
+	m.fails(installPrevious + direct)
+	m.await(`[ "$(systemctl is-active catbird-server)" = activating ]`)
+	m.fails(install, "port 80 is in use by nginx", "now disabled")
+	m.run(nothingRuns)
+	m.run(nothingEnabled)
+	m.run("systemctl restart nginx; curl -fsS http://chat.example.org", "Welcome to nginx")
+}
+
+func TestUpgradeFromThePreviousRelease(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(installPrevious+direct+private, running)
+	m.run("catbirdctl allow " + alice)
+	m.run(breakRelease)
+
+	m.unchanged(installedFiles, func() {
+		m.fails(installBroken+"MESSAGE_RETENTION=90d", "cannot start", "previous programs and settings again")
+	})
+	m.run(serving+"; catbird-server version", `0\.4\.0`)
+	m.run("catbird-server restore --data-dir /var/tmp/practice $("+backups+")", "Restored")
+
+	m.run("rm -r /var/backups/catbird; touch /var/backups/catbird")
+	m.unchanged(installedFiles+";"+serverProcess, func() { m.fails(install, "Upgrade without one", untouched) })
+	m.run("rm /var/backups/catbird")
+
+	m.unchanged("cat"+settings+"/var/lib/catbird/secrets/*.pem | sha256sum", func() { m.run(install, "Making a backup", running) })
+	m.run("cmp /opt/release/catbird-server /usr/local/bin/catbird-server")
+	m.run("catbirdctl allowed", "private", alice)
+	m.run(backups+" | wc -l", "^2\n")
+	m.run("systemctl start catbird-check.service")
+
+	// The next upgrade finds the unit for backups.
+	m.unchanged(installedFiles, func() { m.fails(installBroken, "Making a backup", "previous programs and settings again") })
+	m.run("catbirdctl status")
+}
