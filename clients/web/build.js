@@ -7,6 +7,7 @@ import { EMOJI_PACKAGE, emojiFile } from './build-emoji.js'
 
 const CLIENT = resolve('../typescript')
 const { exports } = JSON.parse(await readFile(`${CLIENT}/package.json`, 'utf8'))
+const OLDEST = JSON.parse(await readFile('browsers.json', 'utf8'))
 
 /** Resolves @catbird/client to the built package, and only through its public entry points. */
 const client = external => ({
@@ -25,6 +26,10 @@ const common = {
   target: 'es2022',
   tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
 }
+const forBrowsers = {
+  ...common,
+  target: ['es2022', ...Object.entries(OLDEST).map(([name, version]) => name + version)],
+}
 
 const STATIC = ['icon.svg', 'icon-192.png', 'icon-512.png', 'icon-maskable.png', 'manifest.json']
 const hashOf = data => createHash('sha256').update(data).digest('base64')
@@ -41,19 +46,21 @@ async function describeBuild(outdir) {
 async function buildPage(main, worker, outdir, connectSources) {
   await rm(outdir, { recursive: true, force: true })
   const { metafile } = await build({
-    ...common,
+    ...forBrowsers,
     entryPoints: { main },
     outdir,
     minify: true,
     metafile: true,
     plugins: [client(false)],
   })
+  const define = { OLDEST: JSON.stringify(OLDEST) }
+  await build({ entryPoints: ['src/check.js'], bundle: true, target: 'es5', define, outdir, minify: true })
   const page = await readFile('public/index.html', 'utf8')
   await writeFile(`${outdir}/index.html`, page.replace('CONNECT_SOURCES', connectSources))
   await writeFile(`${outdir}/emoji.json`, emojiFile())
   for (const name of STATIC) await copyFile(`public/${name}`, `${outdir}/${name}`)
   await build({
-    ...common,
+    ...forBrowsers,
     entryPoints: { sw: worker },
     format: 'iife', // Not every browser has modules in service workers.
     define: { BUILD: JSON.stringify(await describeBuild(outdir)) },
@@ -86,7 +93,13 @@ if (process.argv.includes('--tests')) {
   await rm('build/test', { recursive: true, force: true })
   await build({
     ...common,
-    entryPoints: ['test/*.test.ts', 'test/pds/*.test.ts', 'test/host/*.test.ts', 'test/week/*.test.ts'],
+    entryPoints: [
+      'test/*.test.ts',
+      'test/pds/*.test.ts',
+      'test/host/*.test.ts',
+      'test/browsers/*.test.ts',
+      'test/week/*.test.ts',
+    ],
     outdir: 'build/test',
     platform: 'node',
     packages: 'external',

@@ -5,6 +5,7 @@ import { render } from 'preact'
 import { DevServer } from '../../typescript/test/support/dev.js'
 import { Client } from '../src/Client.js'
 import { registerWorker } from '../src/install/register.js'
+import { preparePage } from '../src/page.js'
 import { Screen } from '../src/signin/Screen.js'
 import { demoAccount, USERS } from './accounts.js'
 import { Panel } from './Panel.js'
@@ -26,22 +27,23 @@ function onOpen(me: Catbird) {
   if (!query.has('plain')) startTour(me, run).catch(console.warn)
 }
 
-render(
-  USERS.includes(user) ? (
-    <>
-      <Client account={demoAccount(server, run, user, device, query.has('plain'))} onOpen={onOpen} />
-      {!query.has('plain') && <Panel server={server} run={run} />}
-    </>
-  ) : (
-    <Screen title="Choose a demo account">
-      <div class="dialog-actions">
-        {USERS.map(name => (
-          <a key={name} class="button" href={`?user=${name}`}>
-            {name}
-          </a>
-        ))}
-      </div>
-    </Screen>
-  ),
-  document.body,
-)
+if (await preparePage())
+  render(
+    USERS.includes(user) ? (
+      <>
+        <Client account={demoAccount(server, run, user, device, query.has('plain'))} onOpen={onOpen} />
+        {!query.has('plain') && <Panel server={server} run={run} />}
+      </>
+    ) : (
+      <Screen title="Choose a demo account">
+        <div class="dialog-actions">
+          {USERS.map(name => (
+            <a key={name} class="button" href={`?user=${name}`}>
+              {name}
+            </a>
+          ))}
+        </div>
+      </Screen>
+    ),
+    document.body,
+  )

@@ -1,11 +1,13 @@
 import './style.css'
 import './layout.css'
 import { Catbird, CatbirdError } from '@catbird/client'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks'
 import { eraseLocalData, type Account } from './account.js'
 import { App } from './App.js'
 import { forgetDevice, rememberDevice } from './devices.js'
+import { describe } from './errors.js'
 import { renewPush } from './notifications/subscription.js'
+import { watchReturns } from './page.js'
 import { usePreference } from './preferences.js'
 import { Failure, REFUSALS } from './signin/Failure.js'
 import { Waiting } from './signin/Screen.js'
@@ -19,11 +21,15 @@ function watch(me: Catbird, report: (state: State) => void): () => void {
     report(me.signedOut ? { error: new CatbirdError('SignedOut', 'the session has expired') } : { me })
   }
   const stops = [
+    watchReturns(() => {
+      me.reconnect()
+    }),
     me.on('signedOut', reportSession),
     me.on('online', online => {
       if (online) reportSession()
     }),
     me.on('close', error => {
+      if (error.code === 'StoreFailed') console.warn(error.message) // The page shows only advice.
       report({ error })
     }),
     me.on('error', error => {
@@ -44,6 +50,12 @@ export function Client({ account, onOpen }: { account: Account; onOpen?: (me: Ca
   const readReceipts = usePreference(account, 'readReceipts') === 'on'
   const current = useRef<{ me: Catbird; unwatch: () => void } | undefined>(undefined)
   const queue = useRef(Promise.resolve())
+  // Preact would leave the failed components on the page, without their handlers.
+  useErrorBoundary((cause: unknown) => {
+    console.error(cause)
+    current.current?.unwatch()
+    setState({ error: new CatbirdError('AppFailed', describe(cause), { cause }) })
+  })
 
   /** Runs one step at a time, because each needs the store for itself. */
   function enqueue(step: () => Promise<void>, waiting?: string) {

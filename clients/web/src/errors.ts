@@ -8,6 +8,7 @@ const TEXTS: Partial<Record<string, string>> = {
   TokenUnavailable: 'The service where you sign in cannot be reached. Try again later.',
   SignedOut: 'Your session has expired. Sign in again.',
   NoKeyPackages: 'This account cannot be invited at the moment. Ask them to open Catbird, and try again.',
+  StoreFailed: 'This device could not store that.',
   StoreFull: 'This device has no room for more photos and files. You can free space in the settings.',
   PictureUnreadable: 'This file is not a picture that the browser can read. Choose a PNG, JPEG or WebP file.',
   UploadTooLarge: 'The file is too large for this server. Send a smaller one.',

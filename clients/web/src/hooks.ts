@@ -53,7 +53,8 @@ export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: 
   useEffect(() => {
     const controller = new AbortController()
     const { signal } = controller
-    load(signal).then(
+    const start = async () => load(signal) // It may also throw at once.
+    start().then(
       value => {
         if (!signal.aborted) setState({ value })
       },

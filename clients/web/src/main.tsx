@@ -2,6 +2,7 @@ import { render } from 'preact'
 import { Client } from './Client.js'
 import { describe } from './errors.js'
 import { registerWorker } from './install/register.js'
+import { preparePage } from './page.js'
 import { loadConfig } from './signin/config.js'
 import { OAuth } from './signin/oauth.js'
 import { Screen, Waiting } from './signin/Screen.js'
@@ -11,9 +12,6 @@ async function start() {
   // A policy in the page cannot forbid frames, and a static host may send no headers.
   if (window.top !== window.self) throw new Error('It does not run inside another page.')
   if (!isSecureContext) throw new Error('Open this page with HTTPS.')
-  await crypto.subtle.generateKey('Ed25519', false, ['sign']).catch(() => {
-    throw new Error('This browser lacks the cryptography that Catbird needs. Update it.')
-  })
   registerWorker()
   const oauth = await OAuth.load(await loadConfig())
   const problem = await oauth.finishSignIn()
@@ -22,10 +20,12 @@ async function start() {
   return <Client account={account} />
 }
 
-render(<Waiting text="Loading…" />, document.body)
-const page = await start().catch((error: unknown) => (
-  <Screen title="Catbird cannot start">
-    <p class="muted">{describe(error)}</p>
-  </Screen>
-))
-render(page, document.body)
+if (await preparePage()) {
+  render(<Waiting text="Loading…" />, document.body)
+  const page = await start().catch((error: unknown) => (
+    <Screen title="Catbird cannot start">
+      <p class="muted">{describe(error)}</p>
+    </Screen>
+  ))
+  render(page, document.body)
+}

@@ -34,10 +34,15 @@ const EXPLANATIONS: Partial<Record<string, [title: string, text?: string]>> = {
   StoreTooNew: ['This page is out of date', 'A newer version of Catbird has stored your messages. Reload the page.'],
   StoreFailed: [
     'Messages cannot be stored',
-    'The disk may be full, or the browser does not let this site store data. Fix that, and try again.',
+    'The browser has cut off this site from its storage. Try again. If that does not help, restart the browser, and let this site store data.',
   ],
+  DiskFull: ['Messages cannot be stored', 'The disk is full. Free some space, and try again.'],
+  AppFailed: ['Catbird has stopped'],
   Closed: ['Catbird has stopped', 'You may have signed out in another tab.'],
 }
+
+/** An error from another tab has only a code and a message. */
+const isDiskFull = (error: unknown) => codeOf(error) === 'StoreFailed' && String(error).includes('QuotaExceededError')
 
 interface Props {
   error: unknown
@@ -51,7 +56,7 @@ interface Props {
 
 /** Explains why the client is not running, and offers the way out. */
 export function Failure({ error, account, onRetry, onRestart, onSignOut, onDelete }: Props) {
-  const code = codeOf(error)
+  const code = isDiskFull(error) ? 'DiskFull' : codeOf(error)
   const [title, text = describe(error)] = EXPLANATIONS[code ?? ''] ?? ['Catbird cannot start']
   const action = useAction()
   const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {

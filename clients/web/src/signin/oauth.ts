@@ -7,6 +7,7 @@ import {
   TokenInvalidError,
   TokenRefreshError,
   TokenRevokedError,
+  type BrowserOAuthClientOptions,
   type OAuthSession,
 } from '@atproto/oauth-client-browser'
 import { CatbirdError, indexedDBStore } from '@catbird/client'
@@ -55,15 +56,33 @@ function accountIn(text: string): string {
   return account.startsWith('did:') ? account : account.toLowerCase()
 }
 
+/**
+ * Returns a function that yields a client whose database is open. iOS closes it in the background, and the library
+ * never opens it again.
+ */
+function keepOpen(options: BrowserOAuthClientOptions): () => Promise<BrowserOAuthClient> {
+  let current = new BrowserOAuthClient(options)
+  return async () => {
+    const tested = current
+    try {
+      await tested.serverFactory.dpopNonceCache.get('') // Its other stores hide their errors.
+    } catch {
+      if (current === tested) current = new BrowserOAuthClient(options)
+      await tested.dispose()
+    }
+    return current
+  }
+}
+
 /** Signs in at the account's own server. A browser has one account at a time. */
 export class OAuth {
   private constructor(
-    private readonly client: BrowserOAuthClient,
+    private readonly client: () => Promise<BrowserOAuthClient>,
     private readonly config: Config,
   ) {}
 
   static async load(config: Config, source?: Source): Promise<OAuth> {
-    const client = new BrowserOAuthClient({
+    const client = keepOpen({
       clientMetadata: await clientMetadata(config, source),
       handleResolver: config.handleResolver,
       plcDirectoryUrl: config.plcDirectory,
@@ -82,7 +101,8 @@ export class OAuth {
   /** Goes to the sign-in page of the account's server. */
   async signIn(text: string): Promise<void> {
     const account = accountIn(text)
-    const authorize = (name: string) => this.client.authorize(name, { state: linkFragment() || undefined })
+    const client = await this.client()
+    const authorize = (name: string) => client.authorize(name, { state: linkFragment() || undefined })
     try {
       const url = await authorize(account).catch((error: unknown) => {
         // A URL names the account's server, or else is a handle from an address bar.
@@ -99,10 +119,11 @@ export class OAuth {
 
   /** Completes a sign-in if the user has just come back from one. Returns the reason if it has failed. */
   async finishSignIn(): Promise<string | undefined> {
-    const params = this.client.readCallbackParams()
+    const client = await this.client()
+    const params = client.readCallbackParams()
     if (!params) return undefined
     try {
-      const { session, state } = await this.client.initCallback(params)
+      const { session, state } = await client.initCallback(params)
       restoreLink(state)
       localStorage.setItem(ACCOUNT_KEY, session.did)
       return undefined
@@ -129,10 +150,14 @@ export class OAuth {
       url: home,
       open: more => openWithAgent(agent, { ...options, ...more }),
       options: () => optionsFor(agent, options),
-      securityPage: async () => new URL('/account', (await this.client.restore(did, false)).serverMetadata.issuer).href,
+      securityPage: async () => {
+        const session = await (await this.client()).restore(did, false)
+        return new URL('/account', session.serverMetadata.issuer).href
+      },
       signInAgain: () => this.signIn(did),
       endSession: async () => {
-        await this.client.revoke(did).catch(console.warn) // It deletes the tokens even if their server is unreachable.
+        // It deletes the tokens even if their server is unreachable.
+        await (await this.client()).revoke(did).catch(console.warn)
         localStorage.removeItem(ACCOUNT_KEY)
         location.replace(home)
       },
@@ -140,13 +165,14 @@ export class OAuth {
   }
 
   private agent(did: string) {
-    let session: OAuthSession | undefined
+    let restored: { client: BrowserOAuthClient; session: OAuthSession } | undefined
     const fetchHandler = async (path: string, init?: RequestInit) => {
       try {
-        session ??= await this.client.restore(did, false)
-        return await session.fetchHandler(path, init)
+        const client = await this.client()
+        if (restored?.client !== client) restored = { client, session: await client.restore(did, false) }
+        return await restored.session.fetchHandler(path, init)
       } catch (cause) {
-        session = undefined // Another tab may sign in again, with a new key.
+        restored = undefined // Another tab may sign in again, with a new key.
         const expired = [TokenRefreshError, TokenRevokedError, TokenInvalidError].some(type => cause instanceof type)
         throw expired ? new CatbirdError('SignedOut', 'the session has expired', { cause }) : cause
       }

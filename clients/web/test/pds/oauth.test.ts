@@ -11,6 +11,7 @@ import { oauthScope, openWithAgent } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
+import { trackDatabases } from '../../../typescript/test/support/databases.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
 import { drawPicture, message } from '../chat-support.js'
@@ -24,6 +25,7 @@ const TYPES: Record<string, string> = {
   '.svg': 'image/svg+xml',
   '.json': 'application/json',
 }
+const EXPIRED = { status: 401, json: { error: 'ExpiredToken' }, headers: { 'access-control-allow-origin': '*' } }
 const files = new Map(readdirSync('dist').map(name => [name, readFileSync(`dist/${name}`, 'utf8')]))
 const released = new Map(files)
 // The service worker caches the page at its first visit.
@@ -192,6 +194,24 @@ test('the app starts without any network, and later sends what was written', asy
   await page.context().setOffline(false)
   await message(page, 'From the tunnel').getByRole('img', { name: 'Sent' }).waitFor()
   await page.goto(home)
+})
+
+test('the session goes on when the browser has closed its database', async () => {
+  await page.addInitScript(trackDatabases)
+  await page.reload()
+  await (await bob.direct(alice.handle)).post('Before the pocket')
+  await row(page, 'Before the pocket').waitFor()
+  // The server ends its own session, so the next request needs a token from the account's server.
+  await page.route('**/*.getDevices?*', route => route.fulfill(EXPIRED), { times: 1 })
+  const renewed = page.waitForResponse(response => response.url().endsWith('createSession') && response.ok())
+  await page.evaluate(() => {
+    closeDatabases()
+    document.dispatchEvent(new Event('visibilitychange'))
+    dispatchEvent(new Event('focus'))
+  })
+  await renewed
+  await (await bob.direct(alice.handle)).post('After the pocket')
+  await row(page, 'After the pocket').waitFor()
 })
 
 test('an expired session keeps the messages', async () => {

@@ -1,0 +1,48 @@
+// What the page does by itself, with any account or none.
+import { repairWebCrypto } from './webkitgtk.js'
+
+declare global {
+  interface Window {
+    /** Set by check.js, which has explained a refusal to the user. */
+    browserIsSupported?: boolean | Promise<boolean>
+  }
+}
+
+/**
+ * Tells the styles which part of the page is visible. On iOS, the keyboard does not shrink the page: it covers the
+ * bottom, and pushes the top off the screen.
+ */
+function followKeyboard(viewport: VisualViewport): void {
+  const { style, classList } = document.documentElement
+  const update = () => {
+    // A user who zooms in also sees only a part of the page, and wants to.
+    const isCovered = Math.abs(viewport.scale - 1) < 0.01 && viewport.height < document.documentElement.clientHeight - 1
+    classList.toggle('covered', isCovered)
+    style.setProperty('--visible-top', isCovered ? `${String(viewport.offsetTop)}px` : '')
+    style.setProperty('--visible-height', isCovered ? `${String(viewport.height)}px` : '')
+  }
+  viewport.addEventListener('resize', update)
+  viewport.addEventListener('scroll', update)
+}
+
+/** Resolves to whether the app can run in this browser. */
+export async function preparePage(): Promise<boolean> {
+  if ((await window.browserIsSupported) === false) return false
+  if (isSecureContext) repairWebCrypto(crypto.subtle)
+  if (visualViewport) followKeyboard(visualViewport)
+  return true
+}
+
+/** Calls `onReturn` when the page is shown again or the network is back, until the result is called. */
+export function watchReturns(onReturn: () => void): () => void {
+  const controller = new AbortController()
+  const { signal } = controller
+  const onVisibility = () => {
+    if (!document.hidden) onReturn()
+  }
+  document.addEventListener('visibilitychange', onVisibility, { signal })
+  addEventListener('online', onReturn, { signal })
+  return () => {
+    controller.abort()
+  }
+}
