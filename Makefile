@@ -103,7 +103,7 @@ install-servers:
 # Each of these targets can run alone.
 LONG_TESTS := lint model test-chart test-kubernetes test-client-long test-web test-simulation test-dishonest test-pds \
 	test-week test-host test-systemd test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
-	test-phones test-runtimes soak
+	test-browsers test-phones test-runtimes soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
 .PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
@@ -156,6 +156,10 @@ test-pds: pds-network ## Test with real accounts at the reference PDS: handles, 
 
 test-week: pds-network ## Play a club's ordinary week in Chromium with real accounts, and judge every screen
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:week
+
+.PHONY: test-browsers
+test-browsers: pds-network ## Test the chat app's main flows in Chromium, Firefox and WebKit (ENGINE=webkit: only that one)
+	@NEED_CHROMIUM=1 $(WEB) run --silent test:browsers
 
 .PHONY: test-host test-systemd this-release
 this-release:

@@ -104,6 +104,15 @@ const controls = {
     writeFileSync((await actorStore.getLocation(did)).keyLocation, await key.export())
     await plcClient.updateAtprotoKey(did, plcRotationKey, key.did())
   },
+  /** WebKit keeps no Secure cookie from http://localhost, and the sign-in page needs its cookies. */
+  async sendPlainCookies(pds: 0 | 1) {
+    hosts[pds].server.prependListener('request', (_, response) => {
+      const setHeader = response.setHeader.bind(response)
+      const plain = (cookie: unknown) => String(cookie).replace(/; Secure/i, '')
+      response.setHeader = (name, value) =>
+        setHeader(name, /^set-cookie$/i.test(name) ? [value].flat().map(plain) : value)
+    })
+  },
   /** Has the effect of PDS_LEXICON_AUTHORITY_DID, for an account that does not exist when the PDSes start. */
   async setLexiconAuthority(did: string) {
     for (const { ctx } of hosts) ctx.cfg.lexicon.didAuthority = did
