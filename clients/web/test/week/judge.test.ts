@@ -164,3 +164,9 @@ test('a fault that flashes counts once, and a question about members does not fa
   assert.deepEqual(judge.faults, ['raw id, bob’s phone: did:plc:a'])
   assert.match(judge.report().join('\n'), /^raw id +1 on 1 of the devices$[^]*^question about members +1 /m)
 })
+
+test('a new device is news to a former member, but not to somebody who never knew the account without it', () => {
+  const screen = conversation([line('bob.test has a new device')])
+  assert.deepEqual(inFrame(screen, dave), [])
+  assert.deepEqual(inFrame(screen, phoneOf('erin')), ['false line'])
+})

@@ -52,12 +52,14 @@ export function factsFor({ kinds, by, who, name }: Claim, chat: Chat, viewer: Vi
   const { truth } = viewer
   const is = (label: string | undefined, person: string) => label === undefined || personIn(label, viewer) === person
   // The app announces a new device in all shared chats, if it has known the account without that device.
-  const isShared = (people: string[], time: number) =>
-    truth.all('added').some(({ chat }) => people.every(person => truth.members(chat, time).includes(person)))
+  const haveMet = (people: string[], time: number) =>
+    truth
+      .all('added')
+      .some(({ chat, start }) => start < time && people.every(name => truth.members(chat, start + 1).includes(name)))
   if (kinds.includes('signedIn'))
     return truth
       .laterDevices()
-      .filter(({ device, start }) => is(who, device.person) && isShared([device.person, viewer.device.person], start))
+      .filter(({ device, start }) => is(who, device.person) && haveMet([device.person, viewer.device.person], start))
   return truth
     .in(chat, 'added', 'left', 'removed', 'renamed')
     .filter(fact => kinds.includes(fact.kind) && (fact.kind === 'left' || is(by, fact.by)))
