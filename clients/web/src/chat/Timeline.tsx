@@ -152,8 +152,8 @@ interface RowProps {
   actions: MessageActions
 }
 
-const continues = (entry: MessageEntry, previous?: Line['content']) =>
-  previous?.kind === 'message' &&
+const continues = (entry: MessageEntry, previous: Line['content']) =>
+  previous.kind === 'message' &&
   previous.sender === entry.sender &&
   Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
 
@@ -166,7 +166,7 @@ function Row({ entry, at, previous, unread, accepted, today, ...rest }: RowProps
         {startsDay && <h3 class="day">{formatDay(at)}</h3>}
         {unread && <h3 class="day unread-line">New messages</h3>}
         {entry.kind === 'message' ? (
-          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous?.content)} />
+          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
         ) : (
           <Notice entry={entry} />
         )}
