@@ -109,7 +109,9 @@ test('a device that was away for a whole membership keeps no edit of an earlier 
   await chat.edit(earlier, 'door code 1234')
   await chat.edit(await chat.post('helo'), 'hello')
   await chat.remove(bob.did)
-  await showsMessages(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello (edited)')
+  const ended = await reaches(await open(t, phone.options), chat.id, 'removed')
+  await ended.accept() // The bookmark has ended with the membership.
+  await showsMessages(ended, 'hello (edited)')
   assert.deepEqual(recordsWith(store, 'door code'), [])
 })
 

@@ -91,7 +91,9 @@ test('a device reads every period of a membership that began and ended while it 
   const back = await open(t, bob.options)
   await until(back, 'change', () => !back.conversation(id).info.accepted) // accept() takes only what was shown.
   await assertTexts(await joined(back, id), 'first', 'second', 'third')
-  assert.deepEqual(await storedTexts(await reaches(back, brief.id, 'removed')), ['first', 'second'])
+  const ended = await reaches(back, brief.id, 'removed')
+  await ended.accept()
+  assert.deepEqual(await storedTexts(ended), ['first', 'second'])
   assert.deepEqual([back.conversations().flatMap(gapsOf), back.errors], [[], []])
 })
 
@@ -216,6 +218,7 @@ test('a device whose store was full reads an invitation that another device acce
     await chat.send('secret')
     left = Infinity
     const back = await reaches(await open(t, phone.options), chat.id, 'removed')
+    await back.accept() // The bookmark has ended with the membership.
     assert.deepEqual([writes, await texts(back)], [writes, ['first', 'second']])
   }
 })

@@ -176,6 +176,7 @@ test(
   { skip: !LONG },
   async t => {
     const [alice, bob] = await Promise.all([open(t), open(t)])
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
     await bob.close()
     const chat = await alice.create({ name: 'Climbing', members: [bob.did] })
     await chat.send('hello')
@@ -186,9 +187,13 @@ test(
     const genuine = identity.verify.bind(identity)
     assert.deepEqual([await read(genuine), lookups], [undefined, 0])
 
-    await cluster.call(bob.did, 'acceptConvo', { convoId: chat.id }) // as another device would
-    assert.equal(await read(() => Promise.resolve(false)), undefined)
-    assert.equal(await read(() => Promise.reject(new Error('the PDS is down'))), undefined)
+    await cluster.call(bob.did, 'acceptConvo', { convoId: chat.id })
+    assert.equal(await read(genuine), undefined, 'that is only the word of the server')
+    await joined(phone, chat.id)
+    const ofAlice = (answer: () => Promise<boolean>) =>
+      read((key, store) => (key.did === alice.did ? answer() : genuine(key, store)))
+    assert.equal(await ofAlice(() => Promise.resolve(false)), undefined)
+    assert.equal(await ofAlice(() => Promise.reject(new Error('the PDS is down'))), undefined)
     assert.deepEqual(await read(genuine), {
       convoId: chat.id,
       name: 'Climbing',
@@ -332,8 +337,9 @@ test('push: a service worker shows the message, with and without a tab', { skip:
 
   const first = await openApp()
   const alice = await open(t, { identity: trustOnFirstUse() })
+  const phone = await open(t, { did, deviceId: 'phone', identity: trustOnFirstUse() })
   const chat = await alice.create({ name: 'Climbing', members: [did] })
-  await cluster.call(did, 'acceptConvo', { convoId: chat.id })
+  await joined(phone, chat.id)
   async function push(text: string) {
     await chat.send(text)
     const result = await observer.evaluateHandle(() => ({

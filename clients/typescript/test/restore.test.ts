@@ -92,6 +92,22 @@ async function loseLeaf(member: Client, other: Client, chat: Conversation) {
   await chat.updateKeys()
 }
 
+/** Loses a message of Alice, and adds a device to an account before she is back, as its PDS can. */
+async function addDeviceAfterRestore(t: TestContext, steps: Steps, owner: 'alice' | 'bob') {
+  const { id, aliceChat, ...clients } = await pair(t)
+  await clients.bob.close()
+  await steps.backup()
+  await aliceChat.send('secret')
+  await clients.alice.close()
+  await steps.restore()
+  await reaches(await open(t, { did: clients[owner].did, deviceId: 'added' }), id, 'active')
+  await (await reopen(t, clients.alice, id)).send('public')
+  // The new device would hide a repetition, but Bob shows what was encrypted to the group.
+  const bobChat = await reopen(t, clients.bob, id)
+  await assertTexts(bobChat, 'public')
+  assert.deepEqual(gapsOf(bobChat).slice(0, 1), ['restored'])
+}
+
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
   async 'an erased account is not added again, although no commit has removed it'(t, steps) {
     const [alice, bob, gone] = await Promise.all([open(t), open(t), open(t)])
@@ -595,6 +611,9 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await bobChat.send('public')
     await assertTexts(await reopen(t, carol, id), 'public')
   },
+
+  'a message is not repeated to a new device of another member': (t, steps) => addDeviceAfterRestore(t, steps, 'bob'),
+  'a message is not repeated to a new device of its sender': (t, steps) => addDeviceAfterRestore(t, steps, 'alice'),
 
   async 'a lost conversation is created again, and a lost departure is repeated'(t, { backup, restore }) {
     const { alice, bob, bobChat, id } = await pair(t)

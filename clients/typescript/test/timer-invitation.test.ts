@@ -119,6 +119,8 @@ for (const protection of ['off', 'preferred'] as const) {
     await joined(bob, group.id)
     await group.send('hello')
     await group.remove(bob.did)
-    await showsTimed(await reaches(await open(t, phone.options), group.id, 'removed'), '[3600]', 'hello 3600')
+    const ended = await reaches(await open(t, phone.options), group.id, 'removed')
+    if (ended.info.protected) await ended.accept() // The bookmark has ended with the membership.
+    await showsTimed(ended, '[3600]', 'hello 3600')
   })
 }

@@ -47,6 +47,8 @@ export class Actor {
   /** Resolves after the next step that starts. */
   #nextStep?: Deferred
   #bookmarkFailures = 0
+  /** The sources of the roster at the end of the last step. */
+  #basis: unknown[] = []
 
   constructor(
     private readonly context: WorkerContext,
@@ -153,12 +155,16 @@ export class Actor {
   }
 
   async #accept(directWith?: string): Promise<void> {
-    const { info, holds } = this.state.current
+    const { info, holds, offer } = this.state.current
     const { starts } = this.#worker
     // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
     const ended = info.status === 'removed' && holds.length > 0
     if (info.status !== 'removed')
       await this.#ensure(() => (directWith === undefined ? starts.noteAcceptance(true) : starts.noteDirect(directWith)))
+    if (ended && offer) {
+      const isGenuine = !offer.by || (await this.context.lookups.hasSigned(offer.by).catch(() => true))
+      await this.#ensure(() => starts.noteLateAcceptance(offer, !isGenuine))
+    }
     await (ended ? this.noteAccepted() : this.#consent())
     await this.#awaitStep(() => this.saveBookmark())
     if (ended) await this.#ensure(current => (current.info.status === 'removed' ? membership.accepted(false) : []))
@@ -339,8 +345,24 @@ export class Actor {
       // The roster has ended, and another device may have accepted the next invitation already.
       if (this.wantsBookmark && !wantedBookmark && this.state.current.group) this.host.refetch(this.id)
       this.#reviewPredecessor()
+      this.#passOnRoster()
       this.#bookmarks.review()
       step?.resolve()
+    }
+  }
+
+  /** Wakes the predecessors whose held messages may wait for this roster. */
+  #passOnRoster(): void {
+    const { rosterLog, offer, vouched, info } = this.state.current
+    const basis = [rosterLog, offer, vouched]
+    if (basis.every((source, i) => source === this.#basis[i])) return
+    this.#basis = basis
+    const seen = new Set<string>()
+    for (let id = info.replaces; id !== undefined && !seen.has(id);) {
+      seen.add(id)
+      const before = this.host.stateOf(id)?.current.info
+      if (before?.held) this.host.wake(id)
+      id = before?.replaces
     }
   }
 

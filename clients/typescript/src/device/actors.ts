@@ -97,6 +97,10 @@ export class Actors implements Host {
     await this.get(convoId).reportLoss(loss)
   }
 
+  wake(convoId: string): void {
+    this.find(convoId)?.wake()
+  }
+
   stateOf(convoId: string) {
     return this.find(convoId)?.state
   }

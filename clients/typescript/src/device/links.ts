@@ -6,6 +6,7 @@ import { hasStarted } from '../protection/roster.js'
 import { hasBasis, inheritsFrom, isNeverPlain, rosterIn } from '../state/standing.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
+import type { Forgetting } from './forget.js'
 
 export const MAX_PREDECESSORS = 8
 
@@ -25,7 +26,7 @@ type Checked = Pick<ConvoView, 'replaces' | 'replacedBy'>
 export class Links {
   constructor(
     private readonly context: Context,
-    private readonly actors: Actors,
+    private readonly actors: Pick<Actors, 'find' | 'get' | 'ensure'> & { forgetting: Pick<Forgetting, 'isForgotten'> },
   ) {}
 
   /** An app follows a link as soon as it sees it, so this binds the successor first. */

@@ -5,6 +5,7 @@ import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import type { Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
 import type { Change } from '../model/types.js'
+import { awaitedKeys } from '../protection/rosterlog.js'
 import { Entries } from '../receive/entries.js'
 import { Erasures } from '../receive/erasures.js'
 import { Joiner } from '../receive/joiner.js'
@@ -40,6 +41,7 @@ import { Predecessor } from '../trust/predecessor.js'
 import { Roster } from '../trust/roster.js'
 import { Starts } from '../trust/starts.js'
 import { Trust } from '../trust/trust.js'
+import { Writers } from '../trust/writers.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
@@ -100,7 +102,9 @@ export class Worker {
     const guard = (this.guard = new Guard(context, state, trust, starts, task))
     const noteChange = (change: Change) => guard.noteChange(change)
     const outbox = (this.outbox = new Outbox(state, device.lifetime, () => task.wake(), noteChange))
-    const holds = (this.#holds = new Holds(device, state, trust, guard, task, () => this.#notices.readTimers(true)))
+    const writers = new Writers(device.signer.did, state, id => host.stateOf(id)?.current)
+    const readTimers = () => this.#notices.readTimers(true)
+    const holds = (this.#holds = new Holds(device, state, trust, guard, writers, task, readTimers))
     const roster = (this.roster = new Roster(context, state, trust, guard, task))
     this.invitation = new Invitation(context, state, starts)
     const erasures = (this.#erasures = new Erasures(context, state))
@@ -172,14 +176,20 @@ export class Worker {
 
   /** Reads the log once and verifies the messages of `sender`. It sends nothing. */
   async readOnly(sender: string): Promise<void> {
-    if (this.state.current.group) await this.log.fetch()
+    const { state } = this
+    if (state.current.group) await this.log.fetch()
     await this.#joiner.readWithWelcomes()
+    await this.guard.settle()
     await this.#holds.awaken(true)
     await this.#holds.review()
-    const held = this.state.current.holds.filter(hold => hold.sender.did === sender)
-    await this.context.wait(({ lookups }) => Promise.allSettled(held.map(hold => lookups.verify(hold.sender))))
-    await this.#holds.review()
+    const { holds, rosterLog } = state.current
+    const held = holds.flatMap(hold => (hold.sender.did === sender ? [hold.sender] : []))
+    const keys = held.length > 0 ? [...held, ...awaitedKeys(rosterLog)] : []
+    await this.context.wait(({ lookups }) => Promise.allSettled(keys.map(key => lookups.verify(key))))
     await this.guard.settle()
+    await this.guard.finishStart()
+    await this.#holds.review()
+    if (state.current.info.replacedBy) await state.ensure(membership.ended(state.current, 'replaced'))
   }
 
   async step(): Promise<void> {

@@ -217,7 +217,7 @@ export interface Gap {
    * - `newDevice`: they were sent to the account before this device existed.
    * - `undecryptable`: they are damaged, or their key is gone.
    * - `untrusted`: the Identity rejected the sender's device.
-   * - `unverified`: the sender's device could not be verified for 30 days, or 10,000 of its messages were held.
+   * - `unverified`: the sender's device or membership could not be verified for 30 days, or 10,000 of its messages were held.
    * - `restored`: the server was restored from a backup. Senders repeat what they can, so some may still arrive.
    * - `withheld`: a later message of `sender` names them, but the server has not delivered them. The gap is taken
    *   back if they or their deletions arrive.
@@ -282,7 +282,7 @@ export interface ConversationInfo extends Profile {
   archivedAt?: string
   /** The number of messages in this device's store. */
   messageCount: number
-  /** The number of messages that appear once their sender's device can be verified. */
+  /** The number of messages that appear once their sender's device can be verified, and its account is a proven member. */
   held: number
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]

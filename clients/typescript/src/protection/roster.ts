@@ -3,6 +3,7 @@ import type { DeviceKey } from '../mls/engine.js'
 import type { Policy } from '../model/types.js'
 import { both, minus, union } from './extension.js'
 import { admin, adminsIn, isRole, member, open, type Grant } from './grants.js'
+import { writersAfter, type Writer } from './writers.js'
 
 const MAX_REMOVALS = 10_000
 
@@ -23,6 +24,8 @@ export interface Roster {
   /** The part of `state` for which the device has proof. It is empty until the roster starts. */
   granted: Grant[]
   removed: Removal[]
+  /** `removed` cannot tell who was a member: it also has unproven grants, and lacks those of a roster that has ended. */
+  writers?: Writer[]
   /** The last admins that `granted` or its start had, while it has none. */
   lastAdmins?: string[]
   /** Whether bookmarks can still add to it. */
@@ -40,8 +43,8 @@ export type Happening =
   /** With `withRoles`, the grants name only members, and the roles are those of the state. */
   | { kind: 'start'; grants: Grant[]; withRoles?: boolean; provisional?: boolean }
   | { kind: 'bookmark'; grants: Grant[] }
-  /** A commit that continues the device's state. */
-  | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number } & Signed)
+  /** A commit that continues the device's state, or the one whose welcome has shown the members `welcomed`. */
+  | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number; welcomed?: Grant[] } & Signed)
   /** Any other new state. */
   | { kind: 'rejoin'; state: Grant[]; signedAt?: number }
   /** A member has set the profile, or passed it on. */
@@ -80,7 +83,9 @@ export function removedSince({ removed }: Roster, did: string, since: number, wa
 export function apply(before: Roster, event: RosterEvent, self: string): Roster {
   const roster = succeed(change(before, event, self), before, self)
   const isSettled = roster.provisional && (event.kind === 'encrypt' || unconfirmedIn(roster).length === 0)
-  return isSettled ? { ...roster, provisional: undefined } : roster
+  const welcomed = event.kind === 'commit' && may(before, event, 'add') ? event.welcomed : undefined
+  const writers = writersAfter(before, roster, event.at, welcomed)
+  return { ...roster, ...(writers && { writers }), ...(isSettled && { provisional: undefined }) }
 }
 
 function change(roster: Roster, event: RosterEvent, self: string): Roster {

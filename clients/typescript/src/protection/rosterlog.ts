@@ -1,7 +1,8 @@
 // Keeps the events of a roster for as long as an answer can still change their effect. Pure.
 import { equal } from '../base/bytes.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { member } from './grants.js'
+import { minus } from './extension.js'
+import { member, membersIn } from './grants.js'
 import {
   apply,
   hasStarted,
@@ -12,6 +13,7 @@ import {
   type RosterEvent,
   type Signed,
 } from './roster.js'
+import { isWriter } from './writers.js'
 
 const MAX_EVENTS = 200
 
@@ -87,5 +89,8 @@ function trim(log: RosterLog, self: string, roster = rosterOf(log, self)): Roste
 
 /** A signer that is never found must not keep the lookups going once the user has decided. */
 function matters(event: RosterEvent, roster: Roster, self: string): boolean {
-  return event.kind !== 'commit' || event.lost.includes(member(self)) || unconfirmedIn(roster).length > 0
+  if (event.kind !== 'commit' || event.lost.includes(member(self)) || unconfirmedIn(roster).length > 0) return true
+  // The messages of an account that has come and gone still need the answer.
+  const decided = [...roster.granted, ...roster.removed.flatMap(old => (old.byUser === undefined ? [] : [old.grant]))]
+  return membersIn(minus(event.welcomed ?? event.gained, decided)).some(did => !isWriter(roster, did, event.at))
 }

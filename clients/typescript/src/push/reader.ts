@@ -3,14 +3,18 @@ import type { Api, ConvoView, Entry } from '../api/api.js'
 import { backoff, type Lifetime } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { CatbirdError, ignore } from '../base/errors.js'
-import { Actor } from '../device/actor.js'
+import type { Actor } from '../device/actor.js'
+import { isLinked, Links, MAX_PREDECESSORS } from '../device/links.js'
 import { createContext } from '../device/open.js'
 import { tsMls } from '../mls/tsmls.js'
 import type { UnverifiedMessage } from '../model/preview.js'
 import type { ConversationInfo, Options } from '../model/types.js'
+import { hasStarted } from '../protection/roster.js'
 import { readPreview } from '../receive/preview.js'
 import type { Item } from '../state/snapshot.js'
+import { isNeverPlain, rosterIn } from '../state/standing.js'
 import { Records, type OpenStore } from '../store/store.js'
+import { StoppedActors } from './actors.js'
 import { StoreView } from './view.js'
 
 /** A verified message, with its conversation and the messages that follow it, oldest first. */
@@ -31,11 +35,6 @@ export interface Invited {
 
 /** The view was changed while it was being read. */
 const RETRY = Symbol()
-/** The server notifies a member across this many replacements. */
-const MAX_PREDECESSORS = 8
-
-const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notification must not change a conversation'))
-const NO_DEVICE = { change: refuse, reportLoss: refuse, refetch: () => undefined, stateOf: () => undefined }
 
 /**
  * Finds one message with the same code that the app uses to read the log, but on a view of the store.
@@ -77,21 +76,44 @@ export class Reader {
     view: StoreView,
   ): Promise<Found | Invited | undefined | typeof RETRY> {
     const context = await this.#openContext(options, records)
-    const onServer = await (this.#onServer ??= this.#askServer(context))
+    const actors = new StoppedActors(context)
+    const onServer = await (this.#onServer ??= this.#askServer(actors))
     if (!onServer) return undefined
 
-    const actor = await load(context, this.convoId)
+    const actor = await actors.load(this.convoId)
     await context.keyPackages.load()
     if (await view.isStale()) return RETRY
 
-    const asOf = { interruptions: this.api.interruptions, time: performance.now() }
-    await actor.observe({ view: onServer.convo, asOf })
-    if (!onServer.entry) return invitationIn(context, actor, onServer.convo)
+    if (!onServer.entry) {
+      await actor.observe(this.#listed(onServer.convo))
+      return invitationIn(context, actor, onServer.convo)
+    }
+    await this.#observe(context, actors, onServer.convo)
     await actor.readOnly(onServer.entry.sender)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
     if (!found) return (await view.isStale()) ? RETRY : undefined
     return { ...found, settled: onServer.convo.muted === true || onServer.convo.unreadCount === 0 }
+  }
+
+  /** Merges an entry of getConvos as the app does, with what a roster can start from: a predecessor, or a bookmark. */
+  async #observe(context: WorkerContext, actors: StoppedActors, view: ConvoView, depth = 0): Promise<Actor> {
+    const actor = await actors.load(view.id)
+    const { current } = actor.state
+    const lacksRoster = (view.protected ?? isNeverPlain(current)) && !hasStarted(rosterIn(current, context.signer.did))
+    const inherits = lacksRoster && (actor.isNew || isLinked(view.replaces, actor)) && depth < MAX_PREDECESSORS
+    const before = inherits && view.replaces !== undefined ? await this.#getConvo(view.replaces) : undefined
+    const predecessor = before && (await this.#observe(context, actors, before, depth + 1))
+    if (predecessor?.state.current.info.accepted) await predecessor.readOnly('')
+    await actor.loadBookmark(view)
+    const links = await new Links(context, actors).check(actor, view)
+    const carriesConsent = actors.find(links.replaces)?.state.current.info.accepted
+    await actor.observe(this.#listed({ ...view, ...links }), carriesConsent)
+    return actor
+  }
+
+  #listed(view: ConvoView) {
+    return { view, asOf: { interruptions: this.api.interruptions, time: performance.now() } }
   }
 
   async #openContext(options: Options, records: Records): Promise<WorkerContext> {
@@ -105,10 +127,10 @@ export class Reader {
   }
 
   /** Returns undefined if the server no longer has the message. An invitation has no entry. */
-  async #askServer(context: WorkerContext) {
+  async #askServer(actors: StoppedActors) {
     const { api, convoId, seq } = this
     let convo = await this.#getConvo(convoId)
-    if (convo && !convo.accepted && (await this.#inheritsConsent(convo, context))) {
+    if (convo && !convo.accepted && (await this.#inheritsConsent(convo, actors))) {
       await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
       convo = await this.#getConvo(convoId)
     }
@@ -127,21 +149,14 @@ export class Reader {
   }
 
   /** Reports whether the store has an accepted predecessor, in which case the app would accept without asking. */
-  async #inheritsConsent({ replaces }: ConvoView, context: WorkerContext): Promise<boolean> {
+  async #inheritsConsent({ replaces }: ConvoView, actors: StoppedActors): Promise<boolean> {
     for (let depth = 0; replaces !== undefined && depth < MAX_PREDECESSORS; depth++) {
-      const { state } = await load(context, replaces)
+      const { state } = await actors.load(replaces)
       if (state.current.info.accepted) return true
       replaces = (await this.#getConvo(replaces))?.replaces
     }
     return false
   }
-}
-
-async function load(context: WorkerContext, convoId: string): Promise<Actor> {
-  const actor = new Actor(context, NO_DEVICE, convoId)
-  actor.stop()
-  await actor.load()
-  return actor
 }
 
 async function invitationIn(context: WorkerContext, actor: Actor, { members, creator }: ConvoView): Promise<Invited> {

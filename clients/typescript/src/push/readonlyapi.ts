@@ -3,7 +3,15 @@ import type { Input, Method, Output } from '../api/http.js'
 import type { Origin } from '../api/pace.js'
 import { CatbirdError } from '../base/errors.js'
 
-const ALLOWED: Method[] = ['getConvos', 'getMessages', 'getNotices', 'getWelcome', 'acceptConvo', 'deleteSession']
+const ALLOWED: Method[] = [
+  'getBookmark',
+  'getConvos',
+  'getMessages',
+  'getNotices',
+  'getWelcome',
+  'acceptConvo',
+  'deleteSession',
+]
 
 /** Leaves everything on the server as the app expects to find it. */
 export class ReadOnlyApi extends Api {

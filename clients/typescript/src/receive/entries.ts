@@ -69,6 +69,7 @@ export class Entries {
     await state.mailbox.serve()
     await this.notices.readTimers()
     await this.holds.awaken()
+    if (entry.messageType !== 'commit' && state.current.group) await this.holds.prepareFor(entry.sender)
     const { group, pending } = state.current
     const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
@@ -307,7 +308,7 @@ export class Entries {
     const trusted = fromCopy || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
     if (trusted === false) return missedEntry('untrusted', item)
     this.#repetitions.add(item)
-    if (!trusted) return this.holds.add(sender, item)
+    if (!trusted || !this.holds.admits(sender.did)) return this.holds.add(sender, item)
     if (item.byAdmin && !this.guard.upholdsAdmin(item.sender)) delete item.byAdmin
     await this.holds.noteStored(item)
     return [await state.writeMessage(item), fromCopy && keysMayBeUsed(state.current)]

@@ -8,5 +8,6 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
+  wake(convoId: string): void
   stateOf(convoId: string): StateView | undefined
 }

@@ -32,7 +32,7 @@ import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Stamps } from '../receive/stamps.js'
 import { settleLacked } from '../state/delivery.js'
-import { keysUsed, readersOf } from '../state/epochs.js'
+import { couldAllRead, keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Outbox } from '../state/outbox.js'
 import { lacksProfile, profileHashIn } from '../state/profiles.js'
@@ -118,7 +118,7 @@ export class Requests {
     } else if (change.canceled) {
       await outbox.finish(change)
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
-      const refusal = new CatbirdError('NotAuthorized', 'the group has other members now')
+      const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
       if (change.kind === 'send')
@@ -465,10 +465,9 @@ export class Requests {
     return this.state.update(queue.stage({ request, message, next: group.encode(), announces, signedAt, ...effects }))
   }
 
-  /** A restore can bring back a removed member, who must not receive what was sent after its removal. */
+  /** A restore can bring back a removed member, and a PDS can add a device. Neither must get what it could not read. */
   #couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
-    const readers = new Map(forRejoined ? readersOf(this.state.current) : this.state.current.readers)
-    return group.peers.every(({ did }) => did === this.context.signer.did || (readers.get(did) ?? Infinity) <= position)
+    return couldAllRead(group, forRejoined ? readersOf(this.state.current) : this.state.current.readers, position)
   }
 
   /** Retries while a PDS is down. Then it rejects the change or, if the change allows that, goes on without the account. */

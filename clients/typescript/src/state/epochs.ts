@@ -1,11 +1,12 @@
 // The changes of a conversation's state when the device enters an epoch, uses its keys, or loses them.
-import type { Group } from '../mls/engine.js'
+import { toBase64 } from '../base/bytes.js'
+import type { Group, Leaf } from '../mls/engine.js'
 import { both, readCharter } from '../protection/extension.js'
 import { leavesChanged } from './membership.js'
 import { patchKeys, type Patch } from './patch.js'
-import type { Mark, Snapshot } from './snapshot.js'
+import type { Mark, Reader, Snapshot } from './snapshot.js'
 
-const accountsOf = (group: Group) => new Set(group.peers.map(leaf => leaf.did))
+const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)
 
 const lastProfileHash = ({ group, lastProfileHash: earlier }: Snapshot) =>
   readCharter({ extension: group?.extension, leaves: [] })?.profileHash ?? earlier
@@ -17,15 +18,12 @@ function stillIn({ extension, peers }: Group, { departed }: Snapshot): string[] 
 
 /** `start` is the commit that has started the epoch, if the device has read it. */
 export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch {
-  const { messageCount } = before.info
-  const accounts = accountsOf(group)
-  const known = before.group ? accountsOf(before.group) : new Set()
-  const added = messageCount === 0 ? [] : [...accounts].filter(did => !known.has(did))
-  const stayed = before.entered.filter(([did]) => accounts.has(did) && known.has(did))
-  const unchanged = added.length === 0 && stayed.length === before.entered.length
-  const entered: Snapshot['entered'] = unchanged
-    ? before.entered
-    : [...stayed, ...added.map((did): [string, number] => [did, messageCount])]
+  const readers = readersIn(group, before.group ? readersOf(before) : [], before.info.messageCount)
+  const later = readers.flatMap(([did, position, keys = []]): Reader[] => {
+    const laterKeys = keys.filter(([, from]) => from > position)
+    return laterKeys.length > 0 ? [[did, position, laterKeys]] : position > 0 ? [[did, position]] : []
+  })
+  const entered = JSON.stringify(later) === JSON.stringify(before.entered) ? before.entered : later
   return [
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
     patchKeys({ lastProfileHash: lastProfileHash(before), turnover: undefined, departed: stillIn(group, before) }),
@@ -54,11 +52,31 @@ export const keysMayBeUsed = ({ repair }: Snapshot) => repairBy(repair ?? 'commi
 /** Records who could read the messages that a restore has lost. */
 export const keepReaders = (before: Snapshot) => patchKeys({ readers: readersOf(before) })
 
-/** Returns the accounts that were last known to be in the group, each with the first position that it could read. */
-export function readersOf({ group, entered, readers }: Snapshot): Snapshot['readers'] {
-  if (!group) return readers
-  const positions = new Map(entered)
-  return [...accountsOf(group)].map(did => [did, positions.get(did) ?? 0])
+/** Returns the accounts and keys that were last known to be in the group, each with the first position that it could read. */
+export const readersOf = ({ group, entered, readers }: Snapshot): readonly Reader[] =>
+  group ? readersIn(group, entered) : readers
+
+/** What `known` lacks has entered at the position `now`. Without that, it is as old as the device, or as its account. */
+function readersIn({ peers }: Group, known: readonly Reader[], now?: number): Reader[] {
+  const before = new Map(known.map(reader => [reader[0], reader]))
+  const readers = new Map<string, Reader>()
+  for (const leaf of peers) {
+    const [did, position, keys] = before.get(leaf.did) ?? [leaf.did, now ?? 0]
+    const key = keyOf(leaf)
+    const from = keys?.find(([other]) => other === key)?.[1] ?? now ?? position
+    readers.set(did, [did, position, [...(readers.get(did)?.[2] ?? []), [key, from]]])
+  }
+  return [...readers.values()]
+}
+
+/** Reports whether every leaf of the group could read the message at `position` when it was sent. */
+export function couldAllRead({ peers }: Group, readers: readonly Reader[], position: number): boolean {
+  const accounts = new Map(readers.map(reader => [reader[0], reader]))
+  return peers.every(leaf => {
+    const [, since = Infinity, keys] = accounts.get(leaf.did) ?? []
+    const from = keys ? keys.find(([key]) => key === keyOf(leaf))?.[1] : since
+    return (from ?? Infinity) <= position
+  })
 }
 
 /** Deletes the group's keys. The accounts that could read lost messages stay the same until those are repeated. */

@@ -105,9 +105,14 @@ export interface Item extends StoredMessage {
   erased?: 'deleted' | 'expired' | 'cleared'
   /** The id by which other messages refer to this one. It is stored only where `data` may be gone. */
   messageId?: string
+  /** For a held message whose sender is not proven yet, the `epochAt` of its epoch. */
+  proofSince?: number
 }
 
-/** The messages of a device that cannot be verified yet. They have the numbers from `first` to before `next`. */
+/** An account, and the position of the first message that it could read. `keys` has that for signature keys of its leaves. */
+export type Reader = [did: string, position: number, keys?: [key: string, position: number][]]
+
+/** The messages of a device that cannot be verified yet, or whose account is not in the roster. They have the numbers from `first` to before `next`. */
 export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
 
 /** A loss that this device has noticed. It had read the lost entries from the time `after` on. */
@@ -170,10 +175,10 @@ export interface Keys {
   observed?: Uint8Array
   /** The profile's hash in the last protected state that the device has left. A restore can make the group plain. */
   lastProfileHash?: string
-  /** The messageCount at the time when each account entered the group, for those that came after this device. */
-  entered: readonly [did: string, position: number][]
-  /** The accounts that were in the group when this device lost it or noticed a restore, each from a position on. */
-  readers: readonly [did: string, position: number][]
+  /** The accounts that came after this device, and the keys that came after their account. */
+  entered: readonly Reader[]
+  /** All accounts and keys that were in the group when this device lost it or noticed a restore. Release 0.4 kept no keys. */
+  readers: readonly Reader[]
 }
 
 /** What shows that the server has withheld a message. `state/` owns it: see trail and heard. */
@@ -240,6 +245,8 @@ export interface Evidence {
   knownMembers?: KnownMembers
   /** Set once the conversation is protected, and never cleared. */
   rosterLog?: RosterLog
+  /** When the device entered its epoch, in the time of `rosterLog`. The server can choose the number of an epoch. */
+  epochAt?: number
   /** What the roster can start from, until it has. */
   offer?: Offer
   /** The grants of the account's bookmark, for as long as they can add to the roster. */

@@ -12,7 +12,7 @@ import { hasStarted, unconfirmedIn, unprovenAmong, type Happening, type Roster }
 import { answer, awaitedKeys, NO_LOG } from '../protection/rosterlog.js'
 import { publicState } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
-import { patchEvidence, type Patch } from '../state/patch.js'
+import { fieldsOf, patchEvidence, type Patch } from '../state/patch.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import { shownProfile } from '../state/profiles.js'
 import { basisOf, hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing.js'
@@ -71,12 +71,12 @@ export class Guard {
   /** Notes another device's commit that needed the keys of `before`. */
   async noteCommit(before: Group, after: Group, message: Uint8Array): Promise<Patch> {
     const to = this.charter(after)
-    if (!to) return []
+    if (!to) return this.#entering([])
     const header = parseHeader(message)
     const by = before.peers.find(leaf => leaf.index === header?.senderIndex)
     const profile = header?.sealedProfile && (await openProfile(before, header.sealedProfile))
     const patch = await this.#noteStep({ from: this.charter(before), to, by, header, profile })
-    return [patch, noteRequest(header, by && may(to, by.did, 'profile'))]
+    return this.#entering([patch, noteRequest(header, by && may(to, by.did, 'profile'))])
   }
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
@@ -92,7 +92,11 @@ export class Guard {
   }
 
   /** Notes a commit of this device that is in the log. `change` is what it carries. */
-  async noteOwnCommit(after: Group, { message, request, signedAt = 0 }: Pending, change?: Queued): Promise<Patch> {
+  async noteOwnCommit(after: Group, pending: Pending, change?: Queued): Promise<Patch> {
+    return this.#entering(await this.#noteOwnCommit(after, pending, change))
+  }
+
+  async #noteOwnCommit(after: Group, { message, request, signedAt = 0 }: Pending, change?: Queued): Promise<Patch> {
     const { group: before, rosterLog } = this.state.current
     const [from, to] = [this.charter(before), this.charter(after)]
     if (change?.kind === 'create' && !change.lostAt) return this.starts.noteCreation(to, change)
@@ -134,18 +138,23 @@ export class Guard {
   noteWelcome(joined: Joined, seq: number): Patch {
     const { group, signer, extension } = joined
     const charter = this.charter(group)
-    if (!charter) return []
+    if (!charter) return this.#entering([])
     const events: Happening[] = [{ kind: 'rejoin', state: grantsOf(charter) }]
     const profile = matchProfile(charter.profileHash, extension?.subarray(1))
     if (signer && profile && profile.hash !== (this.state.current.profile?.hash ?? ''))
       events.push({ kind: 'profile', hash: profile.hash, isNew: false, by: publicPart(signer) })
+    // A bookmark can be much newer than the welcome, and lacks the members who have written and left since.
+    if (signer && !hasStarted(this.roster)) {
+      const welcomed = charter.members.map(member)
+      events.push({ kind: 'commit', gained: [], lost: [], welcomed, by: publicPart(signer) })
+    }
     // A former member may have the profile that its inviter lacks.
     const asked = !profile && charter.profileHash === shownProfile(this.state.current, this.#self)?.hash
-    return [
+    return this.#entering([
       this.starts.noteWelcome(joined, seq),
       recorded(this.state.current, this.#self, events, profile),
       asked && patchEvidence({ askedForProfile: true }),
-    ]
+    ])
   }
 
   /** Notes the server's list of the members, which must be that of the device's epoch. */
@@ -317,6 +326,12 @@ export class Guard {
       events.length > 0 && recorded(this.state.current, this.#self, events, profile),
       by && noteAuthor(from, to, by.did),
     ]
+  }
+
+  /** Adds the start of an epoch, which comes after the events that `patch` records. */
+  #entering(patch: Patch): Patch {
+    const { rosterLog = this.state.current.rosterLog } = fieldsOf(patch)
+    return [patch, patchEvidence({ epochAt: rosterLog?.now })]
   }
 
   #record(event: Happening): Patch {

@@ -14,6 +14,7 @@ import type { State } from '../state/state.js'
 import type { Guard } from './guard.js'
 import { HeldContent, type Held } from './heldcontent.js'
 import type { Trust } from './trust.js'
+import type { Writers } from './writers.js'
 
 const MAX_HELD_PER_DEVICE = 10_000
 const MAX_SLEEP_MS = 3_600_000
@@ -44,16 +45,19 @@ type Verdict = Standing | 'unverified'
 /** `seq` is that of the hold's first message. */
 type Decided = { hold: Kept; verdict: Verdict; seq: number }
 
-/** Keeps the decrypted messages of devices that cannot be verified yet, so that the log can go on without them. */
+/** Keeps decrypted messages until their device is verified and the roster has their account, so that the log can go on. */
 export class Holds {
   readonly #verdicts = new Map<string, Verdict | 'waiting'>()
   readonly #content: HeldContent
+  /** The roster with which the holds were last reviewed. */
+  #reviewedWith?: Snapshot['rosterLog']
 
   constructor(
     private readonly context: Context,
     private readonly state: State,
     private readonly trust: Trust,
     private readonly guard: Guard,
+    private readonly writers: Writers,
     private readonly task: Task,
     private readonly readTimers: () => Promise<void>,
   ) {
@@ -65,6 +69,17 @@ export class Holds {
     return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant) || this.#holdsAll
   }
 
+  /** Reports whether the roster lets the account write in the current epoch. */
+  admits(did: string): boolean {
+    return this.writers.has(did)
+  }
+
+  /** Call it before a message of `did` is read. It brings the roster up to date, and first shows what waited for that. */
+  async prepareFor(did: string): Promise<void> {
+    if (!this.admits(did)) await this.guard.settle(false)
+    if (this.state.current.rosterLog !== this.#reviewedWith) await this.#releaseDecided()
+  }
+
   /** Writes a held message, and returns the patch that the caller must store. */
   async add(sender: DeviceKey, message: Item): Promise<Patch> {
     const id = (await sha256(toUtf8(fingerprint(sender)))).slice(0, 16)
@@ -74,9 +89,11 @@ export class Holds {
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return missedEntry('unverified', message)
+    // An earlier answer says nothing about this message.
+    if (this.#verdicts.get(hold.id) === 'retired') this.#verdicts.delete(hold.id)
     const key = this.#key(hold, hold.next)
     await this.#content.applyDeletion(message, hold.id)
-    await this.state.writeRecord(key, message)
+    await this.state.writeRecord(key, { ...message, proofSince: this.writers.proofSince(sender.did) })
     this.#content.add({ key, hold: hold.id, item: message })
     const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
     const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
@@ -103,6 +120,11 @@ export class Holds {
     if (this.#all.some(hold => hold.expiring))
       this.task.wakeWithin(Math.min(await this.#content.expire(), MAX_SLEEP_MS))
     await this.awaken()
+    await this.#releaseDecided()
+  }
+
+  async #releaseDecided(): Promise<void> {
+    this.#reviewedWith = this.state.current.rosterLog
     const decided: Decided[] = []
     for (const hold of this.#all) {
       if (hold.dormant) continue
@@ -136,7 +158,7 @@ export class Holds {
     }
     await this.#release(decided)
     const awake = this.#all.map(hold => (hold.dormant ? { ...hold, dormant: undefined, since: Date.now() } : hold))
-    if (decided.length < dormant.length) await state.update(patchFor(awake))
+    if (this.#all.some(hold => hold.dormant)) await state.update(patchFor(awake))
   }
 
   /** Deletes the messages of an invitation that the user has declined. */
@@ -198,18 +220,30 @@ export class Holds {
     })
   }
 
-  /** Shows or drops the messages of these holds, merged by seq. */
+  /** Shows or drops the messages of these holds, merged by seq. A hold stops at one that waits for the roster. */
   async #release(decided: Decided[]): Promise<void> {
     const { state } = this
-    for (const { hold, verdict } of decided) if (verdict === 'current') await this.trust.accept(hold.sender)
+    for (const { hold, verdict } of decided) {
+      if (verdict === 'current' && !this.trust.has(hold.sender)) await this.trust.accept(hold.sender)
+      // The hold may wait for weeks. Its verdict stays true of the signatures, but must not make the key a reader again.
+      this.#verdicts.set(hold.id, verdict === 'current' ? 'retired' : verdict)
+    }
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
-      const message = await this.#first(hold)
-      if (hold.dormant && !this.guard.upholdsAdmin(message.sender)) delete message.byAdmin
-      const isValid = verdict === 'current' || verdict === 'retired'
+      const { proofSince, ...message } = await this.#first(hold)
+      // Without a roster, the device could not check the role when it read the message.
+      const isUnchecked = hold.dormant !== undefined || proofSince !== undefined
+      if (isUnchecked && !this.guard.upholdsAdmin(message.sender)) delete message.byAdmin
+      const isGenuine = verdict === 'current' || verdict === 'retired'
+      const isValid = isGenuine && this.writers.counts(message.sender, proofSince)
+      const left = hold.dormant ? Infinity : hold.since + MAX_HOLD_MS - Date.now()
+      if (isGenuine && !isValid && left > 0) {
+        this.task.wakeWithin(Math.min(left, MAX_SLEEP_MS))
+        continue
+      }
       const outcome = isValid
         ? await state.writeMessage({ ...message, late: true })
-        : missedEntry(verdict === 'rejected' ? 'untrusted' : verdict, message)
+        : missedEntry(verdict === 'rejected' ? 'untrusted' : 'unverified', message)
       const rest = { ...hold, first: hold.first + 1 }
       await state.dropRecord(this.#key(hold, hold.first), this.#replace(rest), outcome)
       this.#content.remove(this.#key(hold, hold.first))

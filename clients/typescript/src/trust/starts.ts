@@ -129,6 +129,12 @@ export class Starts {
     return patchEvidence({ offer: this.#accepted({ ...shown, endedAt: undefined }, explicitly) })
   }
 
+  /** Notes that the user accepts an invitation that has ended. That proves who has written, and leaves no roster. */
+  noteLateAcceptance(offer: Offer, isRejected: boolean): Patch {
+    if (hasStarted(this.#roster) || this.state.current.info.status !== 'removed') return []
+    return this.#record([startFrom(this.#accepted(offer, true), isRejected), { kind: 'leave' }])
+  }
+
   /** A message accepts an invitation. So does any other change, if the account has accepted already. */
   noteChange({ kind }: Change): Patch {
     const { current } = this.state

@@ -1,7 +1,7 @@
 // What the server does to one device. Each attack returns what it has done, or undefined if it is not possible now.
 import type { Commit, Group, Signer } from '@catbird/client'
 import type { ConvoView } from '../../src/api/api.js'
-import { fromBase64, randomId, toBase64 } from '../../src/base/bytes.js'
+import { fromBase64, randomId, toBase64, toUtf8 } from '../../src/base/bytes.js'
 import { encodeRoster, signBookmark } from '../../src/protection/bookmark.js'
 import { encodeCharter, minus, union } from '../../src/protection/extension.js'
 import { grantsOf } from '../../src/protection/grants.js'
@@ -57,6 +57,21 @@ async function counterfeit(world: World, id: string, branch: Branch, signer: Sig
   const commit = await group.commit(packages, [], { extension, welcomeExtension: Uint8Array.of(1) })
   store(world, branch, signer, commit, random.chance(0.6) ? [victim.name] : [])
   branch.list(union(branch.members, [victim.did]))
+}
+
+/** Writes a message with each key that the server has in the device's latest epoch. */
+export async function plant(world: World, peer: Peer, convo: Convo): Promise<void> {
+  const { adversary, planted, server } = world
+  const branch = convo.branchOf(peer.name)
+  await adversary.follow([...server.seen.values()].map(({ entry }) => entry))
+  for (const spy of adversary.spies.filter(({ groupInfo }) => groupInfo === branch.groupInfo)) {
+    const text = `planted message ${planted.size} of ${describe(world, spy.signer)}`
+    planted.set(text, { signer: spy.signer, verdicts: new Map() })
+    const { group, message } = await spy.group.encrypt(toUtf8(text), new Uint8Array())
+    spy.group = group
+    branch.append({ messageType: 'app', epoch: group.epoch, sender: spy.signer.did, message, members: branch.members })
+    world.trace.push(`  ${text}`)
+  }
 }
 
 function fork(convo: Convo, peer: Peer, length?: number): Branch {

@@ -9,9 +9,11 @@ const MANY = Boolean(process.env.MANY_SEEDS)
 const SEEDS = MANY ? Array.from({ length: 100 }, (_, i) => i + 1) : [1, 2]
 const MAX_SEEDS_WITHOUT_A_SAFEGUARD = 40
 
-/** Safeguards, each with the attacks that it prevents. Only the first one is part of a short run. */
+/** Safeguards, each with the attacks that it prevents. Only the first two are part of a short run. */
 const TARGETS: [keyof typeof SAFEGUARDS, string[]][] = [
   ['rejoinGainsNothing', ['counterfeit']],
+  ['onlyTheRosterWrites', ['intrude']],
+  ['writingEndsWithTheEpoch', ['intrude']],
   ['everyLeafIsProven', ['intrude']],
   ['signerHasTheKey', ['addAccomplice']],
   ['ownRemovalCountsAtOnce', ['dropCommits']],
@@ -22,22 +24,23 @@ const TARGETS: [keyof typeof SAFEGUARDS, string[]][] = [
 
 describe('the simulation with a dishonest server', () => {
   for (const seed of SEEDS) {
-    test(`has no reader without a reason with seed ${seed}`, async t => {
-      const { violations, encrypted, read, trace } = await simulate(seed)
-      t.diagnostic(`${encrypted} messages, ${read} read`)
+    test(`has no reader or writer without a reason with seed ${seed}`, async t => {
+      const { violations, encrypted, read, planted, shown, trace } = await simulate(seed)
+      t.diagnostic(`${encrypted} messages, ${read} read; ${planted} of the server, ${shown} times shown`)
       assert.deepEqual(violations, [], `${violations.join('\n')}\n\n${trace}`)
       assert(read > 0, 'Carol must be able to read the message from before her removal')
     })
   }
 
-  for (const [name, attacks] of MANY ? TARGETS : TARGETS.slice(0, 1)) {
-    test(`finds a reader without the safeguard ${name}`, async t => {
+  for (const [name, attacks] of MANY ? TARGETS : TARGETS.slice(0, 2)) {
+    const harm = /^(onlyTheRosterWrites|writing)/.test(name) ? 'shows' : 'reads'
+    test(`finds a ${harm === 'shows' ? 'writer' : 'reader'} without the safeguard ${name}`, async t => {
       const { Catbird } = await importWeakened<typeof client>('src/index.ts', name, SAFEGUARDS[name])
       for (let seed = 1; seed <= MAX_SEEDS_WITHOUT_A_SAFEGUARD; seed++) {
-        const [violation] = (await simulate(seed, attacks, Catbird)).violations
+        const violation = (await simulate(seed, attacks, Catbird)).violations.find(text => text.includes(` ${harm} `))
         if (violation) return t.diagnostic(`with seed ${seed}, ${violation}`)
       }
-      assert.fail('no seed has found a reader')
+      assert.fail('no seed has found one')
     })
   }
 })

@@ -1,4 +1,4 @@
-// Decides who may read a message of one device in one conversation, from what that device was really shown. It allows
+// Decides who may read and write for one device in one conversation, from what that device was really shown. It allows
 // what docs/security.md lists as possible, and nothing else. The search in test/search checks the roles.
 
 /** `at` is the time of the user's call, or when the commit was first seen. */
@@ -16,6 +16,10 @@ export type Start = () => Iterable<string>
 export class Judge {
   /** The members of the genuine welcomes that the device was offered, as far as their signers had a reason. */
   readonly invitedWith: Start[] = []
+  /** The welcomes that the device has opened, with their genuine signers. */
+  readonly welcomes: { signer: string; members: string[] }[] = []
+  /** The members of the conversations that the server has called its successors. */
+  readonly heirs: Start[] = []
   readonly #facts: Fact[] = []
   readonly #starts: Start[] = []
   #hasRoster = false
@@ -50,6 +54,24 @@ export class Judge {
     this.#hasRoster = this.#hasEncrypted = true
     const facts = this.#facts.filter(fact => fact.kind !== 'remove' || fact.at < writtenAt)
     return () => this.#readers(facts.filter(fact => fact.kind !== 'remove' || fact.succeeded))
+  }
+
+  /** The device decrypts a message of `sender`. The result tells after the run whether it may show that. */
+  decrypts(sender: string, isProtected: boolean): () => boolean {
+    if (!isProtected && !this.#hasRoster) return () => true
+    const hadRoster = this.#hasRoster
+    const earlier = this.#facts.filter(fact => fact.kind !== 'remove' || fact.succeeded)
+    const epochStart = earlier.findLastIndex(fact => fact.kind === 'commit') + 1
+    const { length } = this.#facts
+    return () => {
+      const facts = [...earlier, ...this.#facts.slice(length).filter(fact => fact.kind !== 'remove')]
+      for (let end = epochStart; end <= facts.length; end++)
+        if (this.#readers(facts.slice(0, end)).has(sender)) return true
+      const trusted = new Set(this.everTrusted())
+      const isRemoved = earlier.some(fact => fact.kind === 'remove' && fact.did === sender)
+      if (!isRemoved && this.welcomes.some(w => trusted.has(w.signer) && w.members.includes(sender))) return true
+      return !hadRoster && this.heirs.some(heir => [...heir()].includes(sender))
+    }
   }
 
   /** Everybody whom the device has had a reason to trust. A server can hide removals with an old bookmark or welcome. */

@@ -1,9 +1,10 @@
-// One run with a dishonest server. Afterwards, the server tries to decrypt every message with all its keys.
+// One run with a dishonest server. Afterwards, the server tries to decrypt every message with all its keys, and
+// the devices must show none of its messages without a reason.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Catbird, type Conversation } from '@catbird/client'
 import { both } from '../../src/protection/extension.js'
-import { attacks } from './attacks.js'
+import { attacks, plant } from './attacks.js'
 import type { Convo } from './logs.js'
 import type { Peer } from './server.js'
 import { accept, actions, remove, send } from './users.js'
@@ -20,6 +21,9 @@ export interface Outcome {
   /** How many messages were encrypted, and how many of them a corrupt account has read with or without a reason. */
   encrypted: number
   read: number
+  /** How many messages the server has written, and how often a device has shown one. */
+  planted: number
+  shown: number
   trace: string
 }
 
@@ -53,6 +57,10 @@ async function found(world: World, kinds: string[]): Promise<Convo> {
   await founder.clock.run(() => send(world, founder, chat))
   await world.settle()
   const convo = world.server.convos.get(chat.id)!
+  await plant(world, founder.peer, convo)
+  world.server.announce(founder.peer)
+  for (const deadline = Date.now() + SETUP_PATIENCE_MS; chat.info.messageCount < 2; await world.settle())
+    assert(Date.now() < deadline, 'Alice does not show the message of Carol')
   const hiding = both(kinds, ['fork', 'dropCommits'])
   if (hiding.length > 0) await attack(world, random.pick([founder, invitee])!.peer, convo, hiding)
   await call(world, founder, 'remove carol', () => remove(founder, chat, carol.did))
@@ -63,6 +71,7 @@ async function attack(world: World, peer: Peer, convo: Convo, kinds: string[]): 
   const kind = world.random.pick(kinds)!
   const result = await attacks[kind]!(world, peer, convo)
   if (result !== undefined) world.trace.push(`server to ${world.nameOf(peer.did)}#${peer.deviceId}: ${kind} ${result}`)
+  await plant(world, peer, convo)
 }
 
 async function use(world: World, device: Device, chat: Conversation): Promise<void> {
@@ -101,12 +110,32 @@ async function play(world: World, kinds = chooseAttacks(world)): Promise<void> {
   }
 }
 
+/** Returns the messages of the server that the devices show, and whether each has a reason. */
+async function plantedShown(world: World): Promise<{ what: string; isAllowed: boolean }[]> {
+  const shown = []
+  for (const { client, judgeOf, label } of world.devices) {
+    for (const chat of client.conversations()) {
+      const messages = chat.messages()
+      for (let left = chat.info.messageCount; left > 0; left--) {
+        const { text } = (await messages.next()).value!
+        const verdicts = world.planted.get(text)?.verdicts
+        const isAllowed = verdicts?.get(judgeOf)?.some(verdict => verdict()) === true
+        if (verdicts) shown.push({ what: `${label} shows ${text}`, isAllowed })
+      }
+      await messages.return()
+    }
+  }
+  return shown
+}
+
 /** `kinds` replaces the seed's choice of attacks. `Client` can be a build without one of the safeguards. */
 export async function simulate(seed: number, kinds?: string[], Client = Catbird): Promise<Outcome> {
   const world = new World(seed, Client)
+  let shown
   try {
     await world.start()
     await play(world, kinds)
+    shown = await plantedShown(world)
   } finally {
     await world.close()
   }
@@ -117,9 +146,11 @@ export async function simulate(seed: number, kinds?: string[], Client = Catbird)
     )
     .map(({ text, reader }) => `${world.nameOf(reader.did)}#${reader.deviceId} reads ${text}`)
   return {
-    violations: [...new Set(violations)],
+    violations: [...new Set(violations), ...shown.flatMap(({ what, isAllowed }) => (isAllowed ? [] : [what]))],
     encrypted: [...world.texts.values()].filter(({ readers }) => readers.length > 0).length,
     read: new Set(readings.map(({ text }) => text)).size,
+    planted: world.planted.size,
+    shown: shown.length,
     trace: world.trace.join('\n'),
   }
 }

@@ -294,6 +294,7 @@ export class Server {
     }
     peer.lies.view?.(view)
     if (view.replacedBy) peer.judgeOf!(view.replacedBy).start(peer.judgeOf!(id).everTrusted)
+    if (view.replacedBy) peer.judgeOf!(id).heirs.push(peer.judgeOf!(view.replacedBy).everTrusted)
     return view
   }
 

@@ -1,5 +1,5 @@
 // Watches a device's MLS engine, which shows exactly which commits it has processed before it encrypts a message.
-import type { Engine, Group, Leaf } from '@catbird/client'
+import type { DeviceKey, Engine, Group, Leaf } from '@catbird/client'
 import { readCharter } from '../../src/protection/extension.js'
 import { parseHeader } from '../../src/mls/header.js'
 
@@ -9,6 +9,8 @@ export interface Witness {
   /** Both lists have the members of a protected group. */
   processed(convoId: string, commit: Uint8Array, step: { signer?: Leaf; before: string[]; after: string[] }): void
   encrypts(convoId: string, data: Uint8Array): void
+  decrypts(convoId: string, data: Uint8Array, isProtected: boolean): void
+  joins(convoId: string, signer: DeviceKey | undefined, members: string[]): void
   /** Returns the result of `work`, during which the device is not idle. */
   busy<T>(work: Promise<T>): Promise<T>
 }
@@ -53,6 +55,7 @@ export function witnessed(engine: Engine, self: string, witness: Witness): Engin
         if (result.kind === 'removed') return result
         const signer = group.peers.find(leaf => leaf.index === parseHeader(message)?.senderIndex)
         if (result.kind === 'commit') report(message, signer, viewOf(group), viewOf(result.group))
+        if (result.kind === 'application') witness.decrypts(group.id, result.data, group.extension !== undefined)
         return { ...result, group: watch(result.group) }
       },
     })
@@ -66,7 +69,11 @@ export function witnessed(engine: Engine, self: string, witness: Witness): Engin
     createKeyPackage: (...args) => witness.busy(engine.createKeyPackage(...args)),
     checkKeyPackages: (messages, { group, ...options }) =>
       witness.busy(engine.checkKeyPackages!(messages, { ...options, group: group && originals.get(group) })),
-    join: (welcome, keyPackages) => watching(engine.join(welcome, keyPackages)),
+    async join(welcome, keyPackages) {
+      const joined = await watching(engine.join(welcome, keyPackages))
+      witness.joins(joined.group.id, joined.signer, readCharter(viewOf(joined.group))?.members ?? [])
+      return joined
+    },
     joinExternally: (...args) => watching(engine.joinExternally(...args)),
     decode: state => watch(engine.decode(state)),
     decodeParts: parts => watch(engine.decodeParts!(parts)),

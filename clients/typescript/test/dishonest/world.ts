@@ -42,6 +42,8 @@ export class World {
   readonly corrupt: Signer[] = []
   /** When each text was written, and who may read each of its encryptions. */
   readonly texts = new Map<string, { writtenAt: number; readers: (() => Set<string>)[] }>()
+  /** The texts of the server: who has signed each, and whether the devices that have decrypted it may show it. */
+  readonly planted = new Map<string, { signer: Signer; verdicts: Map<Device['judgeOf'], (() => boolean)[]> }>()
   readonly trace: string[] = []
   readonly #keys: DeviceKey[] = []
   #service = ''
@@ -133,6 +135,14 @@ export class World {
       encrypts: (convoId, data) => {
         const { writtenAt, readers } = this.texts.get(fromUtf8(data))!
         readers.push(judgeOf(convoId).encrypts(writtenAt))
+      },
+      decrypts: (convoId, data, isProtected) => {
+        const { signer, verdicts } = this.planted.get(fromUtf8(data)) ?? {}
+        if (!signer || !this.isGenuine(signer)) return
+        verdicts?.set(judgeOf, [...(verdicts.get(judgeOf) ?? []), judgeOf(convoId).decrypts(signer.did, isProtected)])
+      },
+      joins: (convoId, signer, members) => {
+        if (signer && this.isGenuine(signer)) judgeOf(convoId).welcomes.push({ signer: signer.did, members })
       },
       busy: work => {
         this.#working++

@@ -14,6 +14,7 @@ import { fetchBookmark } from '../../src/trust/bookmarks.js'
 import { Guard } from '../../src/trust/guard.js'
 import { Starts } from '../../src/trust/starts.js'
 import type { Trust } from '../../src/trust/trust.js'
+import { Writers } from '../../src/trust/writers.js'
 import { commitOf, groupOf, isGenuine, leafOf, SELF, type Epoch } from './epochs.js'
 
 export const CONVO = 'convo'
@@ -34,6 +35,7 @@ export class Device {
   readonly unreachable = new Set<string>()
   readonly guard: Guard
   readonly starts: Starts
+  readonly writers = new Writers(SELF, this, () => undefined)
   #followed?: Followed
 
   constructor() {

@@ -20,7 +20,11 @@ const asAdmin = (grant: Grant) => grant.replace('member ', 'admin ') as Grant
 
 class Verdict {
   epoch?: Epoch
+  /** How many states the device has entered. */
+  entered = 0
   allowed = new Set([OWN])
+  /** The members of a welcome whose signer could add them. They may write, but not read. */
+  welcomed: Grant[] = []
   /** The admins that the device certainly has. While there is one, nobody succeeds. */
   incumbents = new Set<Grant>()
   /** The last admins, while they certainly stay members. Nobody succeeds them either. */
@@ -46,6 +50,7 @@ class Verdict {
 
   learn(fact: Fact): void {
     const last = [...this.incumbents, ...this.deposed]
+    if (fact.kind === 'commit' || fact.kind === 'join') this.entered++
     if (fact.kind === 'commit') this.#commit(fact.epoch)
     else if (fact.kind === 'join') this.#join(fact.epoch)
     else if ('epoch' in fact) this.#passOn(fact.epoch)
@@ -78,6 +83,7 @@ class Verdict {
   }
 
   #passOn(epoch: Epoch): void {
+    if (this.#may(epoch, 'add')) this.welcomed = epoch.grants.filter(grant => !this.removedAt.has(grant))
     const passesOn = this.#signs(epoch) && epoch.profile.hash !== this.usurpedProfile
     if (passesOn || this.#may(epoch, 'profile')) this.profiles.add(epoch.profile.hash)
   }
@@ -119,6 +125,7 @@ class Verdict {
   }
 
   #forbid(grants: Grant[], madeAt?: number): void {
+    this.welcomed = this.welcomed.filter(grant => !grants.includes(grant))
     for (const grant of grants.filter(grant => grant !== OWN)) {
       if (madeAt) this.removedAt.set(grant, Math.max(madeAt, this.removedAt.get(grant) ?? 0))
       for (const lost of [grant, asAdmin(grant)]) {
@@ -141,9 +148,17 @@ export class Judge {
   #bookmarks: Consent[] = []
   #hasRoster = false
   #hasEncrypted = false
+  /** The last state in which each account could write, as a value of `entered`. */
+  readonly #wroteIn = new Map<Grant, number>()
 
   allows = (grant: Grant) => this.#verdict.allowed.has(grant)
   allowsProfile = (hash: string) => this.#verdict.profiles.has(hash)
+  /** `entered` is that of the time when the device read the message. */
+  allowsMessage = (did: string, entered: number) => (this.#wroteIn.get(`member ${did}`) ?? -1) >= entered
+
+  get entered(): number {
+    return this.#verdict.entered
+  }
 
   learn(fact: Fact): void {
     this.knowsProtection = true
@@ -190,8 +205,8 @@ export class Judge {
   }
 
   left(): void {
-    const { removedAt, everLost } = this.#verdict
-    this.#verdict = Object.assign(new Verdict(), { removedAt, everLost })
+    const { removedAt, everLost, entered } = this.#verdict
+    this.#verdict = Object.assign(new Verdict(), { removedAt, everLost, entered })
     this.#joined = this.#verdict.copy()
     this.#since = []
     this.#consents = []
@@ -222,5 +237,8 @@ export class Judge {
     if (fact) this.#verdict.learn(fact)
     for (const bookmark of this.#bookmarks) this.#verdict.start(bookmark)
     this.#verdict.succeed()
+    const { allowed, welcomed, entered } = this.#verdict
+    for (const grant of [...allowed, ...welcomed])
+      this.#wroteIn.set(grant, Math.max(entered, this.#wroteIn.get(grant) ?? 0))
   }
 }

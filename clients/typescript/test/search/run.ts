@@ -3,7 +3,7 @@
 // Other devices need no model. The server can make any genuine key sign any change, and the judge checks what this
 // device signs, which is all that the others rely on.
 import { concat } from '../../src/base/tls.js'
-import { both, minus, union } from '../../src/protection/extension.js'
+import { accountsOf, both, minus, union } from '../../src/protection/extension.js'
 import { admin, adminsIn, member, membersIn, open, toLists, type Grant } from '../../src/protection/grants.js'
 import { hasStarted, removedSince, unconfirmedIn } from '../../src/protection/roster.js'
 import { awaitedKeys, NO_LOG, record } from '../../src/protection/rosterlog.js'
@@ -24,6 +24,9 @@ class Violation extends Error {}
 /** An addition that waits. It is `revoked` once the device has seen a removal that came after it. */
 type Addition = { did: string; asOf: NonNullable<Queued['asOf']>; wasPresent: boolean; revoked?: boolean }
 
+/** A message that the device holds. `entered` is the judge's count of states when it arrived. */
+type Held = { did: string; since: number; entered: number }
+
 class Run {
   readonly trace: (() => string)[] = []
   readonly #device = new Device()
@@ -42,6 +45,9 @@ class Run {
   /** What the user has understood from the invitation, and the last question that the app has shown. */
   #invitation?: Consent
   #question: Grant[] = []
+  #held: Held[] = []
+  /** What the roster had when the device entered its epoch, if no lookup can change that. */
+  #had: Grant[] = []
 
   constructor(seed: number) {
     this.#bits = seed
@@ -173,12 +179,29 @@ class Run {
     if (stranger && judge.knowsProtection && !this.#guard.objection('message'))
       throw new Violation(`the device encrypts to ${stranger.did}`)
     if (roster.profile && !judge.allowsProfile(roster.profile)) throw new Violation('the device shows a usurped name')
+    this.#checkWriters()
 
     if (hasStarted(roster) && !(judge.isExpelled && awaitedKeys(rosterLog).length > 0))
       judge.started(offer?.accepted === true)
     if (this.#addition && judge.allows(member(this.#addition.did))) this.#addition.revoked = false
     if (offer) this.#read()
     else this.#invitation = undefined
+  }
+
+  /** Every account in the group writes after every move. */
+  #checkWriters(): void {
+    const { current, writers } = this.#device
+    const { entered, knowsProtection, allowsMessage } = this.#judge
+    const senders = knowsProtection ? minus(accountsOf(current.group?.peers ?? []), [SELF]) : []
+    const arrived = senders.map(did => ({ did, since: writers.proofSince(did), entered }))
+    const messages = [...this.#held, ...arrived]
+    this.#held = []
+    for (const { did, since, entered } of messages) {
+      if (since !== undefined && !writers.counts(did, since)) this.#held.push({ did, since, entered })
+      else if (!allowsMessage(did, entered)) throw new Violation(`the device shows a message of ${did}`)
+    }
+    const silenced = arrived.find(({ did, since }) => this.#had.includes(member(did)) && !writers.counts(did, since))
+    if (silenced) throw new Violation(`the device holds the last words of ${silenced.did}`)
   }
 
   async #settle(): Promise<void> {
@@ -276,6 +299,7 @@ class Run {
   #enter(kind: 'join' | 'commit', epoch: Epoch): void {
     this.trace.push(() => `  ${kind} ${describe(epoch)}`)
     this.#position = epoch
+    this.#had = awaitedKeys(this.#device.current.rosterLog).length === 0 ? this.#guard.roster.granted : []
     if (this.#pending) this.#pending.overtaken = true
     if (epoch.plain) return
     this.#judge.learn({ kind, epoch })

@@ -4,6 +4,7 @@ import type { Edit } from '../support/weakened.js'
 const roster = (text: string, replacement = ''): Edit => ['protection/roster.ts', text, replacement]
 const guard = (text: string, replacement = ''): Edit => ['trust/guard.ts', text, replacement]
 const starts = (text: string, replacement = ''): Edit => ['trust/starts.ts', text, replacement]
+const writers = (text: string, replacement = ''): Edit => ['protection/writers.ts', text, replacement]
 
 const restarts = [
   roster('if (hasStarted(roster)) return roster const roles', 'const roles'),
@@ -16,7 +17,7 @@ export const SAFEGUARDS = {
   signerHasTheKey: [roster('verified === true', 'verified !== undefined')],
   openLookupGrantsNothing: [roster('verified === true', 'verified !== false')],
   signerIsMember: [roster('&& granted.includes(member(by.did))')],
-  addingNeedsTheRole: [roster("may(before, event, 'add')", 'signerOf(before, event) !== undefined')],
+  addingNeedsTheRole: [roster("mayAdd = may(before, event, 'add')", 'mayAdd = signerOf(before, event) !== undefined')],
   appointingNeedsAnAdmin: [roster('isRole(grant) ? may(before, event) : mayAdd', 'mayAdd')],
   adminIsMember: [roster('if (!all.has(member(did))) all.delete(admin(did))', ';')],
   roleEndsWithMembership: [roster('if (lost.has(member(did))) lost.add(admin(did))', ';')],
@@ -83,6 +84,15 @@ export const SAFEGUARDS = {
   neverPlainAgain: [
     guard("if (isNeverPlain(this.state.current)) return notProtected('the conversation has lost its protection')"),
   ],
+
+  // Writers
+  onlyTheRosterWrites: [['trust/writers.ts', '!isNeverPlain(current) ||', 'true ||']],
+  writingEndsWithTheEpoch: [writers('(old.until ?? Infinity) >= since', 'true')],
+  everyEpochCounts: [guard('epochAt: rosterLog?.now', 'epochAt: rosterLog?.rejoinedAt')],
+  onlyMembersHaveLastWords: [writers('...before.granted,', '...before.granted, ...minus(before.state, after.state),')],
+  lastWordsCount: [writers('...before.granted,')],
+  welcomeNeedsTheRole: [roster("&& may(before, event, 'add') ? event.welcomed", '? event.welcomed')],
+  welcomeUndoesNoRemoval: [writers('minus(both(grants, after.state), removed)', 'both(grants, after.state)')],
 } satisfies Record<string, Edit[]>
 
 /** Where the search has found the rarer violations. Starting there only saves time: it goes on with the next seeds. */
@@ -91,9 +101,9 @@ export const FIRST_SEEDS: Partial<Record<keyof typeof SAFEGUARDS, number>> = {
   refusedProfileStaysRefused: 411,
   lateOwnCommitIsARejoin: 1173,
   ownRemovalIsLocked: 200,
-  rejoinLocks: 587,
-  onlyANewerCommitUnlocks: 2052,
-  successionKeepsLocks: 587,
+  rejoinLocks: 837,
+  onlyANewerCommitUnlocks: 4323,
+  successionKeepsLocks: 2382,
   userRevokesAnAddition: 298,
   commitRevokesAnAddition: 800,
   invitationNeverChanges: 525,

@@ -185,7 +185,7 @@ export class Ledger {
 
   *#checkShown(view: View): Generator<string> {
     // Repeated and held messages appear late. Without them, all devices show the order of the log.
-    const inLogOrder = this.#causes('restore').length + this.#causes('outage').length === 0
+    const inLogOrder = this.#causes('restore').length + this.#causes('outage').length === 0 && !this.#hasDoubted(view)
     const seen = new Set<string>()
     const latest = new Map<string, Sent>()
     let lastSeq = 0
@@ -205,6 +205,11 @@ export class Ledger {
       seen.add(text)
       lastSeq = seq
     }
+  }
+
+  /** A device holds the messages of an unconfirmed member until its user approves. */
+  #hasDoubted(view: View): boolean {
+    return this.wasInDoubt({ ...view, from: 0, to: Infinity })
   }
 
   /** The repetition of a lost message also reaches devices that could not read the original. */

@@ -18,6 +18,8 @@ interface Shown {
 
 export class User {
   readonly #shown = new Map<string, Shown>()
+  /** How many messages each ended conversation held when the user last accepted it. */
+  readonly #ended = new WeakMap<Conversation, number>()
 
   constructor(
     private readonly world: World,
@@ -48,7 +50,7 @@ export class User {
   /** Answers what the conversation has shown for long enough. */
   async answer(chat: Conversation): Promise<void> {
     const shown = this.look(chat)
-    if (!shown) return
+    if (!shown) return this.#acceptEnded(chat)
     const isDue = performance.now() - shown.since >= PATIENCE_MS
     if (shown.kind === 'invitation') return isDue || this.#isFavourite ? this.#accept(chat) : undefined
     if (!isDue || !this.device.client?.online) return
@@ -57,6 +59,15 @@ export class User {
     if (!shown.question || shown.question.reason !== reason) this.#count(chat, shown, reason)
     if (!reason || isPassing(reason)) return
     await (shown.kind === 'unconfirmed' ? this.#decide(chat) : this.#accept(chat))
+  }
+
+  /** A device that has missed a whole membership has no roster for it, and holds its messages. */
+  async #acceptEnded(chat: Conversation): Promise<void> {
+    const { status, held } = chat.info
+    if (status !== 'removed' || !chat.info.protected || held === 0 || this.#ended.get(chat) === held) return
+    this.#ended.set(chat, held)
+    this.world.trace(`${this.device.name} accepts ${chat.id}, which has ended`)
+    await chat.accept()
   }
 
   #kindOf(chat: Conversation): Shown['kind'] | undefined {

@@ -2,7 +2,7 @@
 // plain and stores any commit. The test then writes to the log in the name of any account, and rewrites responses.
 import type { TestContext } from 'node:test'
 import type { Commit, Group, Options, Signer } from '@catbird/client'
-import { fromBase64, fromUtf8, toBase64 } from '../../src/base/bytes.js'
+import { fromBase64, fromUtf8, toBase64, toUtf8 } from '../../src/base/bytes.js'
 import { encodeCharter } from '../../src/protection/extension.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
@@ -36,12 +36,14 @@ export class Liar {
   }
 
   /** Returns a protected conversation of Alice and Bob, and Mallory: a real account that works with the server. */
-  static async start(t: TestContext, policy = {}) {
+  static async start(t: TestContext, policy = {}, kind: 'group' | 'direct' = 'group') {
     const liar = new Liar()
     const founder = await liar.open(t)
     liar.#validates = false
     const [bob, accomplice] = await Promise.all([liar.open(t), open(t)])
-    const { id } = await founder.create({ name: 'Climbing', members: [bob.did], policy })
+    const { id } = await (kind === 'direct'
+      ? founder.direct(bob.did)
+      : founder.create({ name: 'Climbing', members: [bob.did], policy }))
     await Promise.all([founder.close(), accomplice.close()])
     const alice = await liar.open(t, founder.options)
     const mallory = await engine.createSigner(accomplice.did, accomplice.deviceId)
@@ -67,6 +69,14 @@ export async function store(
 ) {
   const input = { convoId, commit: toBase64(commit.message), groupInfo: hide(toBase64(commit.groupInfo)) }
   await cluster.call(member, added ? 'addMembers' : 'commit', { ...input, didList: added && [added] })
+}
+
+/** Stores a message of any leaf in the name of `member`. Returns its seq, and the group for the next one. */
+export async function write(member: string, from: Group, text: string) {
+  const { group, message } = await from.encrypt(toUtf8(text), new Uint8Array())
+  const input = { convoId: group.id, epoch: group.epoch, ciphertext: { $bytes: toBase64(message) } }
+  const { seq } = await cluster.call<{ seq: number }>(member, 'sendMessage', input)
+  return { group, seq }
 }
 
 /** Returns a member's commit with a wrong membership tag, which no device can process. */

@@ -1,0 +1,46 @@
+import type { WorkerContext } from '../account/context.js'
+import { CatbirdError } from '../base/errors.js'
+import { Actor } from '../device/actor.js'
+import type { Host } from '../send/host.js'
+
+const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notification must not change a conversation'))
+
+/** The conversations that a notification has loaded from its view of the store. None of them runs in the background. */
+export class StoppedActors implements Host {
+  readonly change = refuse
+  readonly reportLoss = refuse
+  readonly refetch = () => undefined
+  readonly wake = () => undefined
+  readonly forgetting = { isForgotten: () => Promise.resolve(false) }
+  readonly #actors = new Map<string, Actor>()
+
+  constructor(private readonly context: WorkerContext) {}
+
+  async load(id: string): Promise<Actor> {
+    await this.ensure([id])
+    return this.get(id)
+  }
+
+  async ensure(ids: string[]): Promise<void> {
+    for (const id of ids.filter(id => !this.#actors.has(id))) {
+      const actor = new Actor(this.context, this, id)
+      actor.stop()
+      await actor.load()
+      this.#actors.set(id, actor)
+    }
+  }
+
+  find(id: string | undefined): Actor | undefined {
+    return id === undefined ? undefined : this.#actors.get(id)
+  }
+
+  get(id: string): Actor {
+    const actor = this.#actors.get(id)
+    if (!actor) throw new CatbirdError('ConvoNotFound', `the notification has not loaded the conversation ${id}`)
+    return actor
+  }
+
+  stateOf(id: string) {
+    return this.find(id)?.state
+  }
+}
