@@ -27,7 +27,7 @@ test('the questions about members', async t => {
   await t.test('a new device asks about who has joined while the account had none', async () => {
     const phone = await demo.open('bob', { device: 'phone' })
     await show(phone, id)
-    await question(phone, 'Unconfirmed changes').getByText('carol joined, but').waitFor()
+    await question(phone, 'Unconfirmed changes').getByText('did not see who added carol').waitFor()
     await screenshots(phone, 'question-unconfirmed')
     await button(phone, 'Approve').click()
     await question(phone, 'Unconfirmed changes').waitFor({ state: 'detached' })

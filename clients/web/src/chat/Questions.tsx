@@ -114,9 +114,9 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
     <Question label="Unconfirmed changes" choices={mayRemove ? [['Remove', removeAll, 'danger'], approve] : [approve]}>
       {members.length > 0 && (
         <p>
-          <Names dids={members} /> joined, but this device did not see a member add them. If you approve, they can read
-          what you write. {mayRemove ? 'If you remove them, they leave the group.' : 'An admin can remove them.'} Until
-          then, you cannot send messages.
+          This device did not see who added <Names dids={members} />. If you approve, they can read what you write.{' '}
+          {mayRemove ? 'If you remove them, they leave the group.' : 'An admin can remove them.'} Until then, you cannot
+          send messages.
         </p>
       )}
       {admins.length > 0 && (
