@@ -18,5 +18,7 @@ export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, sho
   const others = info.members.filter(did => did !== me.did)
   if (others.length === 0) return 'Only you'
   const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).map(isolate).join(', ')
-  return others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
+  const all = others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
+  // Until a member passes the name on, a group of two would look like a direct chat.
+  return info.profileMissing && info.accepted ? `Group with ${all}` : all
 }

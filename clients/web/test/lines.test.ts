@@ -32,10 +32,10 @@ test('a line has one sentence for each author and verb, in order, and one for al
   const entries = [
     ...[change('joined', 'b', 'a'), device('x'), change('joined', 'c', 'a'), change('joined', 'd', 'b')],
     ...[change('left', 'c', 'c'), change('left', 'd', 'd'), change('left', 'b', 'a'), change('left', 'e')],
-    ...[device('y'), device('x')],
+    ...[device('y'), device('x'), device('f'), change('left', 'f')],
   ]
   assert.deepEqual(
     statementsOf(entries).map(({ by = '?', verb, dids }) => `${by} ${verb} ${dids.join()}`),
-    ['a added b,c', 'b added d', '? left c,d', 'a removed b', '? removed e', '? newDevice x,y'],
+    ['a added b,c', 'b added d', '? left c,d', 'a removed b', '? removed e,f', '? newDevice x,y'],
   )
 })

@@ -49,7 +49,18 @@ test('a link ends before the punctuation and the words of any script', () => {
       assert.deepEqual(hrefsIn(`${url}${mark} x`), [new URL(url).href], mark)
   for (const text of ['見てhttps://www.example.com！次', '「www.example.com」', '여기www.example.com에서'])
     assert.deepEqual(hrefsIn(text), ['https://www.example.com/'], text)
-  for (const title of ['東京', 'Bose–Einstein', 'レオナルド・ダ・ヴィンチ', 'Côte_d’Or_(département)', 'צה״ל'])
+  for (const words of ['を見てください', '에서'])
+    assert.deepEqual(hrefsIn(`https://example.com/page${words}`), ['https://example.com/page'], words)
+  for (const title of [
+    '東京',
+    'ひらがな',
+    '한글',
+    'JR東日本',
+    'Bose–Einstein',
+    'レオナルド・ダ・ヴィンチ',
+    'Côte_d’Or_(département)',
+    'צה״ל',
+  ])
     assert.deepEqual(hrefsIn(`https://example.org/wiki/${title}.`), [`https://example.org/wiki/${title}`])
 })
 

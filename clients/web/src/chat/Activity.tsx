@@ -52,7 +52,7 @@ export function Activity({ chat }: { chat: Conversation }) {
   if (typists.length > MAX_NAMES) text = 'Several people are typing…'
   else if (typists.length > 0)
     text = `${formatList(typists.map(shortNameOf).map(isolate))} ${typists.length > 1 ? 'are' : 'is'} typing…`
-  else if (held > 0) text = `Checking who sent ${count(held, 'message')}…`
+  else if (held > 0 && status !== 'removed') text = `Checking who sent ${count(held, 'message')}…`
   else if (status === 'joining' && accepted) text = 'Joining the conversation…'
   return (
     <div class="activity">

@@ -46,7 +46,10 @@ function Sentence({ verb, by, dids }: Statement) {
 /** The text of the changes of members and devices that stand in a row. */
 export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
   const statements = statementsOf(entries)
+  const { me } = useSession()
   const isLate = entries.some(entry => entry.kind === 'joined' && entry.earlierMessages)
+  // The first addition of the user has an entry only if it is late.
+  const isBack = entries.some(entry => entry.kind === 'joined' && entry.did === me.did && !entry.earlierMessages)
   return (
     <>
       <Icon name={statements[0]?.verb === 'newDevice' ? 'device' : 'group'} />{' '}
@@ -57,6 +60,7 @@ export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
         </Fragment>
       ))}
       {isLate && '. Messages from before you were added are not shown.'}
+      {isBack && !isLate && '. Anything written while you were not a member is not shown.'}
     </>
   )
 }

@@ -45,7 +45,7 @@ export function linesOf(entries: readonly TimelineEntry[]): Line[] {
   return lines
 }
 
-/** Keeps the order of the changes of members. All new devices come last. */
+/** Keeps the order of the changes of members. All new devices come last, unless their owner has gone since. */
 export function statementsOf(entries: PeopleEntry[]): Statement[] {
   const statements: Statement[] = []
   const owners = new Set<string>()
@@ -55,6 +55,7 @@ export function statementsOf(entries: PeopleEntry[]): Statement[] {
       continue
     }
     const { kind, did } = entry
+    if (kind === 'left') owners.delete(did)
     const verb = kind === 'joined' ? 'added' : entry.by === did ? 'left' : 'removed'
     const by = entry.by === did ? undefined : entry.by
     const last = statements.at(-1)

@@ -19,6 +19,8 @@ const BOUNDARIES = [
   // Some scripts have no spaces between words.
   /[^\0-\x7f](?=https?:\/\/|www\.)/giu,
   /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}](?<=(\/\/|www\.)[a-z\d.-]{1,200}\.[a-z]{2,20}.)/gu,
+  // Japanese and Korean attach their particles to the address.
+  /[\p{sc=Hira}\p{sc=Hang}](?<=(\/\/|www\.)[!-~]{1,500}[a-zA-Z\d].)/gu,
 ]
 
 class Patterns extends REBuilder {

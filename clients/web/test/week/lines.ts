@@ -27,6 +27,7 @@ const SENTENCES: [RegExp, ...Fact['kind'][]][] = [
 const RENAMED = /^(?<by>.+) renamed the group to “(?<name>.*)”$/
 
 export const EARLIER_MESSAGES = 'Messages from before you were added are not shown.'
+export const WHILE_AWAY = 'Anything written while you were not a member is not shown.'
 
 /** Returns the claims of a line, or nothing if it has an unknown sentence. */
 export function claimsOf(line: string): Claim[] | undefined {
@@ -77,6 +78,7 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
   'Messages are end-to-end encrypted.': () => true,
   'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
   [EARLIER_MESSAGES]: joinedLate,
+  [WHILE_AWAY]: (chat, { truth, device }) => truth.in(chat, 'left', 'removed').some(({ who }) => who === device.person),
   'This device has missed the messages from before you signed in here.': (chat, { truth, device, since }) =>
     !truth.all('gotHistory').some(fact => fact.device === device && fact.end <= since) &&
     truth

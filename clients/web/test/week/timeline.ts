@@ -1,6 +1,15 @@
 // Compares the messages and lines of a conversation with the truth.
 import type { Finding } from './judge.js'
-import { claimsOf, EARLIER_MESSAGES, factsFor, joinedLate, personIn, REMARKS, type Viewer } from './lines.js'
+import {
+  claimsOf,
+  EARLIER_MESSAGES,
+  factsFor,
+  joinedLate,
+  personIn,
+  REMARKS,
+  WHILE_AWAY,
+  type Viewer,
+} from './lines.js'
 import type { Entry } from './screen.js'
 import type { Chat, Fact } from './truth.js'
 
@@ -41,8 +50,9 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
 
   function readLine(text: string, i: number) {
     if (REMARKS[text]) return readRemark(text)
-    if (text.endsWith(EARLIER_MESSAGES)) readRemark(EARLIER_MESSAGES)
-    const claims = claimsOf(text.replace(`. ${EARLIER_MESSAGES}`, ''))
+    const remark = [EARLIER_MESSAGES, WHILE_AWAY].find(ending => text.endsWith(ending))
+    if (remark) readRemark(remark)
+    const claims = claimsOf(remark ? text.replace(`. ${remark}`, '') : text)
     if (!claims) return fail('false line', text)
     if (claims.some(({ by, who }) => [by, who].some(name => name !== undefined && !personIn(name, viewer))))
       return void reading.unnamed.push(text)
