@@ -88,7 +88,7 @@ back_up() {
 		install -d -m 0700 "$backups" && systemd-run --quiet --collect --unit=catbird-backup --service-type=oneshot \
 			--setenv=DATA_DIR=/var/lib/catbird --property=EnvironmentFile="$settings" \
 			"$bin/catbird-server" backup "$backups/nightly-$(date -u +%Y%m%d-%H%M%S).db"
-	fi || confirm "The backup has failed. Upgrade without one?" "journalctl -u catbird-backup says why the backup has failed"
+	fi || confirm "The backup, or its copy to a bucket, has failed. Upgrade without one?" "journalctl -u catbird-backup says why the backup has failed"
 }
 
 # each_file COMMAND calls COMMAND TARGET MODE SOURCE for every file that the script installs.

@@ -108,7 +108,8 @@ func TestDailyStatus(t *testing.T) {
 	id := h.report(h.reporter, h.send(h.sender, content, catbird.SendMessage{}), content, "", "report")
 	h.write("catbird-backup.service", "ActiveState=failed\n")
 	h.write("catbird-check.service", "ActiveState=failed\n")
-	h.expectDaily(exitCheckFailed, "/alert", "1 open report", "journalctl -u catbird-backup", "journalctl -u catbird-check")
+	h.write("catbird-server.service", "UnitFileState=disabled\n")
+	h.expectDaily(exitCheckFailed, "/alert", "does not start when the machine does", "1 open report", "journalctl -u catbird-backup", "journalctl -u catbird-check")
 	h.expectDaily(exitCheckFailed)
 
 	if code, out := h.run("reports", "close", id); code != exitOK { // with the address and the secret in the file

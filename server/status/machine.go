@@ -25,7 +25,12 @@ func (m *Machine) check(ctx context.Context, embedded bool) (found []Finding) {
 		found = append(found, ok("settings", "The settings can be read."))
 	}
 	found = append(found, checkBackups(&m.Settings.Backups, embedded, time.Now()))
-	job := m.checkUnit(ctx, "backup job", "catbird-backup", "The last nightly backup", backUpNow)
+	found = append(found, m.checkEnabled(ctx)...)
+	subject := "The last nightly backup"
+	if m.Settings.Backups.S3Bucket != "" {
+		subject += " with its copy to the bucket"
+	}
+	job := m.checkUnit(ctx, "backup job", "catbird-backup", subject, backUpNow)
 	if len(job) > 0 && job[0].State == OK && (!embedded || m.Settings.Backups.Days == 0) {
 		job[0].Text = "The nightly job makes no backup."
 	}
@@ -67,6 +72,25 @@ func checkBackups(cfg *config.Backups, embedded bool, now time.Time) Finding {
 	return f
 }
 
+// checkEnabled finds a server that runs only until the next boot, or that nothing checks.
+func (m *Machine) checkEnabled(ctx context.Context) []Finding {
+	if m.Unit == nil {
+		return nil
+	}
+	server, timer := m.Unit(ctx, "catbird-server.service")["UnitFileState"], m.Unit(ctx, "catbird-status.timer")["UnitFileState"]
+	const advice = "Turn it on with: systemctl enable --now catbird-server catbird-status.timer catbird-backup.timer catbird-check.timer"
+	switch {
+	case server == "disabled":
+		return []Finding{problem("units", "The server does not start when the machine does.").advise(advice)}
+	case timer == "disabled":
+		return []Finding{problem("units", "The daily check is turned off, so no alert is sent.").advise(advice)}
+	case server == "enabled":
+		return []Finding{ok("units", "The server starts when the machine does.")}
+	default:
+		return nil
+	}
+}
+
 // checkUnit returns the result of a unit's last run, unless it is running or has not run since the machine started.
 func (m *Machine) checkUnit(ctx context.Context, check, unit, subject, command string) []Finding {
 	if m.Unit == nil {
@@ -86,6 +110,6 @@ func (m *Machine) checkUnit(ctx context.Context, check, unit, subject, command s
 func SystemdUnit(ctx context.Context, name string) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=ActiveState,ExecMainExitTimestampMonotonic", name).Output()
+	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=ActiveState,UnitFileState,ExecMainExitTimestampMonotonic", name).Output()
 	return config.ParseEnvFile(string(out))
 }
