@@ -4,11 +4,15 @@ package setup
 
 import (
 	"context"
+	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/prometheus/procfs"
@@ -78,22 +82,8 @@ func (p port) conflict(replaced int) error {
 
 // owners returns the processes that listen on the port, as far as /proc shows them.
 func (p port) owners() (owners []procfs.Proc) {
-	const listening = 10 // TCP_LISTEN
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return nil
-	}
-	// Each of these may be missing or forbidden, and then adds nothing.
-	v4, _ := proc.NetTCP()
-	v6, _ := proc.NetTCP6()
-	all, _ := proc.AllProcs()
-	sockets, ip := map[string]bool{}, net.ParseIP(p.host)
-	for _, s := range slices.Concat(v4, v6) {
-		overlaps := ip == nil || ip.IsUnspecified() || s.LocalAddr.IsUnspecified() || ip.Equal(s.LocalAddr)
-		if s.St == listening && overlaps && strconv.FormatUint(s.LocalPort, 10) == strconv.Itoa(p.number) {
-			sockets[fmt.Sprintf("socket:[%d]", s.Inode)] = true
-		}
-	}
+	all, _ := procfs.AllProcs() // without them, the owner stays unknown
+	sockets := p.sockets()
 	for _, process := range all {
 		files, _ := process.FileDescriptorTargets()
 		if slices.ContainsFunc(files, func(file string) bool { return sockets[file] }) {
@@ -101,4 +91,33 @@ func (p port) owners() (owners []procfs.Proc) {
 		}
 	}
 	return owners
+}
+
+// sockets returns the sockets that listen on the port, by the names that their file descriptors link to.
+func (p port) sockets() map[string]bool {
+	const listening = "0A" // TCP_LISTEN
+	found, ip := map[string]bool{}, net.ParseIP(p.host)
+	for _, path := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		table, _ := os.ReadFile(path) // a missing one has no sockets
+		for line := range strings.Lines(string(table)) {
+			fields := strings.Fields(line)
+			if len(fields) < 10 || fields[3] != listening {
+				continue
+			}
+			address, onPort := strings.CutSuffix(fields[1], fmt.Sprintf(":%04X", p.number))
+			if local := parseKernelIP(address); onPort && (ip == nil || ip.IsUnspecified() || local.IsUnspecified() || ip.Equal(local)) {
+				found["socket:["+fields[9]+"]"] = true
+			}
+		}
+	}
+	return found
+}
+
+// parseKernelIP decodes an address that is printed as 32-bit words in the machine's byte order.
+func parseKernelIP(text string) (ip net.IP) {
+	raw, _ := hex.DecodeString(text) // a malformed address matches none
+	for ; len(raw) >= 4; raw = raw[4:] {
+		ip = binary.NativeEndian.AppendUint32(ip, binary.BigEndian.Uint32(raw))
+	}
+	return ip
 }
