@@ -313,6 +313,7 @@ func wantInvalid(err error) error {
 
 var adminSteps = []step{
 	route("GET /node", 0, "/node", ""),
+	route("GET /service", 0, "/service", ""),
 	route("GET /cluster", 0, "/cluster", ""),
 	route("GET /cluster/owner", 0, "/cluster/owner?convoId="+live, ""),
 	route("GET /flags", 0, "/flags", ""),
