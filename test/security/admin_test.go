@@ -71,6 +71,7 @@ var injectionPoints = []injectionPoint{
 	{"PUT /flags", func(text string) (string, string) { return "/flags", text }, nil},
 	{"GET /decisions", inQuery("/decisions?%s"), acceptAny},
 	{"GET /files", inQuery("/files?%s"), acceptAny},
+	{"GET /service", inQuery("/service?%s"), acceptAny},
 	{"POST /files/take", inJSON("/files/take", `{"force":%s}`), nil},
 	{"POST /decisions", inJSON("/decisions", `{"repeat":%s}`), nil},
 	{"POST /decisions", inJSON("/decisions", `{"discard":%s}`), nil},
