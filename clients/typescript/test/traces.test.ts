@@ -95,7 +95,8 @@ test('a device does not sign the timer of an unconfirmed account', async t => {
   const header = concat([encodeMessageId(randomId()), encodeReportTag(reportTag(data))])
   const ciphertext = { $bytes: toBase64((await commit.group.encrypt(data, header)).message) }
   await cluster.call(mallory.did, 'sendMessage', { convoId: id, ciphertext, epoch: commit.group.epoch })
-  await until(alice, 'change', () => aliceChat.info.timer)
+  await until(alice, 'change', () => aliceChat.info.held === 1)
+  assert.equal(aliceChat.info.timer, undefined)
   const successor = await aliceChat.replace()
   // A device signs when it is idle, as between two messages of another.
   for (const text of ['first', 'second', 'last']) {
