@@ -153,7 +153,11 @@ test('the messages of a rejected device are reported as missing', async t => {
   const { alice, bob, id } = await unread(t)
   await alice.close()
   await identity.unpublish?.(alice)
-  const chat = await joined(await open(t, bob.options), id)
+  const back = await open(t, bob.options)
+  const chat = await joined(back, id)
+  // The rejected device has signed the welcome, so nothing proves that Carol is a member.
+  await until(back, 'change', () => chat.info.held === 1 && chat.info.unconfirmed)
+  await chat.approve()
   await assertTexts(chat, 'carol')
   assert.deepEqual(chat.info.gaps, [{ reason: 'untrusted', fromSeq: 2, toSeq: 3, position: 0 }])
 })
