@@ -96,7 +96,7 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
         <b>{inviter ? <Name did={inviter} /> : 'Somebody'}</b>{' '}
         {direct ? 'wants to chat with you.' : 'invited you to this group.'}
       </p>
-      {!direct && <p>At that time, it had {readers}. If you accept, its members can read what you write.</p>}
+      {!direct && <p>If you accept, its members can read what you write. Members when you were invited: {readers}.</p>}
       <small>Until you accept, nobody sees whether you are online.</small>
     </Question>
   )

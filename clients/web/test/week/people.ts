@@ -64,8 +64,9 @@ export class Person implements Device {
 
   /** Signs in, and waits for the names of the account's groups. They come from another device, which must be open. */
   signsIn(...chats: Chat[]): Promise<void> {
+    // An account of the demo is signed in as soon as the page opens.
+    const end = this.world.truth.begin({ kind: 'signedIn', device: this })
     return this.visits(async visit => {
-      const end = this.world.truth.begin({ kind: 'signedIn', device: this })
       await this.account.signIn(visit.page)
       await list(visit.page).waitFor()
       for (const chat of chats) await this.#read(visit, chat)

@@ -44,13 +44,11 @@ stage.play({
   },
 
   async 'Bob gets a laptop, and Carol leaves'() {
-    await bob.visits(() =>
-      bobsLaptop.visits(async () => {
-        await bob.reads(club)
-        await bobsLaptop.signsIn(club)
-        await bobsLaptop.getsHistory(bob)
-      }),
-    )
+    await bob.visits(async () => {
+      await bob.reads(club)
+      await bobsLaptop.signsIn(club)
+      await bobsLaptop.getsHistory(bob)
+    })
     await carol.leaves(club)
     await bobsLaptop.saysInAHurry(club, 'Just the two of us')
     await each([alice, bob, carol], person => person.rereads(club))
