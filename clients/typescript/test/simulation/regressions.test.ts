@@ -272,7 +272,9 @@ test('a device that knows only the invitation shows what its account received un
   await joined(bob, chat.id)
   await chat.send('hello')
   await chat.remove(bob.did)
-  await assertTexts(await reaches(await open(t, phone.options), chat.id, 'removed'), 'hello')
+  const ended = await reaches(await open(t, phone.options), chat.id, 'removed')
+  await ended.accept() // The bookmark has ended with the membership.
+  await assertTexts(ended, 'hello')
 })
 
 test('a device that was without keys answers a request for the profile once it has rejoined', async t => {
