@@ -78,6 +78,7 @@ var chartSettings = []string{
 	"PUSH_WEBHOOK_SECRET", // from extraEnv, because config becomes a ConfigMap
 	"REPORT_WEBHOOK_SECRET",
 	"S3_SESSION_TOKEN",
+	"ALERT_URL", "HEARTBEAT_URL", "BACKUP_S3_SECRET_ACCESS_KEY",
 	"SERVICE_DOMAIN", "BEHIND_PROXY_PORT", "ACME_CA", "PUBLIC_HOST", "PUBLIC_HTTPS_PORT", "PUBLIC_HTTP_PORT",
 }
 
@@ -113,7 +114,7 @@ func TestSchemaHasAllSettings(t *testing.T) {
 
 // overridableSettings contains the settings in chartSettings that may also come from elsewhere: the
 // addresses of servers, and the secrets that nodes share.
-var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "REPORT_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY", "S3_SESSION_TOKEN"}
+var overridableSettings = []string{"DATABASE_URL", "REDIS_URL", "GOSSIP_ADVERTISE", "GOSSIP_KEY", "CLUSTER_SECRET", "PUSH_WEBHOOK_SECRET", "REPORT_WEBHOOK_SECRET", "S3_SECRET_ACCESS_KEY", "S3_SESSION_TOKEN", "ALERT_URL", "HEARTBEAT_URL", "BACKUP_S3_SECRET_ACCESS_KEY"}
 
 // A setting that has its own value cannot be overridden in another way. Otherwise the chart
 // could compute the grace period from a wrong value.

@@ -81,7 +81,7 @@ func (c *Config) CheckDatabase() error {
 func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
 		c.validateServer, c.validateSite, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
-		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateLog, c.validateTraces, c.validateUpkeep,
+		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateUpkeep, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {
 			return err
