@@ -33,10 +33,12 @@ export const coversUnread = ({ group, imported, seq }: Snapshot) =>
 
 /** The server will use the numbers from `fromSeq` on for other entries. The gaps that are filled must stay so. */
 export function forgetCoverage(snapshot: Snapshot, fromSeq: number): Patch {
-  const { imported, holes } = snapshot
+  const { imported, holes, missing = [] } = snapshot
   if (!imported) return []
+  // An own gap stays even where that of an archive stands for it. Without it, those entries would count as read.
+  const unfilled = missing.flatMap(gap => (gap.reason === 'restored' && !gap.archived ? gap : trimmed(gap, imported)))
   return [
-    patchMessages({ imported: before(imported, fromSeq), missing: gapsOf({ ...snapshot, holes: [] }) }),
+    patchMessages({ imported: before(imported, fromSeq), missing: unfilled }),
     patchTrails({ holes: holes?.filter(hole => trimmed(holeGap(hole), imported).length > 0) }),
   ]
 }

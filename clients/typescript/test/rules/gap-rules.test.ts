@@ -51,14 +51,16 @@ test('the order of reading and importing does not change the gaps, and no unread
       const steps = log.map((reason, i) => (current: Snapshot) => read(current, i + 2, reason))
       for (const archive of archives)
         steps.splice(random.between(0, steps.length), 0, current => importInto(current, archive))
-      return gapsOf(steps.reduce((current, step) => step(current), snapshot()))
+      return steps.reduce((current, step) => step(current), snapshot())
     })
-    const [gaps = []] = results
-    for (const result of results) assert.deepEqual(result, gaps, `seed ${String(seed)}`)
+    const [last = snapshot()] = results
+    for (const result of results) assert.deepEqual(gapsOf(result), gapsOf(last), `seed ${String(seed)}`)
+    const restored = apply(last, forgetCoverage(last, random.between(2, 45)))
     for (const [i, reason] of log.entries()) {
       const isThere = !reason || others.some(other => i < other.length && !other[i])
-      const isInGap = gaps.some(gap => gap.fromSeq <= i + 2 && i + 2 <= gap.toSeq)
-      assert.ok(isThere || isInGap, `seed ${String(seed)} hides the entry ${String(i + 2)}`)
+      const isInGap = (current: Snapshot) => gapsOf(current).some(gap => gap.fromSeq <= i + 2 && i + 2 <= gap.toSeq)
+      assert.ok(isThere || isInGap(last), `seed ${String(seed)} hides the entry ${String(i + 2)}`)
+      assert.ok(isThere || isInGap(restored), `seed ${String(seed)} hides the entry ${String(i + 2)} after a restore`)
     }
   }
 })
@@ -83,6 +85,12 @@ test('a restore does not open a gap again that an archive has filled', () => {
   const filled = importInto(read(snapshot(), 100, 'newDevice'), { covers: [range(0, 100)], gaps: [] })
   const restored = apply(filled, forgetCoverage(filled, 50), noteGaps('restored', range(40, 100)))
   assert.deepEqual([shown(restored), restored.imported], [['restored 40-100'], [range(0, 49)]])
+})
+
+test('a restore keeps a gap that both the device and an archive have', () => {
+  const archive: Archive = { covers: [range(0, 10), range(21, 80)], gaps: [{ reason: 'expired', ...range(11, 20) }] }
+  const filled = importInto(read(read(snapshot(), 80, 'newDevice'), 100), archive)
+  assert.deepEqual(shown(apply(filled, forgetCoverage(filled, 90))), ['expired 11-20'])
 })
 
 test('two gaps in one update both count, a gap grows until the next message, and only its new part is news', () => {
