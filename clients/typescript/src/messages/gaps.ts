@@ -56,7 +56,7 @@ export function gapsOf(
   cleared?: Cleared,
 ): Missing[] {
   const own = joined([...holes.map(holeGap), ...missing.filter(gap => !gap.archived)])
-  const archived = missing.filter(gap => gap.archived).sort(byRange)
+  const archived = missing.filter(gap => gap.archived).sort((a, b) => restoredLast(a, b) || byRange(a, b))
   const read = archived.length > 0 ? own.filter(isSkipped).reduce(without, [{ fromSeq: 0, toSeq: seq }]) : []
   const theirs: Missing[] = []
   for (const gap of archived) theirs.push(...trimmed(gap, merged([...imported, ...read, ...theirs])))
@@ -67,6 +67,9 @@ export function gapsOf(
     !cleared || (gap.position >= cleared.position && !cleared.gaps.includes(gapVersion(gap)))
   return [...theirs, ...own.flatMap(rest)].filter(isKept).sort((a, b) => a.position - b.position)
 }
+
+/** The numbers of a restored gap are used again, so it must not stand for the gaps of those entries. */
+const restoredLast = (a: Gap, b: Gap) => Number(a.reason === 'restored') - Number(b.reason === 'restored')
 
 const byRange = (a: Gap, b: Gap) =>
   a.fromSeq - b.fromSeq || a.toSeq - b.toSeq || (gapId(a) < gapId(b) ? -1 : Number(gapId(a) > gapId(b)))

@@ -93,6 +93,15 @@ test('a restore keeps a gap that both the device and an archive have', () => {
   assert.deepEqual(shown(apply(filled, forgetCoverage(filled, 90))), ['expired 11-20'])
 })
 
+test('the restored gap of an archive does not hide why later entries with the same numbers are missing', () => {
+  const gaps: Archive['gaps'] = [
+    { reason: 'restored', ...range(3, 24) },
+    { reason: 'keysLost', ...range(5, 19) },
+  ]
+  const device = importInto(read(snapshot(), 30, 'newDevice'), { covers: [range(0, 2), range(25, 30)], gaps })
+  assert.deepEqual(shown(device), ['keysLost 5-19', 'restored 3-24'])
+})
+
 test('two gaps in one update both count, a gap grows until the next message, and only its new part is news', () => {
   const first = apply(snapshot(), noteGaps('expired', range(2, 3)), noteGaps('keysLost', range(4, 4)))
   const grown = read(first, 5, 'keysLost')
