@@ -71,7 +71,8 @@ func TestMistakesChangeNothing(t *testing.T) {
 	// The connection ends while the script waits for a server that hangs.
 	m.run(breakRelease + "; sed -i 's/echo cannot start/exec sleep 600/' /opt/broken/catbird-server")
 	m.unchanged(installedFiles, func() {
-		m.fails(installBroken+"& until pgrep -fx 'sleep 600'; do sleep 0.2; done; kill -HUP $!; wait $!", "previous programs and settings again")
+		// Under nohup, the script would inherit that the signal is ignored.
+		m.fails("env --default-signal=HUP "+installBroken+"& until pgrep -fx 'sleep 600'; do sleep 0.2; done; kill -HUP $!; wait $!", "previous programs and settings again")
 	})
 
 	// Only the server can find out that it cannot write there.
