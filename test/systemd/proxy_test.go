@@ -51,6 +51,8 @@ func TestBehindNginx(t *testing.T) {
 
 func TestBehindCaddy(t *testing.T) {
 	m := boot(t, usualLifetime)
+	// Half of Pebble's Retry-After headers are dates, and Debian's Caddy fails on those.
+	m.run(`sed -i 's/"retryAfter": {[^}]*}, //' /etc/pebble.json; systemctl restart pebble`)
 	m.run(`printf '{\n acme_ca https://localhost:14000/dir\n cert_issuer acme https://localhost:14000/dir\n}\n' |
 		cat - /opt/release/deploy/proxy/Caddyfile >/etc/caddy/Caddyfile; systemctl start caddy`)
 	m.await("curl https://chat.example.org")
