@@ -40,6 +40,10 @@ test('the manual', async t => {
     await search.getByText('Nothing found.').waitFor()
     await field.fill('BACKUP_DAYS')
     await search.getByRole('link', { name: 'Settings › Nightly backups' }).waitFor()
+    for (const query of ['lost phone', 'new phone', 'invite', 'remove member', 'forgot password']) {
+      await field.fill(query)
+      assert.match(await search.getByRole('link').first().innerText(), /^Using the app/, query)
+    }
     await field.fill('move new machine')
     await search.getByRole('link').first().getByText('Move to a new machine').waitFor()
     await screenshots(page, 'site-search')

@@ -14,11 +14,14 @@ const element = (name, properties, ...children) => {
 const load = name =>
   new Promise((onload, onerror) => document.head.append(element('script', { src: root + name, onload, onerror })))
 
+/** Most readers use the app, and their everyday words also occur all over the references. */
+const boostDocument = id => (window.sections[id].url.startsWith('docs/web.html') ? 8 : 1)
+
 async function createIndex() {
   await Promise.all([load('assets/minisearch.js'), load('assets/sections.js')])
   const created = new window.MiniSearch({
     fields: ['heading', 'page', 'text'],
-    searchOptions: { boost: { heading: 4, page: 2 }, combineWith: 'AND', prefix: true },
+    searchOptions: { boost: { heading: 4, page: 2 }, boostDocument, combineWith: 'AND', prefix: true },
   })
   created.addAll(window.sections.map((section, id) => ({ ...section, id })))
   return created
