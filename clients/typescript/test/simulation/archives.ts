@@ -21,6 +21,8 @@ export interface Archive {
   texts: string[]
   /** The names of the files that it must have. */
   files: string[]
+  /** When the first import began. A later one continues it, and does not store its files again. */
+  begunAt?: number
   /** When the last import began, and whether it has resolved. */
   attempt?: { at: number; resolved: boolean }
 }
@@ -64,11 +66,12 @@ async function importArchive(world: World, archive: Archive): Promise<void> {
   const { to, bytes, code } = archive
   const attempt = { at: world.ledger.now(), resolved: false }
   archive.attempt = attempt
+  const begunAt = (archive.begunAt ??= attempt.at)
   await world.call(to, 'imports an archive', neverFails, async () => {
     if (!to.client) return
     await importHistory(to.client, bytes, code)
     attempt.resolved = true
-    for (const name of archive.files) world.files.keep(to, name, attempt.at)
+    for (const name of archive.files) world.files.keep(to, name, begunAt)
   })
   if (!attempt.resolved) archive.attempt = undefined // The user tries again.
 }
