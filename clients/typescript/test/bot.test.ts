@@ -158,8 +158,19 @@ test('the messages of an invitation come before those of its successors', async 
     chat = await chat.replace()
   }
   await chat.post('third')
-  const { upTo } = read(t, await open(t, bot.options), { accept: () => true })
+  // More messages arrive while the bot is fetching the predecessors.
+  let writing: Promise<void> | undefined
+  const write = async () => {
+    await chat.add((await open(t)).did)
+    for (let i = 0; i < 10; i++) await chat.post('more')
+  }
+  const slow: typeof fetch = async (url, init) => {
+    if (methodOf(url) === 'getConvos' && String(url).includes('convoId=')) await (writing ??= write())
+    return fetch(url, init)
+  }
+  const { upTo } = read(t, await open(t, { ...bot.options, fetch: slow }), { accept: () => true })
   assert.deepEqual(await upTo('third'), ['first', 'second', 'third'])
+  assert.ok(writing)
 })
 
 /** Returns the texts that an account has written in a conversation and its predecessors, unsent ones too. */

@@ -86,6 +86,12 @@ export class Actor {
     return this.#parts.guard.objection('message') === undefined
   }
 
+  /** Whether the device has nothing of the conversation yet, not even its entry of getConvos. */
+  get isUnlisted(): boolean {
+    const { creator, group, outbox, seq } = this.state.current
+    return creator === undefined && !group && seq === 0 && outbox.length === 0
+  }
+
   get wantsBookmark(): boolean {
     return this.#parts.starts.wantsBookmark
   }

@@ -166,7 +166,8 @@ export class Device implements Backend {
     if (event.kind === 'links') return this.#links.noteChanged()
     if (!('convoId' in event)) return
     const actor = this.#actors.find(event.convoId)
-    if (!actor) return this.#listing.refetch(event.convoId)
+    // The listing links a successor to its predecessor, and must do that before the app can accept it.
+    if (!actor || actor.isUnlisted) return this.#listing.refetch(event.convoId)
     switch (event.kind) {
       case 'message': {
         const { seq, ciphertext } = event.message
