@@ -21,7 +21,6 @@ import {
 } from './support/clients.js'
 import { failingAfter, KINDS } from './support/crashes.js'
 import { Deferred } from '../src/base/async.js'
-import { engine } from './support/mls.js'
 import { Network } from './support/network.js'
 import { LONG, long } from './support/tier.js'
 import { showsMessages } from './support/timeline.js'
@@ -375,16 +374,17 @@ for (const protection of ['preferred', 'off'] as const) {
   })
 }
 
-test('a device that gets a welcome before the list does not take a replaced invitation for plain', async t => {
+test('a device that gets an event before the list does not take a replaced invitation for plain', async t => {
   const [alice, tablet] = await Promise.all([open(t), open(t, { deviceId: 'tablet' })])
   await tablet.close()
-  const [listing, joining, linked] = [new Deferred(), new Deferred(), new Deferred()]
+  const [listing, accepted] = [new Deferred(), new Deferred()]
   const bob = await open(t, {
     did: tablet.did,
     async fetch(url, init) {
-      if (methodOf(url) === 'acceptConvo' && (await new Response(init?.body).text()).includes(first.id))
-        await listing.promise
-      return fetch(url, init)
+      const accepts = methodOf(url) === 'acceptConvo' && (await new Response(init?.body).text()).includes(first.id)
+      if (!accepts) return fetch(url, init)
+      await listing.promise
+      return fetch(url, init).finally(accepted.resolve)
     },
   })
   const first = await alice.create({ members: [bob.did] })
@@ -395,23 +395,14 @@ test('a device that gets a welcome before the list does not take a replaced invi
   await third.post('three')
   await joined(bob, third.id)
 
-  // Bob's acceptance wakes the tablet's first conversation. The list arrives while that opens its welcome.
+  // The tablet learns that Bob accepts the first conversation while it is still listing that.
   const back = await open(t, {
     ...tablet.options,
-    engine: {
-      ...engine,
-      async join(...args) {
-        joining.resolve()
-        await linked.promise
-        return engine.join(...args)
-      },
-    },
     async fetch(url, init) {
       if (methodOf(url) === 'getConvos' && String(url).includes(first.id)) {
         listing.resolve()
-        await joining.promise
+        await accepted.promise
       }
-      if (methodOf(url) === 'getBookmark' && String(url).includes(second.id)) linked.resolve()
       return fetch(url, init)
     },
   })
