@@ -158,7 +158,7 @@ test('the messages of an invitation come before those of its successors', async 
     chat = await chat.replace()
   }
   await chat.post('third')
-  // More messages arrive while the bot is fetching the predecessors.
+  // The members change while the bot is fetching the predecessors. The posts give that event time to arrive.
   let writing: Promise<void> | undefined
   const write = async () => {
     await chat.add((await open(t)).did)

@@ -86,7 +86,7 @@ export class Actor {
     return this.#parts.guard.objection('message') === undefined
   }
 
-  /** Whether the device has nothing of the conversation yet, not even its entry of getConvos. */
+  /** Whether the device knows nothing about the conversation yet, not even its entry in getConvos. */
   get isUnlisted(): boolean {
     const { creator, group, outbox, seq } = this.state.current
     return creator === undefined && !group && seq === 0 && outbox.length === 0

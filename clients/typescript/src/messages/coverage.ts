@@ -35,7 +35,7 @@ export const coversUnread = ({ group, imported, seq }: Snapshot) =>
 export function forgetCoverage(snapshot: Snapshot, fromSeq: number): Patch {
   const { imported, holes, missing = [] } = snapshot
   if (!imported) return []
-  // An own gap stays even where that of an archive stands for it. Without it, those entries would count as read.
+  // Keep the device's gap even where an archive has one too, or those entries would count as read.
   const unfilled = missing.flatMap(gap => (gap.reason === 'restored' && !gap.archived ? gap : trimmed(gap, imported)))
   return [
     patchMessages({ imported: before(imported, fromSeq), missing: unfilled }),

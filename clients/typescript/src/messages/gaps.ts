@@ -68,7 +68,7 @@ export function gapsOf(
   return [...theirs, ...own.flatMap(rest)].filter(isKept).sort((a, b) => a.position - b.position)
 }
 
-/** The numbers of a restored gap are used again, so it must not stand for the gaps of those entries. */
+/** The server reuses the numbers of a restored gap, so that gap must not hide later ones in the same range. */
 const restoredLast = (a: Gap, b: Gap) => Number(a.reason === 'restored') - Number(b.reason === 'restored')
 
 const byRange = (a: Gap, b: Gap) =>
