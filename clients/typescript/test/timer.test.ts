@@ -19,7 +19,7 @@ import {
   until,
   type Client,
 } from './support/clients.js'
-import { Network } from './support/network.js'
+import { Network, withServerClock } from './support/network.js'
 import { importClient, RELEASES, releasedUrl } from './support/released.js'
 import { long } from './support/tier.js'
 import { messagesIn, recordsWith, showsTimed } from './support/timeline.js'
@@ -87,7 +87,9 @@ for (const protection of ['preferred', 'off'] as const) {
 
 test('of two settings at once, the same wins everywhere, also for a message from the outbox', async t => {
   const network = new Network()
-  const { alice, bob, aliceChat: first, bobChat, id } = await pair(t, { fetch: network.fetch })
+  // Devices know the time only to within a response's delay, so Alice's setting is dated a minute before Bob's.
+  const server = { aheadMs: -60_000 }
+  const { alice, bob, aliceChat: first, bobChat, id } = await pair(t, { fetch: withServerClock(server, network.fetch) })
   network.cut()
   first.setTimer(2 * HOUR).catch(() => undefined)
   await learns(alice, first, 2 * HOUR)
@@ -95,6 +97,7 @@ test('of two settings at once, the same wins everywhere, also for a message from
   await showsTimed(first, 'written offline')
   await alice.close()
   await bobChat.setTimer(HOUR)
+  server.aheadMs = 0
   network.mend()
   const back = await open(t, alice.options)
   for (const [client, chat] of [
