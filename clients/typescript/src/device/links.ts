@@ -4,6 +4,7 @@ import { minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { hasStarted } from '../protection/roster.js'
 import { followedFrom, hasFollowed, inheritsFrom, successorOf, trustedFrom, type Links } from '../state/chain.js'
+import type { Snapshot } from '../state/snapshot.js'
 import { hasBasis, isNeverPlain, rosterIn } from '../state/standing.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
@@ -15,6 +16,15 @@ export const isLinked = (from: string | undefined, to: Actor) =>
   from !== undefined && inheritsFrom(to.state.current) === from
 
 const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
+
+/** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
+export function passesOn(current: Snapshot, view: ConvoView, protection: Context['protection'], self: string): boolean {
+  const { creator, info } = current
+  // Until its first entry of getConvos is merged, a conversation without keys only looks plain.
+  const isPlain = !info.protected && (creator !== undefined || !view.protected)
+  const trustsPlain = isPlain && protection !== 'required' && protection !== 'strict'
+  return (info.accepted && trustsPlain) || hasBasis(current, self)
+}
 
 /**
  * Decides which links between conversations count. A link is only the server's word. So one of the two can be
@@ -76,14 +86,8 @@ export class LinkChecker {
     return trustedFrom(id, this.actors.snapshotOf).map(({ info }) => this.actors.get(info.id))
   }
 
-  /** Where protection is required, the members of a plain conversation count only if the user has accepted it here. */
   #passesOn({ state }: Actor, view: ConvoView): boolean {
-    const { protection, signer } = this.context
-    const { creator, info } = state.current
-    // Until its first entry of getConvos is merged, a conversation without keys only looks plain.
-    const isPlain = !info.protected && (creator !== undefined || !view.protected)
-    const trustsPlain = isPlain && protection !== 'required' && protection !== 'strict'
-    return (info.accepted && trustsPlain) || hasBasis(state.current, signer.did)
+    return passesOn(state.current, view, this.context.protection, this.context.signer.did)
   }
 
   #rosterOf({ state }: Actor) {

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { ConvoView } from '../../src/api/api.js'
 import { Deferred, Lifetime } from '../../src/base/async.js'
+import { passesOn } from '../../src/device/links.js'
 import type { TaskContext } from '../../src/messages/taskcontext.js'
 import { linkState, notReplaced, shownAfter, shownBefore, trustedFrom } from '../../src/state/chain.js'
 import type { Snapshot } from '../../src/state/snapshot.js'
 import { Predecessor } from '../../src/trust/predecessor.js'
-import { apply, snapshot } from './support.js'
+import { apply, OTHER, SELF, snapshot } from './support.js'
 
 const linked = (id: string, replaces?: string, replacedBy?: string) =>
   snapshot({}, { id, replaces, replacedBy, status: 'active' })
@@ -23,6 +25,18 @@ test('a link is pending, bound, only for the history, or undone', () => {
     ['pending', 'bound', 'historyOnly', 'undone'],
   )
   assert.deepEqual([linkState(a, linked('b')), linkState(a, linked('c', 'a'))], [undefined, undefined])
+})
+
+test('a conversation without keys passes on its members only if it is accepted and listed as plain', () => {
+  const [plain, guarded] = [{ protected: false }, { protected: true }] as [ConvoView, ConvoView]
+  // A past membership can show the consent before the conversation is listed.
+  const unlisted = snapshot({}, { accepted: true })
+  const listed = snapshot({ creator: OTHER }, { accepted: true })
+  assert.equal(passesOn(unlisted, plain, 'preferred', SELF), true)
+  assert.equal(passesOn(unlisted, guarded, 'preferred', SELF), false)
+  assert.equal(passesOn(listed, guarded, 'preferred', SELF), true, 'it was plain when the user accepted')
+  assert.equal(passesOn(listed, plain, 'required', SELF), false)
+  assert.equal(passesOn(snapshot({ creator: OTHER }), plain, 'preferred', SELF), false)
 })
 
 test('the timeline follows the links that both sides have, and trust also those that a restore has undone', () => {
