@@ -6,7 +6,7 @@ import { cluster, copyableStore, joined, methodOf, open, until } from './support
 import { messagesIn, recordsWith, showsMessages, when } from './support/timeline.js'
 
 /** Bob's laptop crashes while it sends a message. The message arrives, and expires. */
-async function afterCrash(t: TestContext) {
+async function afterCrash(t: TestContext, expiresIn?: number) {
   let store = copyableStore()
   const copyAtSend: typeof fetch = (url, init) => {
     if (methodOf(url) === 'sendMessage') store = store.copy()
@@ -17,7 +17,7 @@ async function afterCrash(t: TestContext) {
   const admin = await alice.create({ members: [bob.did] })
   const { id } = admin
   const [bobChat, author] = await Promise.all([joined(bob, id), joined(phone, id)])
-  const target = await bobChat.post('regretted')
+  const target = await bobChat.post({ text: 'regretted', expiresIn })
   await bob.close()
   for (const chat of [admin, author]) await showsMessages(chat, 'regretted')
   const expire = () => cluster.expire(id, 100)
@@ -51,6 +51,13 @@ for (const by of ['author', 'admin'] as const) {
     assert.deepEqual(recordsWith(store, 'regretted'), [])
   })
 }
+
+test('an entry with an unknown outcome does not disappear by itself, because it may never have arrived', async t => {
+  const { chats, target, returns } = await afterCrash(t, 3600)
+  assert.ok((await chats.author.entry(target))?.expiresAt)
+  const entry = await (await returns()).entry(target)
+  assert.deepEqual([entry?.status, entry?.text, entry?.expiresAt], ['failed', 'regretted', undefined])
+})
 
 test('delete() reaches the others when a restored store has only a failed entry of a sent message', async t => {
   let store = copyableStore()
