@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation, TimelineEntry } from '@catbird/client'
 import { disprovedAmong } from '../src/timeline/disproved.js'
-import { copyableStore, joined, open, pair, unreachable, until } from './support/clients.js'
+import { copyableStore, joined, methodOf, open, pair, unreachable, until } from './support/clients.js'
 import { crashing, KINDS } from './support/crashes.js'
 import { recorded, RECORDINGS, replay } from './support/recording.js'
 import { showsMessages, when } from './support/timeline.js'
@@ -59,6 +59,48 @@ for (const protection of ['required', 'off'] as const) {
     await tells(daveChat, all, 'alice added dave late', 'bye', 'dave left')
   })
 }
+
+for (const races of [1, 2, Infinity]) {
+  test(`a removal whose commit loses ${String(races)} races is shown as a removal`, async t => {
+    let lost = 0
+    const { alice, bob, aliceChat, bobChat } = await pair(t, {
+      async fetch(url, init) {
+        const commits = methodOf(url) === 'leaveConvo' && (await new Response(init?.body).text()).includes('"commit"')
+        if (commits && lost++ < races) await bobChat.updateKeys()
+        return fetch(url, init)
+      },
+    })
+    const carol = await open(t)
+    await aliceChat.add(carol.did)
+    await tells(bobChat, { alice, carol }, 'alice added carol')
+    await aliceChat.remove(carol.did)
+    assert.equal(lost, Math.min(races + 1, 3))
+    // After three lost races, the membership ends without a commit, and only the remover knows why.
+    for (const chat of races < 3 ? [aliceChat, bobChat] : [aliceChat])
+      await tells(chat, { alice, bob, carol }, 'alice added carol', 'alice removed carol')
+  })
+}
+
+test('the races that a device has lost while it joined do not count for a later removal', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await aliceChat.accept() // The bookmark is stored by now.
+  let lost = 0
+  const removals: string[] = []
+  const phone = await open(t, {
+    did: alice.did,
+    deviceId: 'phone',
+    async fetch(url, init) {
+      if (methodOf(url) === 'commit' && lost++ < 3) await bobChat.updateKeys()
+      if (methodOf(url) === 'leaveConvo') removals.push(await new Response(init?.body).text())
+      return fetch(url, init)
+    },
+  })
+  await (await joined(phone, id)).remove(carol.did)
+  assert.match(removals[0] ?? '', /"commit"/)
+  await tells(bobChat, { alice, bob, carol }, 'alice added carol', '[device]', 'alice removed carol')
+})
 
 test('a device whose account was removed and added again while it was closed shows both', async t => {
   const [alice, bob, carol] = [await open(t), await open(t), await open(t)]

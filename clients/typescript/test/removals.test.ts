@@ -13,15 +13,15 @@ const isListed = async (caller: string, convoId: string, did: string) =>
     member => member.did === did,
   )
 
-/** Alice's first commit for a removal loses its race, so she ends the membership first. `onCommit` sees the next one. */
+/** Alice's commits for a removal lose three races, so she ends the membership first. `onCommit` sees the next one. */
 async function withLostRace(t: TestContext, protection: Options['protection'], onCommit: () => unknown) {
-  let hasLost = false
+  let lost = 0
   return pair(t, {
     protection,
     async fetch(url, init) {
-      if (methodOf(url) === 'commit' && hasLost) await onCommit()
-      if (methodOf(url) !== 'leaveConvo' || hasLost) return fetch(url, init)
-      hasLost = true
+      if (methodOf(url) === 'commit' && lost === 3) await onCommit()
+      if (methodOf(url) !== 'leaveConvo' || lost === 3) return fetch(url, init)
+      lost++
       return Response.json({ error: 'EpochMismatch' }, { status: 409 })
     },
   })

@@ -57,7 +57,7 @@ export class Worker {
     await holds.review()
     const { group, repair, info, outbox: queued } = state.current
     const obstructed =
-      this.#refusals.hasConflicts || !group || repair === 'rejoin' || queued.some(c => c.eviction === 'started')
+      this.#refusals.keepsLosing || !group || repair === 'rejoin' || queued.some(c => c.eviction === 'started')
     if (obstructed && info.accepted && !hasSuccessor(state.current)) await evict(context, state, outbox, roster)
     const { pending } = state.current
     // A removal can overtake the change that is being sent.

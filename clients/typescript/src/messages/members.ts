@@ -37,7 +37,7 @@ export function updateMembers(
   self: string,
   turnover?: Turnover,
 ): MemberUpdate {
-  const { group, info, departed = [] } = snapshot
+  const { group, info, outbox, departed = [] } = snapshot
   // A device that was away can read its removal and its next welcome without ever being `removed`.
   if (info.status === 'removed' || (!group && turnover?.removed === self))
     return afterEnd(known, snapshot, self, turnover)
@@ -58,8 +58,12 @@ export function updateMembers(
   const lost = minus(known, present).filter(isGone)
   // Release 0.4 has stored no `departed`, so an unlisted account may be one whose departure is already shown.
   const gained = minus(present, known).filter(did => added.includes(did) || listed.has(did))
-  const leaving = (did: string) =>
-    did === removed ? { by, at } : left.includes(did) ? { by: did, at } : departed.includes(did) && { by: did }
+  const isEvicting = (did: string) => outbox.some(c => c.kind === 'remove' && c.did === did && c.eviction)
+  const leaving = (did: string) => {
+    if (did === removed) return { by, at }
+    if (isEvicting(did)) return { by: self, at }
+    return left.includes(did) ? { by: did, at } : departed.includes(did) && { by: did }
+  }
   return {
     members: [...minus(known, lost), ...gained],
     changes: [

@@ -20,8 +20,13 @@ import * as membership from '../state/membership.js'
 /** The limit for conflicts in a row that reading the log does not explain. */
 const MAX_CONFLICTS = 100
 const CONFLICTS_UNTIL_REJOIN = 5
+/** Honest members win a race now and then, and an eviction looks to them as if the account had left by itself. */
+const CONFLICTS_UNTIL_EVICTION = 3
 /** How long a change waits for the successor of a replaced conversation. */
 const SUCCESSOR_PATIENCE_MS = 20_000
+
+/** `ofChange` leaves out the commits that the device has made by itself, while its outbox was empty. */
+const NO_CONFLICTS = { total: 0, ofChange: 0, unexplained: 0, seq: 0 }
 
 interface Parts {
   departure: Departure
@@ -38,7 +43,7 @@ interface Parts {
 
 /** Decides what becomes of a refused change: it is tried again, moves to the successor, or fails. */
 export class Refusals {
-  #conflicts = { total: 0, unexplained: 0, seq: 0 }
+  #conflicts = NO_CONFLICTS
   #movingSince?: number
 
   constructor(
@@ -47,14 +52,14 @@ export class Refusals {
     private readonly parts: Parts,
   ) {}
 
-  /** Whether the current change has lost a race. */
-  get hasConflicts(): boolean {
-    return this.#conflicts.total > 0
+  /** Whether the current change keeps losing the race for the next epoch. */
+  get keepsLosing(): boolean {
+    return this.#conflicts.ofChange >= CONFLICTS_UNTIL_EVICTION
   }
 
   /** Starts the count for the next change. */
   resetConflicts(): void {
-    this.#conflicts = { total: 0, unexplained: 0, seq: 0 }
+    this.#conflicts = NO_CONFLICTS
   }
 
   /** Reports whether to try again. Losing a race is never final, because the winner has made progress. */
@@ -62,9 +67,14 @@ export class Refusals {
     const { state } = this
     this.parts.log.doubt()
     await this.parts.log.catchUp()
-    const { total, unexplained, seq } = this.#conflicts
+    const { total, ofChange, unexplained, seq } = this.#conflicts
     const { group, seq: now } = state.current
-    this.#conflicts = { total: total + 1, unexplained: now === seq ? unexplained + 1 : 0, seq: now }
+    this.#conflicts = {
+      total: total + 1,
+      ofChange: this.parts.outbox.first ? ofChange + 1 : 0,
+      unexplained: now === seq ? unexplained + 1 : 0,
+      seq: now,
+    }
     if (this.#conflicts.unexplained >= MAX_CONFLICTS) return false
     if (this.#conflicts.unexplained === CONFLICTS_UNTIL_REJOIN && group) await state.update(repairBy('rejoin'))
     if (total > 0) await this.context.wait(({ lifetime }) => lifetime.sleep(backoff(total, 5000)))

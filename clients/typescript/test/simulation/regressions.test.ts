@@ -581,15 +581,15 @@ test('an absent device follows a commit of a proposal although the messages have
 
 test('a removal that was interrupted before its commit also ends a later membership', async t => {
   const stopped = new Deferred()
-  let hasLost = false
+  let lost = 0
   const { alice, bob, aliceChat, id } = await pair(t, {
     async fetch(url, init) {
-      if (methodOf(url) === 'commit' && hasLost) {
+      if (methodOf(url) === 'commit' && lost === 3) {
         stopped.resolve()
         throw new TypeError('offline')
       }
-      if (methodOf(url) !== 'leaveConvo' || hasLost) return fetch(url, init)
-      hasLost = true
+      if (methodOf(url) !== 'leaveConvo' || lost === 3) return fetch(url, init)
+      lost++
       return Response.json({ error: 'EpochMismatch' }, { status: 409 })
     },
   })
