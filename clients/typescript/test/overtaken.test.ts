@@ -129,7 +129,9 @@ for (const leavers of [0, 51]) {
       assert.equal(next.info.members.length, 53)
       for (const did of [bob.did, ...others].slice(0, leavers)) await cluster.call(did, 'leaveConvo', { convoId: id })
       await open(t, carol.options)
-      await until(admin, 'change', () => next.info.members.length === 2)
+      // The removals follow one another, so each gets its own time limit.
+      for (let left = 52; left >= 2; left--) await until(admin, 'change', () => next.info.members.length <= left)
+      assert.deepEqual(next.info.members.toSorted(), [alice.did, carol.did].toSorted())
     },
   )
 }
