@@ -60,8 +60,8 @@ for (const protection of ['required', 'off'] as const) {
   })
 }
 
-for (const races of [1, 2, Infinity]) {
-  test(`a removal whose commit loses ${String(races)} races is shown as a removal`, async t => {
+for (const [name, races] of Object.entries({ 'one race': 1, 'two races': 2, 'every race': Infinity })) {
+  test(`a removal whose commit loses ${name} is shown as a removal`, async t => {
     let lost = 0
     const { alice, bob, aliceChat, bobChat } = await pair(t, {
       async fetch(url, init) {
