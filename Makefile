@@ -100,7 +100,7 @@ test-release: cc
 test-chaos: cc
 	$(SERVERS) $(LONG_TEST) ./test/chaos
 	go run ./test/chaos --seconds=900
-	go run ./test/chaos --seconds=0 --beside=0905592b
+	go run ./test/chaos --seconds=0 --beside=a819d140
 
 test-chaos-planned:
 	go run ./test/chaos --planned

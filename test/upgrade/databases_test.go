@@ -26,6 +26,9 @@ func TestReleasedDatabases(t *testing.T) {
 		if hasFeatures(release) {
 			stores = append(stores, "backup")
 		}
+		if hasLinks(release) {
+			stores = append(stores, "nightly")
+		}
 		for _, store := range stores {
 			for _, actors := range []bool{true, false} {
 				if !actors && testing.Short() {
@@ -33,7 +36,11 @@ func TestReleasedDatabases(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s/%s/actors=%v", release, store, actors), func(t *testing.T) {
 					f := openFixture(t, release, store)
-					f.check(t, startWithoutCleanup(t, f.database, harness.Actors(actors), reusableTokens))
+					n := startWithoutCleanup(t, f.database, harness.Actors(actors), reusableTokens)
+					f.check(t, n)
+					if hasLinks(release) {
+						signInByKey(t, n.URL)
+					}
 				})
 			}
 		}

@@ -168,6 +168,7 @@ func (s features) plainGroup() {
 		return post(grace, "reportMessage", object{"convoId": plainConvo, "seq": seq, "content": encode(content(banned, plainConvo, text, uploads)), "reason": "spam"})
 	}
 	send(frank, "disappeared", nil, object{"expiresIn": 1})
+	s.Writes[len(s.Writes)-1].Conflict = nil // the release's cleanup may leave only a tombstone, which has nothing to compare
 	harness.Await(s.t, "the message to disappear", func() bool {
 		return exchange{Caller: frank, Endpoint: "getMessages?deleted=true&convoId=" + plainConvo}.succeed(s.t, s.url).(object)["deleted"] != nil
 	})

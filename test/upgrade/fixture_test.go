@@ -46,16 +46,16 @@ var (
 	secondsPattern   = regexp.MustCompile(`, \d{10}\b`) // the times of tokens, in Unix seconds
 )
 
-// openFixture restores a recording. store is "sqlite", "postgres", or "backup" for a backup of the first.
+// openFixture restores a recording. store is "sqlite", "postgres", or "backup" or "nightly" for a backup of the first.
 func openFixture(t *testing.T, release, store string) *fixture {
 	t.Helper()
 	f := &fixture{dir: t.TempDir(), today: conversation.KeyedID("", "", "", time.Now())[:13]}
-	requests := fixturePath(release, strings.Replace(store, "backup", "sqlite", 1), ".json")
+	requests := fixturePath(release, strings.NewReplacer("backup", "sqlite", "nightly", "sqlite").Replace(store), ".json")
 	if err := json.Unmarshal(f.moveIDs(must(os.ReadFile(requests))), &f.recording); err != nil {
 		t.Fatal(err)
 	}
 	f.shift = (time.Since(f.At) - time.Minute).Truncate(time.Second)
-	data := must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(fixturePath(release, store, ".gz"))))))))
+	data := readRecorded(release, store)
 	switch store {
 	case "postgres":
 		f.restorePostgres(t, data)
@@ -63,7 +63,7 @@ func openFixture(t *testing.T, release, store string) *fixture {
 	case "sqlite":
 		writeFile(t, filepath.Join(f.dir, "catbird.db"), data)
 		f.moveSQLite(t)
-	case "backup":
+	case "backup", "nightly":
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		writeFile(t, backup, data)
 		if err := sqlite.Restore(t.Context(), backup, f.dir, func(r *sqlite.Reader) error { return f.restoreFiles(t, r) }); err != nil {
@@ -81,6 +81,13 @@ func openFixture(t *testing.T, release, store string) *fixture {
 		writeFile(t, filepath.Join(f.dir, path), []byte(text))
 	}
 	return f
+}
+
+func readRecorded(release, store string) []byte {
+	if store == "nightly" {
+		return readNightly(release)
+	}
+	return must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(fixturePath(release, store, ".gz"))))))))
 }
 
 func (f *fixture) restoreFiles(t *testing.T, backup *sqlite.Reader) error {

@@ -82,6 +82,9 @@ func recordRelease(t *testing.T, release string) {
 			run(t, program, "backup", "--data-dir", dir, backup)
 			writeCompressed(t, fixturePath(release, "backup", ".gz"), must(os.ReadFile(backup)))
 		}
+		if hasLinks(release) {
+			recordNightly(t, release, program, dir)
+		}
 	})
 
 	postgres := recorder{t: t, release: release, program: program, dir: t.TempDir(), driver: "pgx", source: url, env: []string{"DATABASE_URL=" + url}}
@@ -96,6 +99,9 @@ func hasFeatures(release string) bool { return slices.Index(releases, release) >
 
 // hasSettings reports whether a release has what [features.recordSettings] uses, and backups that contain the files.
 func hasSettings(release string) bool { return slices.Index(releases, release) >= 3 }
+
+// hasLinks reports whether a release has what [features.recordLinks] uses, and nightly backups.
+func hasLinks(release string) bool { return slices.Index(releases, release) >= 4 }
 
 func run(t *testing.T, program string, args ...string) []byte {
 	cmd := exec.CommandContext(t.Context(), program, args...)
@@ -135,6 +141,9 @@ func (c recorder) record(store string, save func()) {
 	}
 	if hasSettings(c.release) {
 		features{t, n.url, n.operator, &r}.recordSettings()
+	}
+	if hasLinks(c.release) {
+		features{t, n.url, n.operator, &r}.recordLinks()
 	}
 	for _, e := range r.Reads { // some mark messages as read
 		e.call(t, n.url)

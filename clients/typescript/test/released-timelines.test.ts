@@ -1,10 +1,11 @@
 // tier: more
-// Opens what releases 0.3 and 0.4 have stored. test/stores/record-timelines.js shows what the recordings contain.
+// Opens what releases 0.3 to 0.5 have stored. test/stores/record-timelines.js shows what the recordings contain.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import type { Conversation } from '@catbird/client'
+import { memoryStore, type Conversation } from '@catbird/client'
 import { importHistory } from '@catbird/client/archive'
+import { backUp, listBackups, restoreBackups } from '@catbird/client/backup'
 import { open, shiftClock, until } from './support/clients.js'
 import { recorded, RECORDINGS, replay, type Recording } from './support/recording.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
@@ -111,17 +112,53 @@ function testRecording(recording: Recording) {
 for (const [release, recording] of Object.entries(RECORDINGS))
   describe(`what release ${release} has stored`, () => testRecording(recording))
 
-test('a store of release 0.4 keeps its files, custom content, timer and settings without a network', async t => {
-  shiftClock(t, 3 * YEAR_MS)
-  const { convos } = RECORDINGS['0.4']
-  const offline = { fetch: () => Promise.reject(new Error('offline')) }
-  const alice = await open(t, { ...(await recorded(t, RECORDINGS['0.4'], 'alice')), ...offline })
-  const chat = alice.conversation(convos.club)
-  const [photo, poll] = messagesIn(await showsMessages(chat, 'photo', 'poll'))
-  assert.equal(await (await chat.download(photo!.files[0]!)).text(), 'kept')
-  assert.deepEqual(poll!.custom, { type: 'com.example.poll', value: [1, 2] })
+for (const release of ['0.4', '0.5'] as const)
+  test(`a store of release ${release} keeps its files, custom content, timer and settings without a network`, async t => {
+    shiftClock(t, 3 * YEAR_MS)
+    const { convos } = RECORDINGS[release]
+    const offline = { fetch: () => Promise.reject(new Error('offline')) }
+    const alice = await open(t, { ...(await recorded(t, RECORDINGS[release], 'alice')), ...offline })
+    const chat = alice.conversation(convos.club)
+    const [photo, poll] = messagesIn(await showsMessages(chat, 'photo', 'poll'))
+    assert.equal(await (await chat.download(photo!.files[0]!)).text(), 'kept')
+    assert.deepEqual(poll!.custom, { type: 'com.example.poll', value: [1, 2] })
 
-  const carol = await open(t, { ...(await recorded(t, RECORDINGS['0.4'], 'carol')), ...offline })
-  const { name, timer, muted, archived } = carol.conversation(convos.club).info
-  assert.deepEqual([name, timer, muted, archived], ['Climbing club', 86_400, true, true])
+    const carol = await open(t, { ...(await recorded(t, RECORDINGS[release], 'carol')), ...offline })
+    const { name, timer, muted, archived } = carol.conversation(convos.club).info
+    assert.deepEqual([name, timer, muted, archived], ['Climbing club', 86_400, true, true])
+  })
+
+test('an automatic backup of release 0.5 is restored, and its device continues it', async t => {
+  const recording = RECORDINGS['0.5']
+  const { archive, convos } = recording
+  const options = { ...(await recorded(t, recording, 'alice')), fetch: await replay(recording) }
+  async function restore(deviceId: string) {
+    const me = await open(t, { ...options, deviceId, store: memoryStore() })
+    assert.equal((await restoreBackups(me, archive.code)).missing, 0)
+    const timeline = await me.conversation(convos.protected).timeline()
+    assert.deepEqual(messagesIn(timeline).map(describeEntry).slice(0, 3), TALK.slice(0, 3))
+    await me.close()
+  }
+  await restore('second')
+  const alice = await open(t, options)
+  const ownId = async () => (await listBackups(alice)).backups.find(({ own }) => own)!.id
+  const before = await ownId()
+  assert.deepEqual([await backUp(alice), await ownId()], [true, before])
+  await restore('third')
+})
+
+test('an invitation link of release 0.5 keeps its request, and takes new ones', async t => {
+  const recording = RECORDINGS['0.5']
+  const { convos, link, prefix } = recording
+  const fetch = await replay(recording)
+  const visitor = await open(t)
+  await visitor.askToJoin(link.url)
+  shiftClock(t, Date.parse(link.expiresAt) - 30 * 86_400_000 - Date.now())
+  const alice = await open(t, { ...(await recorded(t, recording, 'alice')), fetch })
+  const chat = alice.conversation(convos.club)
+  assert.deepEqual(await chat.link('https://chat.example/'), link)
+  assert.deepEqual(
+    (await chat.requests()).map(({ did }) => did),
+    [`${prefix}grace`, visitor.did],
+  )
 })

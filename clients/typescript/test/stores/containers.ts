@@ -22,8 +22,9 @@ export function restoreFiles(directory: string, files: Files): void {
 
 /** Gives Node an empty IndexedDB, and the locks of a single tab. Returns the function that takes them away. */
 export function provideIndexedDB(): () => void {
+  // The classes stay, because a client can still be writing when its test ends.
+  Object.assign(globalThis, Object.fromEntries(Object.entries(fake).filter(([name]) => name.startsWith('IDB'))))
   const globals = {
-    ...Object.fromEntries(Object.entries(fake).filter(([name]) => name.startsWith('IDB'))),
     indexedDB: new fake.IDBFactory(),
     navigator: { locks: { request: async (_name: string, _options: object, work: () => unknown) => work() } },
   }

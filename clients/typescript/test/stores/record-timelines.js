@@ -1,4 +1,4 @@
-// Records the stores and the backup that the latest release writes, for released-timelines.test.ts:
+// Records the stores and the backups that the latest release writes, for released-timelines.test.ts:
 //
 //     node build/test/stores/record-timelines.js CLIENT_DIRECTORY URL_OF_MAKE_CHAT > test/stores/COMMIT.json
 //
@@ -27,6 +27,7 @@ symlinkSync(resolve(client, 'node_modules'), join(root, 'node_modules'))
 const { Catbird, indexedDBStore, sqliteStore } = await import(join(root, 'index.js'))
 const { fileStore, nodeSqlite } = await import(join(root, 'node.js'))
 const { exportHistory, newRecoveryCode } = await import(join(root, 'archive.js'))
+const { backUp, startBackup } = await import(join(root, 'backup.js'))
 
 // The tests replay all recordings on one server, so each has its own accounts.
 const prefix = `did:plc:v${JSON.parse(readFileSync(join(client, 'package.json'), 'utf8')).version.replaceAll('.', '')}`
@@ -61,7 +62,8 @@ function storeOf(name, directory, keys) {
   async function open() {
     const opened = await store.open()
     const set = (key, value) => opened.set(key, value).then(() => void keys.add(key))
-    return { ...opened, set }
+    const commit = changes => opened.commit(changes).then(() => changes.forEach(([key]) => keys.add(key)))
+    return { ...opened, set, ...(opened.commit && { commit }) }
   }
   return { open }
 }
@@ -164,7 +166,7 @@ await joined(bob, convos.direct)
 await alice.conversation(convos.direct).post('hello')
 await until(bob, convos.direct, info => info.messageCount === 1)
 
-// What release 0.4 has added. It also stores a false departure: that of Erin, who is added while Carol is away.
+// What release 0.4 has added. Erin is added while Carol is away.
 const club = await alice.create({ name: 'Club', members: [carol.did] })
 convos.club = club.id
 await joined(carol, club.id)
@@ -188,7 +190,7 @@ await club.post({
   files: [{ data: new TextEncoder().encode('kept'), name: 'a.txt', type: 'text/plain' }],
 })
 carol = await openCarol()
-await carolShows(...FRANK, 'joined', 'message', 'left', 'joined')
+await carolShows(...FRANK, 'joined', 'message')
 await club.post({ text: 'poll', custom: { type: 'com.example.poll', value: [1, 2] } })
 await club.setProfile({ name: 'Climbing club' })
 await club.setTimer(86_400)
@@ -220,6 +222,14 @@ while (!holds(alice) || !holds(bob)) await setTimeout(100)
 const code = newRecoveryCode()
 const archive = { code, content: await base64(exportHistory(alice, code)) }
 
+// What release 0.5 has added.
+const link = await alice.conversation(convos.club).link('https://chat.example/')
+const grace = await open('grace')
+await grace.askToJoin(link.url)
+await grace.close()
+await startBackup(alice, code)
+await backUp(alice)
+
 // Messages to the groups wait for the phone, so they stay in the outbox.
 async function queue(me, id, text) {
   const timeline = await me.conversation(id).timeline()
@@ -250,5 +260,5 @@ const stores = {
   bob: await dumpIndexedDB('bob'),
   carol: dumpFiles(carol.own.directory),
 }
-console.log(JSON.stringify({ prefix, convos, stores, archive, times, requests }, null, 2))
+console.log(JSON.stringify({ prefix, convos, stores, archive, link, times, requests }, null, 2))
 rmSync(root, { recursive: true })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { indexedDBStore, sqliteStore, type Options, type Store } from '@catbird/client'
+import { indexedDBStore, sqliteStore, type Options, type SharedLink, type Store } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { provideIndexedDB, restoreFiles, restoreIndexedDB, type Database, type Files } from '../stores/containers.js'
 import { cluster, methodOf, newDirectory } from './clients.js'
@@ -17,6 +17,8 @@ export interface Recording {
   convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club', string>
   stores: Record<'alice' | 'bob' | 'carol', Files | Database>
   archive: { code: string; content: string }
+  /** Since release 0.5, where Alice also has an automatic backup under the archive's code. */
+  link: SharedLink
   /** The createdAt of each entry, by conversation and seq. */
   times: Record<string, Record<number, string>>
   requests: { did: string; method: string; body: string; upload?: { id: string; content: string } }[]
@@ -27,7 +29,7 @@ const read = (commit: string): Recording => ({
   ...JSON.parse(readFileSync(`test/stores/${commit}.json`, 'utf8')),
 })
 
-export const RECORDINGS = { '0.3': read(RELEASES['0.3']), '0.4': read(RELEASES['0.4']) }
+export const RECORDINGS = { '0.3': read(RELEASES['0.3']), '0.4': read(RELEASES['0.4']), '0.5': read(RELEASES['0.5']) }
 
 async function restore(t: TestContext, dump: Files | Database): Promise<Store> {
   const directory = newDirectory()
@@ -67,21 +69,28 @@ export function replay(recording: Recording): Promise<typeof fetch> {
 }
 
 async function repeatRequests(recording: Recording): Promise<typeof fetch> {
-  const uploads = new Map<string, string>()
-  const translate = (text: string) => [...uploads].reduce((result, [old, id]) => result.replaceAll(old, id), text)
+  const replacements = new Map<string, string>()
+  const translate = (text: string) => [...replacements].reduce((result, [old, id]) => result.replaceAll(old, id), text)
+  const translateBack = (text: string) =>
+    [...replacements].reduce((result, [old, id]) => result.replaceAll(id, old), text)
+  // The server refuses a link that has expired.
+  if ('link' in recording) replacements.set(recording.link.expiresAt, new Date(Date.now() + 86_400_000).toISOString())
   for (const { did, method, body, upload } of recording.requests) {
     const init = { method: 'POST', headers: { authorization: `Bearer ${await cluster.token(did)}` } }
     const response = await fetch(`${cluster.url}/xrpc/blue.catbird.mls.${method}`, { ...init, body: translate(body) })
     const output = await response.json()
     assert(response.ok, `${method}: ${JSON.stringify(output)}`)
     if (!upload) continue
-    uploads.set(upload.id, output.id)
+    replacements.set(upload.id, output.id)
     const headers = output.headers.map(({ name, value }: Record<string, string>) => [name, value])
     const content = Buffer.from(upload.content, 'base64')
     assert((await fetch(new URL(output.url, cluster.url), { method: 'PUT', headers, body: content })).ok)
   }
   return async (url, init) => {
-    const response = await fetch(translate(String(url)), init)
+    const body = typeof init?.body === 'string' ? translate(init.body) : init?.body
+    const response = await fetch(translate(String(url)), { ...init, body })
+    if (['getBackups', 'getLinks'].includes(methodOf(url)!) && response.ok)
+      return Response.json(JSON.parse(translateBack(await response.text())))
     if (!['getMessages', 'getCommits'].includes(methodOf(url)!) || !response.ok) return response
     const times = recording.times[new URL(String(url)).searchParams.get('convoId')!]!
     const page = await response.json()
