@@ -67,14 +67,21 @@ func inSource(t *testing.T, name string) bool {
 // documents returns all Markdown files, except those of installed dependencies.
 func documents(t *testing.T) (names []string) {
 	t.Helper()
-	for _, pattern := range []string{"*.md", "*/*.md", "*/*/*.md"} {
-		found, err := fs.Glob(os.DirFS("../.."), pattern)
-		if err != nil {
-			t.Fatal(err)
+	err := fs.WalkDir(os.DirFS("../.."), ".", func(p string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && p != "." && (d.Name()[0] == '.' || slices.Contains([]string{"node_modules", "dist", "build"}, d.Name())):
+			return fs.SkipDir
+		case path.Ext(p) == ".md":
+			names = append(names, p)
 		}
-		names = append(names, found...)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "dist/") })
+	return names
 }
 
 // anchorsOf returns the anchors of the headings of a Markdown text.

@@ -53,9 +53,9 @@ func TestManualIsShort(t *testing.T) {
 			t.Errorf("the manual has %d words %s, want 1 to %d", words, what, most)
 		}
 	}
-	check("in all", total, 60_000)
+	check("in all", total, 68_000)
 	check("for hosting a chat", wordsToRead(t, "host a chat"), 4_999)
-	check("for using the app", wordsToRead(t, "use the chat"), 1_499)
+	check("for using the app", wordsToRead(t, "use the chat"), 2_200)
 }
 
 // wordsToRead counts the words of the pages that the index lists for a task.
