@@ -39,3 +39,18 @@ func (src *GroupSource) Roles() Roles {
 	}
 	return src.Restore().roles
 }
+
+// LinkDevice returns the device that a link's record names as its signer. It does not verify the signature.
+func LinkDevice(record []byte) (device string, ok bool) {
+	const version, expiry = 1, 8
+	var field []byte
+	for _, skip := range []int{version, 0, expiry} { // before the conversation, the link key and the device
+		if len(record) < skip {
+			return "", false
+		}
+		if field, record, ok = readVector(record[skip:]); !ok {
+			return "", false
+		}
+	}
+	return string(field), true
+}

@@ -462,6 +462,7 @@ paths:
         - ConvoNotFound
         - NotMember
         - WelcomeNotFound
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -673,7 +674,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.createSession:
     post:
-      description: Exchanges a service token or a device's token for an access token. An account keeps its newest 100 sessions.
+      description: Exchanges a service token or a device's token for an access token. An account keeps its newest 100 sessions, and as many for each device's key.
       operationId: createSession
       requestBody:
         content:
@@ -800,6 +801,11 @@ paths:
                   description: For 24 hours, a retry with this key does not repeat the change.
                   maxLength: 256
                   type: string
+                replaces:
+                  description: 'With backupId: the backups that you will delete once that one is complete. They do not count towards the quota.'
+                  items:
+                    type: string
+                  type: array
                 sha256:
                   description: SHA-256 of the encrypted file, in hexadecimal.
                   pattern: ^[0-9a-fA-F]{64}$
@@ -868,6 +874,7 @@ paths:
         - UploadTooLarge
         - QuotaExceeded
         - IdempotencyConflict
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -981,6 +988,7 @@ paths:
         "504":
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -1235,6 +1243,7 @@ paths:
         "504":
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -3157,6 +3166,7 @@ paths:
         - TooManyDevices
         - IdempotencyConflict
         - NotAuthorized
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -3340,6 +3350,7 @@ paths:
         - UploadNotFound
         - BackupConflict
         - QuotaExceeded
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -3858,6 +3869,9 @@ paths:
                   maxLength: 64
                   pattern: ^[A-Za-z0-9._~-]*$
                   type: string
+                endLinks:
+                  description: 'For a stolen device: also deletes your invitation links, except those whose record names another device.'
+                  type: boolean
               required:
                 - deviceId
               type: object
@@ -3867,7 +3881,12 @@ paths:
           content:
             application/json:
               schema:
-                properties: {}
+                properties:
+                  endedLinks:
+                    description: The conversations of the deleted links.
+                    items:
+                      type: string
+                    type: array
                 type: object
           description: OK
         "400":
@@ -4534,6 +4553,7 @@ paths:
           $ref: '#/components/responses/GatewayTimeout'
       x-errors:
         - PushUnavailable
+        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -5928,6 +5948,9 @@ components:
           required:
             - $bytes
           type: object
+        wasMember:
+          description: The account has left, declined or was removed.
+          type: boolean
       required:
         - did
         - signature

@@ -50,6 +50,7 @@ type JoinRequest struct {
 	Account   string
 	Signature []byte
 	CreatedAt time.Time
+	WasMember bool // Account has left the conversation, or was removed; only WaitingRequests sets it
 }
 
 // LinkState is what a store has when it receives a link.

@@ -33,11 +33,6 @@ type TokenOrigin struct {
 	Device string
 }
 
-// ActsFor reports whether the token may change or remove a device.
-func (o *TokenOrigin) ActsFor(device string) bool {
-	return o == nil || o.Device == "" || o.Device == device
-}
-
 // Check returns ExpiredToken if the token was issued up to the second revokedUntil. A nil origin passes.
 func (o *TokenOrigin) Check(revokedUntil int64) error {
 	if o == nil || revokedUntil == 0 || o.Issued > revokedUntil {

@@ -222,14 +222,16 @@ type ValidToken struct {
 	Hash  []byte
 	DID   string
 	Valid time.Duration
+	// Device is the device whose key has started the session, or "".
+	Device string
 }
 
 // AccessTokens stores the access tokens of API clients, keyed by their SHA-256 hashes. Expiry uses
 // the database's clock, so clock skew between nodes does not matter.
 type AccessTokens interface {
 	// AddAccessToken stores a token for did that is valid for lifetime, and returns when it
-	// expires. An account keeps its newest max tokens across all of its devices; older ones are
-	// deleted.
+	// expires. An account keeps its newest max tokens from service tokens, and as many from each device's
+	// key, so that a device cannot displace the sessions of others. Older ones are deleted.
 	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
 	// FindAccessTokens returns those of the tokens that are valid, in any order.
 	FindAccessTokens(ctx context.Context, hashes [][]byte) ([]ValidToken, error)

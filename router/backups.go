@@ -33,6 +33,21 @@ func checkBackupUpload(in *createUploadInput, quota int64) error {
 	}
 }
 
+// replacedBytes returns the size of the backups that an upload's backup will replace. It is at most the quota, so
+// an account that never deletes them stores at most twice that.
+func (rt *Router) replacedBytes(r *request, in *createUploadInput) (size int64, err error) {
+	if len(in.Replaces) == 0 {
+		return 0, nil
+	}
+	backups, err := rt.config.Store.ListBackups(r.ctx, conversation.Account(r.caller), "")
+	for _, b := range backups {
+		if b.ID != in.BackupID && slices.Contains(in.Replaces, b.ID) {
+			size += b.Size
+		}
+	}
+	return min(size, rt.backupQuota()), err
+}
+
 type putBackupInput struct {
 	BackupID string     `json:"backupId" xrpc:"required"`
 	DeviceID string     `json:"deviceId" xrpc:"required"`
@@ -42,7 +57,14 @@ type putBackupInput struct {
 	UploadIDs string `json:"uploadIds"`
 }
 
-func (in *putBackupInput) validate(uploads []string) error {
+func (in *putBackupInput) validate() error {
+	count, wellFormed := 0, true
+	for id := range strings.FieldsSeq(in.UploadIDs) { // a slice of one-letter ids would be eight times their size
+		if count++; count > conversation.MaxBackupUploads {
+			break
+		}
+		wellFormed = wellFormed && conversation.IsUploadID(id)
+	}
 	switch {
 	case in.Revision < 1 || in.Revision >= 1<<53:
 		return conversation.NewError(conversation.InvalidRequest, "revision: must be at least 1, and below 2^53")
@@ -50,9 +72,9 @@ func (in *putBackupInput) validate(uploads []string) error {
 		return conversation.NewError(conversation.InvalidRequest, "manifest: must not be empty")
 	case len(in.Manifest) > conversation.MaxManifest:
 		return conversation.NewError(conversation.MessageTooLarge, "manifest: more than %d bytes", conversation.MaxManifest)
-	case len(uploads) > conversation.MaxBackupUploads:
+	case count > conversation.MaxBackupUploads:
 		return conversation.NewError(conversation.MessageTooLarge, "uploadIds: more than %d", conversation.MaxBackupUploads)
-	case slices.ContainsFunc(uploads, func(id string) bool { return !conversation.IsUploadID(id) }):
+	case !wellFormed:
 		return conversation.ErrUploadNotFound
 	}
 	if err := conversation.CheckBackupID(in.BackupID); err != nil {
@@ -65,14 +87,13 @@ type backupOutput struct{}
 
 // putBackup stores the next revision of a backup of the caller's account.
 func (rt *Router) putBackup(r *request, in *putBackupInput) (out backupOutput, err error) {
-	uploads := strings.Fields(in.UploadIDs)
-	if err := in.validate(uploads); err != nil {
+	if err := in.validate(); err != nil {
 		return out, err
 	}
 	if rt.backupQuota() == 0 {
 		return out, errBackupsDisabled
 	}
-	uploads = slices.Compact(slices.Sorted(slices.Values(uploads)))
+	uploads := slices.Compact(slices.Sorted(strings.FieldsSeq(in.UploadIDs)))
 	if err := rt.confirmUploads(r, uploads); err != nil {
 		return out, err
 	}

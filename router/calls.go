@@ -13,6 +13,7 @@ import (
 	"catbird/conversation"
 	"catbird/events"
 	"catbird/persistence"
+	"catbird/router/auth"
 	"catbird/router/xrpc"
 )
 
@@ -58,7 +59,7 @@ func newCallable(name string, run func(*Router, *request, *call) error) *callabl
 
 // startCall reads a call, and runs it in a goroutine of running if the limits allow it. It returns an error
 // only if the connection has failed.
-func (rt *Router) startCall(s *events.Subscription, caller string, frame io.Reader, running *sync.WaitGroup) error {
+func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io.Reader, running *sync.WaitGroup) error {
 	text := buffers.Get().(*bytes.Buffer)
 	defer putBuffer(text)
 	if _, err := text.ReadFrom(frame); err != nil {
@@ -66,7 +67,7 @@ func (rt *Router) startCall(s *events.Subscription, caller string, frame io.Read
 	}
 	in := &call{}
 	invalid := callDecoder.Decode(text.Bytes(), in)
-	r := &request{endpoint: &unknownEndpoint, caller: caller, isCall: true}
+	r := &request{endpoint: &unknownEndpoint, caller: caller.DID, device: caller.Device, isCall: true}
 	method := callables[in.Method]
 	if method != nil {
 		r.endpoint = &method.endpoint
@@ -75,7 +76,7 @@ func (rt *Router) startCall(s *events.Subscription, caller string, frame io.Read
 	}
 	// A mark is stored and published even if the client disconnects right after it.
 	c, ctx := s.BeginCall(persistence.Patient(context.Background()))
-	err := rt.admitCall(r)
+	err := rt.admitCall(r, limitKey(caller, r.endpoint))
 	if err == nil {
 		err = invalid
 	}
@@ -88,8 +89,7 @@ func (rt *Router) startCall(s *events.Subscription, caller string, frame io.Read
 }
 
 // admitCall is the part of admit that follows the authentication. It never blocks.
-func (rt *Router) admitCall(r *request) error {
-	account := conversation.Account(r.caller)
+func (rt *Router) admitCall(r *request, account string) error {
 	if rt.accountLimiter != nil {
 		if quota := rt.accountLimiter.Take(account); !quota.OK {
 			return rateLimitError(quota)

@@ -10,10 +10,7 @@ import (
 	"catbird/router/auth"
 )
 
-// A service token admits a device, which can then start sessions with its own key. Such a session acts for that
-// device alone, so that the thief of one device cannot take the account.
-
-var errNeedsServiceToken = conversation.NewError(conversation.NotAuthorized, "this needs a service token, or a session that was created with one")
+// A service token admits a device, which can then start sessions with its own key.
 
 // checkSignatureKey validates the key that a request to createSession wants to store, if there is one.
 func checkSignatureKey(in *createSessionInput, origin *persistence.TokenOrigin) error {
@@ -50,19 +47,3 @@ func (rt *Router) startKeySession(r *request, device string, origin *persistence
 	}
 	return token, expires, err
 }
-
-// checkActsFor refuses a session that the key of another device has started. With the device "", which has no key, it
-// refuses every session of a key. It must be called before the request changes anything.
-func (rt *Router) checkActsFor(r *request, device string) error {
-	origin, err := rt.config.Verifier.Origin(r.ctx, r.token)
-	if err == nil && !origin.ActsFor(device) {
-		err = errNeedsServiceToken
-	}
-	if err != nil {
-		r.mayHaveWritten = false
-	}
-	return err
-}
-
-// checkActsForAccount refuses a session that a device's key has started.
-func (rt *Router) checkActsForAccount(r *request) error { return rt.checkActsFor(r, "") }

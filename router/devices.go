@@ -2,6 +2,7 @@ package router
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"catbird/conversation"
@@ -97,9 +98,12 @@ func (rt *Router) deviceStatus(r *request, id string, registered []persistence.D
 
 type removeDeviceInput struct {
 	DeviceID string `json:"deviceId" xrpc:"required"`
+	EndLinks bool   `json:"endLinks"`
 }
 
-type removeDeviceOutput struct{}
+type removeDeviceOutput struct {
+	EndedLinks []string `json:"endedLinks,omitempty"`
+}
 
 // removalRate limits removals per second, and therefore how often an account can add devices. Each
 // such change causes work for the members of all the account's conversations.
@@ -111,10 +115,7 @@ func (rt *Router) removeDevice(r *request, in *removeDeviceInput) (removeDeviceO
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return removeDeviceOutput{}, err
 	}
-	if err := rt.checkActsFor(r, in.DeviceID); err != nil {
-		return removeDeviceOutput{}, err
-	}
-	if quota := rt.removalLimiter.Take(conversation.Account(r.caller)); rt.accountLimiter != nil && !quota.OK {
+	if quota := rt.removalLimiter.Take(r.account); rt.accountLimiter != nil && !quota.OK {
 		return removeDeviceOutput{}, rateLimitError(quota)
 	}
 	// The revocation comes first, so that the device cannot register again in between.
@@ -125,5 +126,12 @@ func (rt *Router) removeDevice(r *request, in *removeDeviceInput) (removeDeviceO
 	for _, t := range change.DeletedTokens {
 		rt.config.Verifier.Forget([sha256.Size]byte(t.Hash))
 	}
-	return removeDeviceOutput{}, err
+	if err != nil || !in.EndLinks {
+		return removeDeviceOutput{}, err
+	}
+	ended, err := rt.endLinksOf(r, in.DeviceID)
+	if err != nil { // any other error code would imply that the device is still there
+		err = fmt.Errorf("%w: %s", persistence.ErrOutcomeUnknown, err.Error())
+	}
+	return removeDeviceOutput{ended}, err
 }

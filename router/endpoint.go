@@ -46,7 +46,7 @@ func endpoints() []endpoint {
 		query("getDirect", (*Router).getDirect),
 		query("getReachable", (*Router).getReachable),
 		query("getGroupInfo", (*Router).getGroupInfo),
-		query("getPublicState", (*Router).getPublicState),
+		query("getPublicState", (*Router).getPublicState).withCost(publicStateCost),
 		procedure("putBookmark", maxBodyBookmark, (*Router).putBookmark),
 		query("getBookmark", (*Router).getBookmark),
 		procedure("putNotice", maxBodyDefault, (*Router).putNotice),
@@ -90,9 +90,15 @@ type endpoint struct {
 	op            conversation.Op // the name in logs and metrics
 	method        string          // HTTP method
 	maxBody       int64           // bytes
+	cost          int             // as how many requests it counts toward the rate limit; 0 means 1
 	input, output reflect.Type    // for Describe
 	// serve decodes the input and calls the endpoint's function.
 	serve func(rt *Router, r *request) (output any, err error)
+}
+
+func (e endpoint) withCost(cost int) endpoint {
+	e.cost = cost
+	return e
 }
 
 // opUnknown is the operation of requests that match no endpoint.
@@ -127,6 +133,9 @@ func query[In, Out any](name string, f func(*Router, *request, *In) (Out, error)
 		serve: func(rt *Router, r *request) (any, error) {
 			in := new(In)
 			if err := decoder.Decode(r.http.URL.RawQuery, in); err != nil {
+				return nil, err
+			}
+			if err := rt.checkDeviceScope(r, in); err != nil {
 				return nil, err
 			}
 			return f(rt, r, in)
@@ -171,6 +180,9 @@ func frequentProcedure[In, Out any](name string, maxBody int64, f func(*Router, 
 			}
 			putBuffer(body)
 			if err != nil {
+				return nil, err
+			}
+			if err := rt.checkDeviceScope(r, in); err != nil {
 				return nil, err
 			}
 			r.mayHaveWritten = true

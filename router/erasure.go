@@ -42,9 +42,6 @@ func (rt *Router) exportAccount(r *request, in *exportAccountInput) (ExportPage,
 	if err != nil {
 		return ExportPage{}, err
 	}
-	if err := rt.checkActsForAccount(r); err != nil {
-		return ExportPage{}, err
-	}
 	page, err := Export(r.ctx, rt.config.Store, conversation.Account(r.caller), in.Cursor, limit)
 	if err != nil {
 		return ExportPage{}, err
@@ -99,9 +96,6 @@ func (rt *Router) deleteAccount(r *request, in *deleteAccountInput) (deleteAccou
 	if in.Confirm != "delete "+account {
 		return deleteAccountOutput{}, conversation.NewError(conversation.InvalidRequest,
 			`confirm: must be "delete %s", because this cannot be undone`, account)
-	}
-	if err := rt.checkActsForAccount(r); err != nil {
-		return deleteAccountOutput{}, err
 	}
 	if rt.config.ErasureRequested != nil {
 		defer rt.config.ErasureRequested()

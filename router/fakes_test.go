@@ -5,6 +5,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/router/auth"
 )
 
 // fakeDispatcher calls its functions. Functions that are nil panic.
@@ -95,16 +96,16 @@ func (fakeVerifier) Origin(context.Context, string) (*persistence.TokenOrigin, e
 	return &persistence.TokenOrigin{}, nil
 }
 
-func (v fakeVerifier) Verify(_ context.Context, token, _ string, admit func(string) error) (string, error) {
+func (v fakeVerifier) Verify(_ context.Context, token, _ string, admit func(auth.Caller) error) (auth.Caller, error) {
 	switch {
 	case v.err != nil:
-		return "", v.err
+		return auth.Caller{}, v.err
 	case token == "":
-		return "", conversation.NewError(conversation.AuthenticationRequired, "no token")
+		return auth.Caller{}, conversation.NewError(conversation.AuthenticationRequired, "no token")
 	case admit == nil:
-		return token, nil
+		return auth.Caller{DID: token}, nil
 	}
-	return token, admit(token)
+	return auth.Caller{DID: token}, admit(auth.Caller{DID: token})
 }
 
 func (fakeVerifier) Recheck(context.Context, string, string) error { return nil }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/router/auth"
 	"catbird/test/tier"
 )
 
@@ -58,13 +59,13 @@ type blockingVerifier struct {
 
 const mallory = "did:plc:mallory"
 
-func (b blockingVerifier) Verify(ctx context.Context, token, nsid string, admit func(string) error) (string, error) {
+func (b blockingVerifier) Verify(ctx context.Context, token, nsid string, admit func(auth.Caller) error) (auth.Caller, error) {
 	if token != mallory {
 		return b.fakeVerifier.Verify(ctx, token, nsid, admit)
 	}
 	b.started <- struct{}{}
 	<-ctx.Done()
-	return "", ctx.Err()
+	return auth.Caller{}, ctx.Err()
 }
 
 // Only requests with a valid token count as in flight.

@@ -86,9 +86,6 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 	if err := cmp.Or(err, conversation.CheckDeviceID(in.DeviceID), nameErr, originErr); err != nil {
 		return err
 	}
-	if !origin.ActsFor(in.DeviceID) {
-		return errNeedsServiceToken
-	}
 	if len(in.KeyPackages) > conversation.MaxKeyPackages*2+len(conversation.CipherSuites) { // bounds the transaction
 		return conversation.NewError(conversation.TooManyKeyPackages, "keyPackages: publish the supply of at most two cipher suites at once")
 	}

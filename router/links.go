@@ -101,6 +101,22 @@ func (rt *Router) deleteLink(r *request, in *deleteLinkInput) (out linkOutput, e
 	return out, rt.config.Store.DeleteLink(r.ctx, conversation.Account(r.caller), in.LinkKey)
 }
 
+// endLinksOf deletes the caller's links unless their records name another device, and returns their conversations.
+func (rt *Router) endLinksOf(r *request, device string) (convos []string, err error) {
+	links, err := rt.config.Store.ListLinks(r.ctx, conversation.Account(r.caller))
+	for _, l := range links {
+		if signer, ok := conversation.LinkDevice(l.Record); ok && signer != device {
+			continue
+		}
+		if err := rt.config.Store.DeleteLink(r.ctx, l.Creator, l.Key); err != nil {
+			return nil, err
+		}
+		convos = append(convos, l.Convo)
+	}
+	slices.Sort(convos)
+	return slices.Compact(convos), err
+}
+
 type getLinksInput struct{}
 
 type linkView struct {
@@ -115,6 +131,7 @@ type joinRequestView struct {
 	DID       string           `json:"did"`
 	Signature xrpc.BytesObject `json:"signature"`
 	CreatedAt xrpc.Time        `json:"createdAt"`
+	WasMember bool             `json:"wasMember,omitempty"`
 }
 
 type askedView struct {
@@ -155,7 +172,7 @@ func (rt *Router) viewLinks(r *request, creator string) ([]linkView, error) {
 	}
 	requests := map[string][]joinRequestView{}
 	for _, w := range waiting {
-		requests[string(w.Key)] = append(requests[string(w.Key)], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt)})
+		requests[string(w.Key)] = append(requests[string(w.Key)], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt), w.WasMember})
 	}
 	permitted := map[string]bool{}
 	for _, l := range links {

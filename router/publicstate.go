@@ -5,6 +5,10 @@ import (
 	"catbird/persistence"
 )
 
+// publicStateCost is as many requests as getPublicState counts for, because it replays commits. A higher one would
+// delay a new device, which may call it for each conversation.
+const publicStateCost = 10
+
 type getPublicStateInput struct {
 	ConvoID string `json:"convoId" xrpc:"required"`
 	Epoch   int64  `json:"epoch" xrpc:"required"`

@@ -12,13 +12,26 @@ import (
 	"catbird/router/auth"
 )
 
+// limitKey returns the name under which a request counts toward the limits of its account. Each device's key has
+// limits of its own, and so have removals, so that a stolen device cannot keep its owner from removing it.
+func limitKey(caller auth.Caller, e *endpoint) string {
+	account := conversation.Account(caller.DID)
+	switch {
+	case caller.Device != "":
+		return account + "#" + caller.Device
+	case e.name == "removeDevice":
+		return account + " removals"
+	}
+	return account
+}
+
 // limitAccount counts the request toward the account's rate limit and reports the
 // remaining quota in the RateLimit headers.
 func (rt *Router) limitAccount(r *request, account string) error {
 	if rt.accountLimiter == nil {
 		return nil
 	}
-	quota := rt.accountLimiter.Take(account)
+	quota := rt.accountLimiter.TakeN(account, max(1, r.endpoint.cost))
 	h := r.writer.Header()
 	values := []string{strconv.Itoa(quota.Limit), strconv.Itoa(quota.Remaining), seconds(quota.Reset)} // h.Set would allocate twice for each
 	h["Ratelimit-Limit"], h["Ratelimit-Remaining"], h["Ratelimit-Reset"] = values[0:1:1], values[1:2:2], values[2:]

@@ -25,6 +25,7 @@ type request struct {
 
 	token          string // the bearer token
 	caller         string // the DID that the token authenticates; "" before that
+	device         string // the device whose key has signed the token or started its session; "" if none
 	account        string // the account that the inFlight limits count the request for; "" if none
 	unlisted       error  // the gate's refusal of a createSession that may have a link
 	convo          string // the conversation, once it is known
@@ -67,14 +68,14 @@ func (rt *Router) admit(r *request) error {
 	}
 	// An account over its rate limit is rejected before its token is recorded as used, so
 	// that it cannot fill that record.
-	var checkRate func(caller string) error
+	var checkRate func(auth.Caller) error
 	if rt.accountLimiter != nil && !auth.IsAccessToken(r.token) {
-		checkRate = func(caller string) error {
-			account := conversation.Account(caller)
+		checkRate = func(caller auth.Caller) error {
+			account := limitKey(caller, r.endpoint)
 			if !rt.accountLimiter.Exhausted(account) {
 				return nil
 			}
-			r.caller = caller
+			r.caller = caller.DID
 			return rt.limitAccount(r, account)
 		}
 	}
@@ -85,8 +86,8 @@ func (rt *Router) admit(r *request) error {
 	case err != nil:
 		return rt.limitAddress(r, err)
 	}
-	r.caller = caller
-	account := conversation.Account(caller)
+	r.caller, r.device = caller.DID, caller.Device
+	account := limitKey(caller, r.endpoint)
 	if err := rt.limitAccount(r, account); err != nil {
 		return err
 	}

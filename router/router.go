@@ -81,7 +81,7 @@ type Store interface {
 // Verifier authenticates callers and issues access tokens. [auth.Verifier] documents its
 // methods.
 type Verifier interface {
-	Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error)
+	Verify(ctx context.Context, token, nsid string, admit func(auth.Caller) error) (auth.Caller, error)
 	CreateAccessToken(ctx context.Context, caller, device string, origin persistence.TokenOrigin) (token string, expires time.Time, err error)
 	DeleteAccessTokens(ctx context.Context, caller, token string) error
 	Origin(ctx context.Context, token string) (*persistence.TokenOrigin, error)

@@ -89,9 +89,9 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 	if in.Preferences {
 		s.WatchPreferences()
 	}
-	var caller string                            // "" if the connection takes no calls
+	var caller auth.Caller                       // zero if the connection takes no calls
 	if in.Calls && auth.IsAccessToken(r.token) { // a service token is valid for only one method
-		caller = r.caller
+		caller = auth.Caller{DID: r.caller, Device: r.device}
 		s.AcceptCalls()
 	}
 	ws, err := upgrader.Upgrade(r.writer, r.http, http.Header{headerRequestID: {r.tracing.id}})
@@ -105,8 +105,8 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 }
 
 // serveSubscription serves a connection until it ends. It executes the client's calls for
-// caller, or ignores them if caller is "".
-func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, checkSession func(context.Context) error, heartbeat bool, caller string) {
+// caller, or ignores them if caller is zero.
+func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, checkSession func(context.Context) error, heartbeat bool, caller auth.Caller) {
 	defer s.Close()
 	var calls sync.WaitGroup
 	defer calls.Wait() // a node that stops waits for its subscriptions before it closes the store
@@ -138,7 +138,7 @@ func (rt *Router) serveSubscription(ws *websocket.Conn, s *events.Subscription, 
 	}
 	for {
 		_, frame, err := ws.NextReader()
-		if err != nil || caller != "" && rt.startCall(s, caller, frame, &calls) != nil {
+		if err != nil || caller.DID != "" && rt.startCall(s, caller, frame, &calls) != nil {
 			return
 		}
 	}

@@ -53,11 +53,12 @@ var (
 )
 
 type createUploadInput struct {
-	ConvoID        string `json:"convoId"`
-	BackupID       string `json:"backupId"`
-	Size           int64  `json:"size" xrpc:"required"`
-	SHA256         string `json:"sha256" xrpc:"required"`
-	IdempotencyKey string `json:"idempotencyKey"`
+	ConvoID        string   `json:"convoId"`
+	BackupID       string   `json:"backupId"`
+	Size           int64    `json:"size" xrpc:"required"`
+	SHA256         string   `json:"sha256" xrpc:"required"`
+	IdempotencyKey string   `json:"idempotencyKey"`
+	Replaces       []string `json:"replaces"`
 }
 
 type headerView struct {
@@ -135,6 +136,11 @@ func (rt *Router) newUpload(r *request, in *createUploadInput) (u persistence.Ne
 		if err := checkBackupUpload(in, quota); err != nil {
 			return u, err
 		}
+		replaced, err := rt.replacedBytes(r, in)
+		if err != nil {
+			return u, err
+		}
+		quota += replaced
 	}
 	return persistence.NewUpload{
 		ID: conversation.NewUploadID(), Account: conversation.Account(r.caller), Convo: convo, Key: in.IdempotencyKey, Size: in.Size, SHA256: hash,

@@ -99,6 +99,15 @@ func (a *Caller) RemoveDevice(ctx context.Context, deviceID string) error {
 	return a.c.do(ctx, request{endpoint: "removeDevice", did: a.did, body: map[string]string{"deviceId": deviceID}, idempotent: true}, nil)
 }
 
+// RemoveStolenDevice is like RemoveDevice, but also ends the device's invitation links, and returns their conversations.
+func (a *Caller) RemoveStolenDevice(ctx context.Context, deviceID string) (convoIDs []string, err error) {
+	var out struct {
+		EndedLinks []string `json:"endedLinks"`
+	}
+	err = a.c.do(ctx, request{endpoint: "removeDevice", did: a.did, body: map[string]any{"deviceId": deviceID, "endLinks": true}, idempotent: true}, &out)
+	return out.EndedLinks, err
+}
+
 // Members are the members of a conversation in an epoch.
 type Members struct {
 	Members []Member `json:"members"`

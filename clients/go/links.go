@@ -22,6 +22,8 @@ type WaitingRequest struct {
 	DID       string    `json:"did"`
 	Signature Bytes     `json:"signature"`
 	CreatedAt time.Time `json:"createdAt"`
+	// WasMember is true if the account has left the group, or was removed.
+	WasMember bool `json:"wasMember,omitempty"`
 }
 
 // OwnRequest is a request that the account has made.

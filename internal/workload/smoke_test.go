@@ -397,7 +397,8 @@ func TestSmokeWithKeys(t *testing.T) {
 	seen := map[string]bool{}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-		did, err := verifier.Verify(r.Context(), token, strings.TrimPrefix(r.URL.Path, "/xrpc/"), nil)
+		caller, err := verifier.Verify(r.Context(), token, strings.TrimPrefix(r.URL.Path, "/xrpc/"), nil)
+		did := caller.DID
 		if token != "" && err != nil {
 			t.Errorf("%s: %v", r.URL.Path, err)
 		}

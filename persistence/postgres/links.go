@@ -56,11 +56,12 @@ ON CONFLICT (creator, link_key, account) DO UPDATE SET seq = @seq, created_at = 
 	refuseRequestSQL = `UPDATE catbird_join_requests SET refused = true WHERE creator = @creator AND link_key = @key AND account = @account`
 
 	waitingRequestsSQL = `
-SELECT ` + requestColumns + ` FROM (SELECT * FROM catbird_links l WHERE l.creator = @creator AND ` + linkLive + ` OFFSET 0) l
+SELECT ` + requestColumns + `, (SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
+FROM (SELECT * FROM catbird_links l WHERE l.creator = @creator AND ` + linkLive + ` OFFSET 0) l
 CROSS JOIN LATERAL (SELECT * ` + requestsOfLink + ` AND ` + requestWaits + ` OFFSET 0) r ORDER BY r.created_at, r.account, r.link_key`
 
 	ownRequestsSQL = `
-SELECT ` + requestColumns + ` FROM catbird_join_requests r WHERE r.account = @account
+SELECT ` + requestColumns + `, false FROM catbird_join_requests r WHERE r.account = @account
 	AND (SELECT ` + linkLive + ` AND ` + requestOpen + ` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
 ORDER BY r.created_at DESC LIMIT @limit`
 

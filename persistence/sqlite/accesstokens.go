@@ -23,7 +23,8 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 			return err
 		}
 		_, err = c.exec(`DELETE FROM catbird_access_tokens WHERE hash IN (
-				SELECT hash FROM catbird_access_tokens WHERE account = ?1 ORDER BY expires_at DESC LIMIT -1 OFFSET ?2)`, account, limit)
+				SELECT hash FROM catbird_access_tokens WHERE account = ?1 AND by_key = ?3 AND (NOT by_key OR device = ?4)
+				ORDER BY expires_at DESC LIMIT -1 OFFSET ?2)`, account, limit, origin.Device != "", device)
 		return err
 	})
 	return expires, err
@@ -35,15 +36,15 @@ func (s *Store) FindAccessTokens(ctx context.Context, hashes [][]byte) (tokens [
 		tokens = nil
 		now := time.Now()
 		for _, hash := range hashes {
-			var did string
+			var did, device string
 			var expires int64
-			found, err := c.row(`SELECT did, expires_at FROM catbird_access_tokens WHERE hash = ?1 AND expires_at > ?2`, hash, micros(now)).
-				found(&did, &expires)
+			found, err := c.row(`SELECT did, expires_at, iif(by_key, device, '') FROM catbird_access_tokens WHERE hash = ?1 AND expires_at > ?2`, hash, micros(now)).
+				found(&did, &expires, &device)
 			if err != nil {
 				return err
 			}
 			if found {
-				tokens = append(tokens, persistence.ValidToken{Hash: hash, DID: did, Valid: fromMicros(expires).Sub(now)})
+				tokens = append(tokens, persistence.ValidToken{Hash: hash, DID: did, Valid: fromMicros(expires).Sub(now), Device: device})
 			}
 		}
 		return nil

@@ -49,10 +49,12 @@ const (
 
 	refuseRequest = `UPDATE catbird_join_requests SET refused = 1 WHERE creator = @creator AND link_key = @key AND account = @account`
 
-	selectWaitingRequests = `SELECT ` + requestColumns + ` FROM catbird_links l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
+	selectWaitingRequests = `SELECT ` + requestColumns + `,
+			(SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
+		FROM catbird_links l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
 		WHERE l.creator = @creator AND ` + linkLive + ` AND ` + requestWaits + ` ORDER BY r.created_at, r.account, r.link_key`
 
-	selectOwnRequests = `SELECT ` + requestColumns + ` FROM catbird_join_requests r CROSS JOIN catbird_links l ON ` + requestOfLink + `
+	selectOwnRequests = `SELECT ` + requestColumns + `, 0 FROM catbird_join_requests r CROSS JOIN catbird_links l ON ` + requestOfLink + `
 		WHERE r.account = @account AND ` + linkLive + ` AND ` + requestOpen + ` ORDER BY r.created_at DESC LIMIT @limit`
 
 	deleteExpiredLinks = `DELETE FROM catbird_links WHERE rowid IN (SELECT rowid FROM catbird_links WHERE expires_at <= ?1 ORDER BY expires_at LIMIT ?2)`
@@ -74,7 +76,7 @@ func linkArgs(creator string, key []byte, more ...any) []any {
 }
 
 func requestFields(r *persistence.JoinRequest) []any {
-	return []any{&r.Creator, &r.Key, &r.Account, &r.Signature, (*storedTime)(&r.CreatedAt)}
+	return []any{&r.Creator, &r.Key, &r.Account, &r.Signature, (*storedTime)(&r.CreatedAt), &r.WasMember}
 }
 
 // PutLink stores an invitation link.

@@ -13,6 +13,7 @@ var accessTokensTests = []test{
 	{name: "AccessTokenIsFoundUntilItExpires", run: accessTokenIsFoundUntilItExpires},
 	{name: "AccessTokensOfAccountAreLimited", run: accessTokensOfAccountAreLimited},
 	{name: "RevokedTokensCannotPublish", run: revokedTokensCannotPublish},
+	{name: "AccessTokensOfAKeyDisplaceNoOthers", run: accessTokensOfAKeyDisplaceNoOthers},
 	{name: "DeleteAccessTokens", run: deleteAccessTokens},
 	{name: "DeleteExpiredAccessTokens", ownStore: true, run: deleteExpiredAccessTokens},
 }
@@ -71,6 +72,24 @@ func accessTokensOfAccountAreLimited(t *testing.T, f *fixture) {
 		f.expectAccessToken(hashes[i], did, "a token of alice")
 	}
 	f.expectAccessToken(others, bob, "a token of bob")
+}
+
+func accessTokensOfAKeyDisplaceNoOthers(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	hashes := [][]byte{f.addAccessToken(alice, time.Hour)}
+	for _, device := range []string{"laptop", "phone", "phone", "phone", "phone"} {
+		hash := sha256.Sum256([]byte(newID()))
+		_, err := f.Store.AddAccessToken(f.ctx, hash[:], alice, device, persistence.TokenOrigin{Device: device}, time.Hour, tokensPerAccount)
+		f.ok(err, "add an access token")
+		hashes = append(hashes, hash[:])
+	}
+	tokens, err := f.Store.FindAccessTokens(f.ctx, hashes)
+	f.ok(err, "find the tokens")
+	left := map[string]int{}
+	for _, t := range tokens {
+		left[t.Device]++
+	}
+	equal(f, [3]int{left[""], left["laptop"], left["phone"]}, [3]int{1, 1, tokensPerAccount}, "tokens without a key, of the laptop and of the phone")
 }
 
 func deleteAccessTokens(t *testing.T, f *fixture) {

@@ -65,7 +65,12 @@ func (f *fixture) expectWaiting(creator, accounts string) {
 	f.t.Helper()
 	requests, err := f.Store.WaitingRequests(f.ctx, creator)
 	f.ok(err, "list waiting requests")
-	equal(f, joinNames(requests, func(r persistence.JoinRequest) string { return r.Account }), accounts, "waiting accounts")
+	equal(f, joinNames(requests, func(r persistence.JoinRequest) string {
+		if r.WasMember {
+			return r.Account + " again"
+		}
+		return r.Account
+	}), accounts, "waiting accounts")
 }
 
 func (f *fixture) expectAsked(account, keys string) {
@@ -160,7 +165,7 @@ func linkRequestsEndForGood(_ *testing.T, f *fixture) {
 	f.expectAsked(bob, "")
 
 	f.ask(l, bob)
-	f.expectWaiting(alice, bob)
+	f.expectWaiting(alice, bob+" again")
 	f.expectAsked(bob, "a")
 }
 

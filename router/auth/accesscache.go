@@ -33,12 +33,12 @@ func newAccessCache(size int) *accessCache {
 	return &accessCache{tokenCache: newTokenCache[claims](size), lookedUp: newLRU[tokenHash, time.Time](size)}
 }
 
-// lookUp returns the DID of a token, or "" if the store has no valid one.
-func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash tokenHash, now time.Time) (string, error) {
+// lookUp returns the caller of a token, or the zero value if the store has no valid one.
+func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash tokenHash, now time.Time) (Caller, error) {
 	hashes := c.begin(hash, now)
 	rows, err := store.FindAccessTokens(ctx, hashes)
 	if err != nil {
-		return "", err
+		return Caller{}, err
 	}
 	found := make(map[tokenHash]persistence.ValidToken, len(rows))
 	for _, t := range rows {
@@ -51,10 +51,10 @@ func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash t
 			c.lookedUp.Remove(tokenHash(h))
 			c.remove(tokenHash(h))
 		} else if c.lookedUp.Contains(tokenHash(h)) { // or it was forgotten during the statement
-			c.add(tokenHash(h), &claims{Issuer: t.DID}, now.Add(min(t.Valid, accessTokenCacheTTL)))
+			c.add(tokenHash(h), &claims{Issuer: t.DID, device: t.Device}, now.Add(min(t.Valid, accessTokenCacheTTL)))
 		}
 	}
-	return found[hash].DID, nil
+	return Caller{found[hash].DID, found[hash].Device}, nil
 }
 
 // begin returns hash and the tokens that are due.

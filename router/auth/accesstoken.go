@@ -26,7 +26,7 @@ const (
 	accessTokenLifetime  = time.Hour
 	accessTokenBytes     = 24 // of randomness
 	accessTokenLength    = accessTokenBytes * 4 / 3
-	accessTokensPerOwner = 100 // including those of all devices
+	accessTokensPerOwner = 100 // from service tokens, and from each device's key
 	// maxAccessTokenLookups limits concurrent lookups, so that bogus tokens cannot use
 	// all connections to the database.
 	maxAccessTokenLookups = 16
@@ -84,27 +84,27 @@ func (v *Verifier) forgetDeleted(deleted []persistence.AccessToken, err error) e
 func (v *Verifier) Forget(hash [sha256.Size]byte) { v.accessTokens.forget(hash) }
 
 // verifyAccessToken returns the DID that the token was created for.
-func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller string, err error) {
+func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller Caller, err error) {
 	sum := sha256.Sum256([]byte(token))
 	if c := v.accessTokens.get(sum, v.config.Clock()); c != nil {
 		v.metrics.cacheHits.Inc()
-		return c.Issuer, nil
+		return c.caller(), nil
 	}
 	if ctx.Value(cachedKeysOnly{}) != nil {
-		return "", errCachedKeysOnly
+		return Caller{}, errCachedKeysOnly
 	}
 	select {
 	case v.lookups <- struct{}{}:
 		defer func() { <-v.lookups }()
 	case <-ctx.Done():
-		return "", ctx.Err()
+		return Caller{}, ctx.Err()
 	}
 	caller, err = v.accessTokens.lookUp(ctx, v.config.AccessTokens, sum, v.config.Clock())
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("find an access token: %w", err)
-	case caller == "":
-		return "", errSessionEnded
+		return Caller{}, fmt.Errorf("find an access token: %w", err)
+	case caller.DID == "":
+		return Caller{}, errSessionEnded
 	}
 	return caller, nil
 }

@@ -104,7 +104,7 @@ func wantCaller(t testing.TB, v *Verifier, token, want string) {
 	if want == "" {
 		wantCode(t, err, conversation.ExpiredToken)
 	}
-	if caller != want {
+	if caller.DID != want {
 		t.Errorf("caller %q, error %v; want %q", caller, err, want)
 	}
 }

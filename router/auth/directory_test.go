@@ -65,7 +65,7 @@ func (w *signInWorld) signIn(after time.Duration, key atcrypto.PrivateKey, want 
 	w.clock.Add(after)
 	caller, err := w.verifier.Verify(w.t.Context(), signWith(w.t, key, "ES256", validClaims(w.clock, nil)), nsid, nil)
 	if err == nil {
-		err = w.checker.Check(w.t.Context(), caller, 0)
+		err = w.checker.Check(w.t.Context(), caller.DID, 0)
 	}
 	wantCode(w.t, err, want)
 	w.resolver.wg.Wait()

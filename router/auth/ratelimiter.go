@@ -64,7 +64,11 @@ func newRateLimiter[K comparable](rate float64, burst, size int, clock func() ti
 }
 
 // Take counts one request of the caller.
-func (l *RateLimiter[K]) Take(caller K) Quota {
+func (l *RateLimiter[K]) Take(caller K) Quota { return l.TakeN(caller, 1) }
+
+// TakeN counts a request that costs as much as n. It needs room for only one, so that it passes with any burst, and
+// the caller's next request waits for the rest.
+func (l *RateLimiter[K]) TakeN(caller K, n int) Quota {
 	now := l.clock()
 	s := &l.shards[maphash.Comparable(l.seed, caller)%shards]
 	s.Lock()
@@ -78,12 +82,12 @@ func (l *RateLimiter[K]) Take(caller K) Quota {
 	}
 	quota := Quota{OK: b.tokens >= 1, Limit: int(l.burst)}
 	if quota.OK {
-		b.tokens--
+		b.tokens -= float64(n)
 	} else {
 		quota.Retry = l.refillTime(1 - b.tokens)
 	}
 	s.buckets.Add(caller, b)
-	quota.Remaining = int(b.tokens)
+	quota.Remaining = max(0, int(b.tokens))
 	quota.Reset = l.refillTime(l.burst - b.tokens)
 	return quota
 }

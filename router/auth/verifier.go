@@ -142,7 +142,7 @@ func New(c Config) (*Verifier, error) {
 // ExpiredToken, ReplayDetected, UnknownDeviceKey or DeviceRemoved, or with Unavailable or Overloaded if the token cannot be
 // verified at the moment. Verify may wait for a DID document or the store of access tokens,
 // whose errors it returns. If ctx is done, it returns ctx's error.
-func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(caller string) error) (caller string, err error) {
+func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(Caller) error) (Caller, error) {
 	if IsAccessToken(token) {
 		caller, err := v.verifyAccessToken(ctx, token)
 		v.metrics.count(err)
@@ -150,7 +150,7 @@ func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(ca
 	}
 	c, err := v.verify(ctx, token, nsid)
 	if err == nil && admit != nil {
-		err = admit(c.Issuer)
+		err = admit(c.caller())
 	}
 	if err == nil {
 		err = v.checkCachedRevocation(ctx, c)
@@ -160,10 +160,19 @@ func (v *Verifier) Verify(ctx context.Context, token, nsid string, admit func(ca
 	}
 	v.metrics.count(err)
 	if err != nil {
-		return "", err
+		return Caller{}, err
 	}
-	return c.Issuer, nil
+	return c.caller(), nil
 }
+
+// Caller is whom a token authenticates.
+type Caller struct {
+	DID string
+	// Device is the device whose key has signed the token or started its session, or "".
+	Device string
+}
+
+func (c *claims) caller() Caller { return Caller{c.Issuer, c.device} }
 
 // verify returns the claims of a valid token.
 func (v *Verifier) verify(ctx context.Context, token, nsid string) (*claims, error) {

@@ -85,7 +85,7 @@ func TestVerifyHS256(t *testing.T) {
 			}
 			caller, err := newVerifier(t, c).Verify(t.Context(), tt.token, nsid, nil)
 			wantCode(t, err, tt.want)
-			if want := map[bool]string{true: alice}[tt.want == ""]; caller != want {
+			if want := map[bool]string{true: alice}[tt.want == ""]; caller.DID != want {
 				t.Errorf("caller %q, want %q", caller, want)
 			}
 		})
@@ -234,7 +234,7 @@ func TestVerifySignaturesOfDIDs(t *testing.T) {
 			t.Parallel()
 			caller, err := newVerifier(t, Config{Resolver: resolver(), Clock: now.Now}).Verify(t.Context(), tt.token, nsid, nil)
 			wantCode(t, err, tt.want)
-			if caller != tt.caller {
+			if caller.DID != tt.caller {
 				t.Errorf("caller %q, want %q", caller, tt.caller)
 			}
 		})
@@ -351,7 +351,7 @@ func TestVerifyRecordsOnlyAdmittedTokens(t *testing.T) {
 	v := newVerifier(t, Config{JWTSecret: []byte(secret), Clock: now.Now, EnforceJTI: true})
 	v.replays = newReplayCache(nil, shards, now.Now, nil) // one token in each shard
 	rejection := conversation.NewError(conversation.RateLimitExceeded, "too many requests")
-	reject := func(string) error { return rejection }
+	reject := func(Caller) error { return rejection }
 	token := func(id int) string { return hs256Token(validClaims(now, object{"jti": fmt.Sprint(id)})) }
 	for i := range 100 * shards {
 		if _, err := v.Verify(t.Context(), token(i), nsid, reject); !errors.Is(err, rejection) {
@@ -392,7 +392,7 @@ func FuzzVerify(f *testing.F) {
 				token[i:] != hs256Signature(token[:i]) {
 				t.Fatalf("accepted %q as %q", token, caller)
 			}
-		case code == "" || caller != "":
+		case code == "" || caller.DID != "":
 			t.Fatalf("got caller %q and error %v", caller, err)
 		}
 	})

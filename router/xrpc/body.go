@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// MaxListLength is the maximum number of elements of a list in a body.
+// MaxListLength is the maximum number of elements of a list in a body or a query.
 const MaxListLength = 1024
 
 // BodyDecoder decodes JSON bodies into T, a struct with json and xrpc tags. It is safe

@@ -77,6 +77,9 @@ func findParameter(info *structInfo, name string) int {
 // which only lists allow.
 func setParameter(field reflect.Value, value string, again bool) (problem string) {
 	if list, ok := field.Addr().Interface().(*[]string); ok {
+		if len(*list) == MaxListLength {
+			return fmt.Sprintf("must have at most %d elements", MaxListLength)
+		}
 		*list = append(*list, value)
 		return ""
 	}

@@ -19,6 +19,7 @@ import (
 	"catbird/events"
 	"catbird/persistence"
 	"catbird/router"
+	"catbird/router/auth"
 )
 
 var ciphertext = bytes.Repeat([]byte{0x5a}, 1024)
@@ -116,8 +117,8 @@ func (fakeStore) Memberships(_ context.Context, users, _ []string) (out []persis
 // fakeVerifier is a verifier that accepts every token and returns it as the caller's DID.
 type fakeVerifier struct{ router.Verifier }
 
-func (fakeVerifier) Verify(_ context.Context, token, _ string, _ func(string) error) (string, error) {
-	return token, nil
+func (fakeVerifier) Verify(_ context.Context, token, _ string, _ func(auth.Caller) error) (auth.Caller, error) {
+	return auth.Caller{DID: token}, nil
 }
 
 func (fakeVerifier) Origin(context.Context, string) (*persistence.TokenOrigin, error) {

@@ -167,6 +167,8 @@ export interface JoinRequestView {
   /** The link key's SignWithLabel of the DID of the account that asks, with the label blue.catbird.mls.joinRequest. */
   signature: Bytes
   createdAt: string
+  /** The account has left, declined or was removed. */
+  wasMember?: boolean
 }
 
 export interface KeyPackageInput {
@@ -371,7 +373,7 @@ export interface WelcomeView {
 }
 
 export interface Methods {
-  /** Exchanges a service token or a device's token for an access token. An account keeps its newest 100 sessions. */
+  /** Exchanges a service token or a device's token for an access token. An account keeps its newest 100 sessions, and as many for each device's key. */
   createSession: {
     input: {
       /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
@@ -742,8 +744,13 @@ export interface Methods {
     input: {
       /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
       deviceId: string
+      /** For a stolen device: also deletes your invitation links, except those whose record names another device. */
+      endLinks?: boolean
     }
-    output: Record<string, never>
+    output: {
+      /** The conversations of the deleted links. */
+      endedLinks?: string[]
+    }
   }
   /** Asks your other devices for their history, in place of this device's earlier request. It lasts for a day. */
   createHistoryRequest: {
@@ -1135,6 +1142,8 @@ export interface Methods {
       sha256: string
       /** For 24 hours, a retry with this key does not repeat the change. */
       idempotencyKey?: string
+      /** With backupId: the backups that you will delete once that one is complete. They do not count towards the quota. */
+      replaces?: string[]
     }
     output: {
       id: string
