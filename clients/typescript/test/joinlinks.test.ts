@@ -108,6 +108,37 @@ test('another device of the creator answers, also after the first one has signed
   await assert.rejects((await open(t)).askToJoin(url), { code: 'LinkNotFound' })
 })
 
+test('the links of a stolen device end with it, and those of other devices stay', async t => {
+  const { alice, erin, chat, url } = await asked(t)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const own = await (await joined(phone, chat.id)).link(APP)
+  const ended: string[] = []
+  phone.on('linksEnded', chats => ended.push(...chats.map(({ id }) => id)))
+  await phone.removeDevice(alice.deviceId, { retire: true })
+  assert.equal((await erin.ownJoinRequests()).length, 1)
+  await phone.removeDevice(alice.deviceId)
+  assert.deepEqual([await erin.ownJoinRequests(), ended], [[], [chat.id]])
+  await assert.rejects(erin.askToJoin(url), { code: 'LinkNotFound' })
+  await erin.askToJoin(own.url)
+})
+
+test('a device that is newer than a removal does not let that account in', async t => {
+  const { alice, erin, chat, url } = await asked(t)
+  await chat.letIn(erin.did)
+  await joined(erin, chat.id)
+  await chat.remove(erin.did)
+  await erin.askToJoin(url)
+  await alice.close()
+  const withoutBookmark: typeof fetch = async (url, init) =>
+    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : fetch(url, init)
+  const there = await joined(await open(t, { did: alice.did, deviceId: 'phone', fetch: withoutBookmark }), chat.id)
+  await there.letIn(erin.did)
+  assert.deepEqual(
+    [there.info.members, (await there.requests()).map(({ wasMember }) => wasMember)],
+    [[alice.did], [true]],
+  )
+})
+
 test('a push about requests has the name of the group', async t => {
   const { alice, chat } = await asked(t)
   const content = await readPush(alice.options, {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { readPush } from '@catbird/client/push'
+import { importKey, seal, toBase64, toUtf8 } from '../src/base/bytes.js'
 import {
   assertTexts,
   cluster,
@@ -102,6 +103,28 @@ test('the messages of an unconfirmed account appear when the user approves it', 
   assert.deepEqual(await storedTexts(bobChat), ['before'])
   await bobChat.approve()
   await assertTexts(bobChat, 'before', 'one', 'two')
+})
+
+test('an unconfirmed account is shown as typing only after the user has approved it', async t => {
+  const { alice, bob, mallory, bobChat, id } = await Liar.start(t)
+  const commit = await enter(mallory, alice.did, id)
+  await store(alice.did, id, commit, mallory.did)
+  await write(mallory.did, commit.group, 'one')
+  await until(bob, 'change', () => bobChat.info.held === 1 && bobChat.info.unconfirmed)
+  const key = await importKey(await commit.group.exportSecret('blue.catbird.mls.ephemeral'))
+  const typing: string[] = []
+  bob.on('typing', (_, did) => typing.push(did))
+  async function type(did: string) {
+    const payload = { $bytes: toBase64(await seal(key, did, toUtf8('typing'))) }
+    await cluster.call(did, 'sendEphemeral', { convoId: id, payload })
+  }
+  await type(mallory.did)
+  await type(alice.did)
+  await until(bob, 'typing', () => typing.includes(alice.did))
+  assert.deepEqual(typing, [alice.did])
+  await bobChat.approve()
+  await type(mallory.did)
+  await until(bob, 'typing', () => typing.includes(mallory.did))
 })
 
 test('a removed member whom the server lets in again does not write', async t => {

@@ -5,6 +5,7 @@ import { ChatView } from './chat/ChatView.js'
 import { useEvents } from './hooks.js'
 import { Inbox } from './inbox/Inbox.js'
 import { Notices } from './inbox/Notices.js'
+import { EndedLinks } from './join/EndedLinks.js'
 import { Join } from './join/Join.js'
 import { RequestsContext, useLoadedRequests } from './join/requests.js'
 import { WaitingPane } from './join/Waiting.js'
@@ -45,6 +46,7 @@ export function App({ me, notice, children, ...actions }: Props) {
         </RequestsContext.Provider>
         {children}
         {dialog}
+        <EndedLinks />
       </ShellContext.Provider>
     </SessionContext.Provider>
   )

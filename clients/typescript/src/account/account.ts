@@ -22,9 +22,14 @@ export class Account {
   }
 
   /** `onRemoved` runs between the removal at the server and that of the record, which may fail. */
-  async removeDevice(deviceId: string, how: RemoveDeviceOptions, onRemoved?: () => Promise<void>): Promise<void> {
-    await this.api.call('removeDevice', { deviceId })
-    await onRemoved?.()
+  async removeDevice(
+    deviceId: string,
+    how: RemoveDeviceOptions,
+    onRemoved?: (endedLinks: string[]) => Promise<void>,
+  ): Promise<void> {
+    // Without its key, no other device could verify the device's links, and so nobody would answer their requests.
+    const { endedLinks = [] } = await this.api.call('removeDevice', { deviceId, endLinks: !how.retire })
+    await onRemoved?.(endedLinks)
     await this.unpublish(deviceId, how)
   }
 

@@ -112,7 +112,8 @@ export class Registration {
 
   async removeDevice(deviceId: string, how: RemoveDeviceOptions): Promise<void> {
     const listed = (await this.account.listDevices()).find(device => device.deviceId === deviceId)
-    const remember = async () => {
+    const remember = async (convoIds: string[]) => {
+      if (convoIds.length > 0) this.context.emit({ kind: 'linksEnded', convoIds })
       if (!listed) return
       const removal = { deviceId, registeredAt: listed.registeredAt, at: this.context.api.session.now() }
       const others = this.#stored.removals.filter(r => r.deviceId !== deviceId)

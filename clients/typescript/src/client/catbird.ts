@@ -84,6 +84,8 @@ export interface Events {
   person: [person: Person]
   /** The results of joinRequests() or ownJoinRequests() may have changed. It also follows each connect. */
   requests: []
+  /** removeDevice() has ended the removed device's invitation links to these groups, with their requests. */
+  linksEnded: [conversations: Conversation[]]
   /** @internal */
   mailbox: []
   online: [online: boolean]
@@ -520,6 +522,11 @@ export class Catbird {
         return this.#emit('device', event.device)
       case 'person':
         return this.#emit('person', event.person)
+      case 'linksEnded':
+        return this.#emit(
+          'linksEnded',
+          event.convoIds.flatMap(id => this.#conversations.get(id) ?? []),
+        )
       case 'mailbox':
       case 'requests':
         return this.#emit(event.kind)

@@ -98,17 +98,17 @@ export class JoinLinks {
   /** Returns the requests that a holder of a live link of this account has signed, oldest first. */
   async requests(): Promise<JoinRequest[]> {
     const { context } = this
-    const found: Omit<JoinRequest, 'wasMember'>[] = []
+    const found: JoinRequest[] = []
     const report = (error: unknown) => {
       context.report(error)
       return false
     }
     for (const link of (await this.#listShared()).links.filter(({ requests }) => requests.length > 0)) {
       if (!(Date.now() < Date.parse(link.expiresAt)) || !(await this.#isGenuine(link).catch(report))) continue
-      for (const { did, signature, createdAt: at } of link.requests.slice(0, MAX_REQUESTS)) {
+      for (const { did, signature, createdAt: at, wasMember } of link.requests.slice(0, MAX_REQUESTS)) {
         const isSigned = await isSignedRequest(context.engine, bytesOf(link.linkKey), did, bytesOf(signature))
         const isNew = !found.some(other => other.convoId === link.convoId && other.did === did)
-        if (isSigned && isNew) found.push({ convoId: link.convoId, did, at })
+        if (isSigned && isNew) found.push({ convoId: link.convoId, did, at, wasMember: wasMember === true })
       }
     }
     return found.flatMap(request => this.#withStanding(request) ?? []).sort((a, b) => a.at.localeCompare(b.at))
@@ -160,11 +160,12 @@ export class JoinLinks {
   }
 
   /** Returns undefined if the account is a member, or the device has no roster to tell. */
-  #withStanding(request: Omit<JoinRequest, 'wasMember'>): JoinRequest | undefined {
+  #withStanding(request: JoinRequest): JoinRequest | undefined {
     const snapshot = this.actors.find(request.convoId)?.state.current
     const roster = snapshot && rosterIn(snapshot, this.context.signer.did)
     if (!roster || !hasStarted(roster) || roster.granted.includes(member(request.did))) return undefined
-    return { ...request, wasMember: roster.removed.some(old => old.grant === member(request.did)) }
+    // A roster lacks the removals from before its start, and the server can hide any.
+    return { ...request, wasMember: request.wasMember || roster.removed.some(old => old.grant === member(request.did)) }
   }
 
   async #isGenuine({ convoId, linkKey, expiresAt, record }: Listed): Promise<boolean> {

@@ -2,7 +2,9 @@
 import type { Context } from '../account/context.js'
 import { fromUtf8, importKey, seal, toBase64, toUtf8, unseal } from '../base/bytes.js'
 import type { Group } from '../mls/engine.js'
+import { member } from '../protection/grants.js'
 import type { Snapshot } from '../state/snapshot.js'
+import { isNeverPlain, rosterIn } from '../state/standing.js'
 
 const TYPING = 'typing'
 
@@ -19,9 +21,12 @@ export async function sendTyping(
   if (!api.calls.sendEphemeral(input)) await api.call('sendEphemeral', input, 1)
 }
 
-/** Emits the event if the payload is an indicator of another account. One from another epoch cannot be decrypted. */
-export async function receiveTyping(context: Context, { group, info }: Snapshot, did: string, payload: Uint8Array) {
-  if (!group || did === context.signer.did) return
+/** Emits the event if the payload is an indicator of another member. One from another epoch cannot be decrypted. */
+export async function receiveTyping(context: Context, snapshot: Snapshot, did: string, payload: Uint8Array) {
+  const { group, info } = snapshot
+  const self = context.signer.did
+  if (!group || did === self || did !== (info.directWith ?? did)) return
+  if (isNeverPlain(snapshot) && !rosterIn(snapshot, self).granted.includes(member(did))) return
   const content = fromUtf8(await unseal(await ephemeralKey(group), did, payload))
   if (content === TYPING) context.emit({ kind: 'typing', convoId: info.id, did })
 }

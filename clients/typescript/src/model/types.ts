@@ -424,6 +424,7 @@ export type DeviceEvent =
   | { kind: 'requests' }
   | { kind: 'signedOut'; signedOut: boolean; removed?: boolean }
   | { kind: 'read'; convoId: string; seq: number }
+  | { kind: 'linksEnded'; convoIds: string[] }
   | { kind: 'typing'; convoId: string; did: string }
   | { kind: 'online'; online: boolean }
   | { kind: 'error'; convoId?: string; error: ErrorData }

@@ -13,7 +13,7 @@ const ANSWERS = [
   {
     retire: false,
     title: 'Somebody else can use it',
-    text: 'It was stolen while unlocked, or is not yours. People who have been offline may miss its messages.',
+    text: 'It was stolen while unlocked, or is not yours. People who have been offline may miss its messages, and its invitation links stop working.',
   },
 ]
 
