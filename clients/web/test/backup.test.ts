@@ -118,5 +118,54 @@ test('a full backup says so', async t => {
   await press(alice, 'Set up')
   await enter(alice, await alice.locator('.secret').innerText())
   await banner(alice, 'Your space for backups is full').waitFor()
+  await banner(alice, 'Climbing').waitFor()
   await screenshots(alice, 'backup-full')
+})
+
+test('after a theft', async t => {
+  const demo = await Demo.start({ HISTORY_QUOTA_BYTES: '1000000' })
+  t.after(() => demo.close())
+  async function confirmCode(page: Page) {
+    const code = await page.locator('.secret').innerText()
+    await enter(page, code)
+    await openSettings(page)
+    await page.getByText('Last complete: today').waitFor()
+    return code
+  }
+  const old = await demo.open('alice')
+  await old.evaluate(async () => {
+    const chat = await me.create({ name: 'Climbing' })
+    await chat.post('Hello')
+    await chat.link(location.origin)
+  })
+  await press(old, 'Set up')
+  const code = await confirmCode(old)
+  await old.context().close()
+  const phone = await demo.open('alice', { device: 'phone' })
+  await press(phone, 'Enter code')
+  await press(phone, 'I no longer have the code')
+  await confirmCode(phone)
+
+  await t.test('a code that is found again asks before the other one stops working', async () => {
+    await press(phone, 'Open: Automatic backup')
+    await press(phone, 'Enter code')
+    await enter(phone, code)
+    await dialog(phone, 'Delete the backup with your other code?').waitFor()
+    await screenshots(phone, 'backup-other-code')
+    await press(phone, 'Keep it')
+    await phone.getByText('Your messages are back.', { exact: true }).waitFor()
+    await press(phone, 'Open: Automatic backup')
+    for (const title of ['This device', 'This device, earlier'])
+      await backups(phone).getByText(title, { exact: true }).waitFor()
+    await screenshots(phone, 'backup-kept')
+    await phone.keyboard.press('Escape')
+  })
+
+  await t.test('the removal names the groups that need a new link', async () => {
+    await phone.getByRole('list', { name: 'Devices' }).getByRole('button').click()
+    await phone.getByText('Somebody else can use it').click()
+    await press(phone, 'Remove device')
+    await dialog(phone, 'Invitation links have ended').getByText('Climbing').waitFor()
+    await screenshots(phone, 'links-ended')
+  })
 })

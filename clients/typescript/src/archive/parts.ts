@@ -3,7 +3,7 @@ import { decode, encode } from '@msgpack/msgpack'
 import { importKey, seal, unseal } from '../base/bytes.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
-import { getBytes, putBytes } from '../files/transfer.js'
+import { getBytes, putBytes, type PutOptions } from '../files/transfer.js'
 import { tampered } from './handshake.js'
 import { ended } from './mailbox.js'
 import type { Chunks } from './streams.js'
@@ -37,7 +37,7 @@ export async function uploadParts(
   earlier: Part[],
   bytes: Uint8Array,
   signal?: AbortSignal,
-  backupId?: string,
+  backup?: Pick<PutOptions, 'backupId' | 'replaces'>,
 ) {
   const parts = [...earlier]
   try {
@@ -45,7 +45,7 @@ export async function uploadParts(
       if (parts.length >= MAX_PARTS) throw new CatbirdError('UploadTooLarge', 'the history is too large for a transfer')
       const piece = bytes.subarray(at, at + limit)
       try {
-        parts.push([await putBytes(me.link, piece, { signal, backupId }), piece.length])
+        parts.push([await putBytes(me.link, piece, { signal, ...backup }), piece.length])
         at += piece.length
       } catch (error) {
         if (!hasCode(error, 'UploadTooLarge') || limit <= MIN_PART_BYTES) throw error

@@ -1,12 +1,14 @@
 // Starts, updates, lists and deletes backups.
+import type { BackupView } from '../api/methods.gen.js'
 import { secretOf } from '../archive/code.js'
 import { exclusive } from '../archive/notes.js'
 import { abortable } from '../archive/streams.js'
 import { equal, randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, ignore, toData, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
-import { openedBy, secretFor } from './manifest.js'
-import { BACKUP, readOwn, saveOwn, type Own } from './own.js'
+import { fetchBackup, openedBy, secretFor } from './manifest.js'
+import { BACKUP, readOwn, saveOwn, type Own, type Revision } from './own.js'
+import { Room } from './room.js'
 import type { BackupList } from './types.js'
 import { storeManifest, Writer } from './writer.js'
 
@@ -31,22 +33,48 @@ export async function startBackup(me: Catbird, code: string, { shown = code }: {
   await exclusive(me, BACKUP, async () => {
     const earlier = await readOwn(me)
     const own = await create(me, code)
-    if (earlier) own.absorbed.push(...earlier.absorbed)
-    if (earlier && !hasConflict(earlier)) own.absorbed.push({ id: earlier.id, revision: earlier.revision })
+    if (earlier) {
+      const { backups } = await me.link.call('getBackups', {})
+      const isOwn = (id: string) => backups.some(view => view.backupId === id && view.deviceId === me.deviceId)
+      own.replaces = (earlier.replaces ?? []).filter(({ id }) => opens(code, earlier) || isOwn(id))
+      if (!hasConflict(earlier)) own.replaces.push({ id: earlier.id, revision: earlier.revision })
+    }
     await saveOwn(me, own)
   })
 }
 
+export const opens = (code: string, { id, secret }: Own) => equal(secretFor(code, id), secret)
+
+export function newOwn(code: string): Own {
+  const id = randomId()
+  return { id, revision: 1, secret: secretFor(code, id) }
+}
+
 /** Stores an empty backup, so that a refusal of the server comes at once. */
 export async function create(me: Catbird, code: string): Promise<Own> {
-  const id = randomId()
-  const own = { id, revision: 1, secret: secretFor(code, id), absorbed: [] }
+  const own = newOwn(code)
   await storeManifest(me, own).catch((error: unknown) => {
     throw hasCode(error, 'MethodNotFound')
       ? new CatbirdError('UploadsDisabled', 'the server is too old for backups')
       : error
   })
   return own
+}
+
+/** Deletes a backup once this device's is complete, and no device writes the other one. Ask the user first. */
+export function replaceBackup(me: Catbird, id: string): Promise<void> {
+  return exclusive(me, BACKUP, async () => {
+    const [own, view] = [await readOwn(me), await fetchBackup(me, id)]
+    if (!own) throw new CatbirdError('InvalidRequest', 'this device has no backup that could replace another')
+    if (view) await saveOwn(me, replacing(own, [{ id, revision: view.revision }]))
+  })
+}
+
+/** The result is due for an update. */
+export function replacing(own: Own, more: Revision[]): Own {
+  const byId = new Map([...(own.replaces ?? []), ...more].map(backup => [backup.id, backup]))
+  byId.delete(own.id)
+  return { ...own, attemptedAt: undefined, replaces: [...byId.values()] }
 }
 
 /** After a conflict, the backup belongs to another copy of the store. */
@@ -68,8 +96,7 @@ export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: Abort
     try {
       await me.link.call('loadInbox')
       await me.link.call('catchUp')
-      await new Writer(me, own, signal).run()
-      await deleteAbsorbed(me, own)
+      await write(me, own, signal)
     } catch (error) {
       // The next attempt writes a missing upload again.
       if (!signal?.aborted && !toError(error).temporary && !hasCode(error, 'UploadNotFound'))
@@ -82,23 +109,29 @@ export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: Abort
   return exclusive(me, BACKUP, run, signal)
 }
 
-/** Deletes the backups that have nothing which the own one lacks, and which no device writes any more. */
-async function deleteAbsorbed(me: Catbird, own: Own): Promise<void> {
-  if (own.absorbed.length === 0) return
+/** Updates the backup, and then deletes those that it replaces. */
+async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void> {
   // In this order, the last revision of a removed device is among the backups.
-  const writers = (await me.devices()).filter(deviceId => deviceId !== me.deviceId)
-  const { backups } = await me.link.call('getBackups', {})
-  const waiting = []
-  for (const absorbed of own.absorbed) {
-    const view = backups.find(({ backupId }) => backupId === absorbed.id)
-    if (!view || view.revision > absorbed.revision) continue
-    if (writers.includes(view.deviceId)) waiting.push(absorbed)
-    else await me.link.call('deleteBackup', { backupId: absorbed.id })
-  }
-  own.absorbed = waiting
+  const writers = own.replaces?.length ? (await me.devices()).filter(deviceId => deviceId !== me.deviceId) : []
+  const { backups, quota } = await me.link.call('getBackups', {})
+  const matches = (view: BackupView, { id, revision }: Revision) => view.backupId === id && view.revision <= revision
+  own.replaces = own.replaces?.filter(old => backups.some(view => matches(view, old)))
+  const replaced = backups.filter(
+    view => own.replaces?.some(old => matches(view, old)) && !writers.includes(view.deviceId),
+  )
+  const others = backups.filter(view => view.backupId !== own.id && !replaced.includes(view))
+  const room = new Room(
+    quota,
+    others,
+    replaced.map(view => view.backupId),
+  )
+  await new Writer(me, own, room, signal).run()
+  // An imported backup may have the messages that this one leaves out.
+  for (const { backupId, deviceId } of replaced)
+    if (deviceId === me.deviceId || !own.incomplete?.length) await me.link.call('deleteBackup', { backupId })
 }
 
-/** Deleting its own backup makes this device stop. Another device that is still in use writes its backup again. */
+/** Deleting its own backup makes this device stop. That of another device can go once it is removed. */
 export function deleteBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {
     await me.link.call('deleteBackup', { backupId: id })

@@ -27,9 +27,15 @@ export interface Part {
   /** The pieces of the archive, in order. */
   uploads: Upload[]
   messages: number
-  /** The range of the messages that it lacks because they have yet to disappear. */
+  /** The range of the messages that it lacks because they have yet to disappear, or are too large. */
   leftOut?: Covered
+  /** How many were too large. */
+  tooLarge?: number
 }
+
+/** Returns the closings, the parts of imported messages, and then the others. */
+export const oldestFirst = (parts: Part[]) =>
+  [...parts].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
 
 export interface Manifest {
   did: string
@@ -84,6 +90,7 @@ function toPart(value: unknown): Part {
     version: short(fields.version),
     messages: count(fields.messages),
     leftOut: optional(fields.leftOut, toCovered),
+    tooLarge: optional(fields.tooLarge, count),
     salt: bytes(fields.salt),
     uploads: list(fields.uploads, upload => [short(fieldsOf(upload)[0]), count(fieldsOf(upload)[1])]),
   }

@@ -15,8 +15,13 @@ export interface Own extends Revision {
   attemptedAt?: number
   completeAt?: number
   error?: ErrorData
-  /** The backups whose messages this device has. Each can go once this one is complete and its writer has ended. */
-  absorbed: Revision[]
+  /** The conversations of which the last attempt has left messages out. Only an attempt shows what fits. */
+  incomplete?: string[]
+  /**
+   * The backups that can go once this one is complete and their writer has ended: those that the device has imported
+   * with this code, and its own earlier ones. Release 0.5's `absorbed` is ignored, because it mixes codes.
+   */
+  replaces?: Revision[]
 }
 
 /** The name of the note, and of the lock that each change of it needs. */

@@ -1,6 +1,6 @@
 // Writes and reads one part of a backup.
 import { Container, newSalt } from '../archive/format.js'
-import { downloader, uploadParts } from '../archive/parts.js'
+import { deleteParts, downloader, uploadParts } from '../archive/parts.js'
 import { readRecords } from '../archive/reader.js'
 import type { ArchiveRecord } from '../archive/records.js'
 import { concat } from '../archive/streams.js'
@@ -11,6 +11,7 @@ import type { ArchivedConversation } from '../model/types.js'
 import type { Archived } from '../timeline/types.js'
 import type { Part } from './manifest.js'
 import type { Own } from './own.js'
+import { bytesIn, NoRoom, type Room } from './room.js'
 
 /** A part is usually one upload. Only very large messages make it reach this size. */
 const UPLOAD_BYTES = 4 << 20
@@ -19,6 +20,7 @@ const UPLOAD_BYTES = 4 << 20
 export async function writePart(
   me: Catbird,
   { id, secret }: Own,
+  room: Room,
   conversation: ArchivedConversation,
   pages: AsyncIterable<Archived[]> | Archived[][],
   signal?: AbortSignal,
@@ -30,8 +32,16 @@ export async function writePart(
   let [frames, messages] = [0, 0]
   async function write(record: ArchiveRecord) {
     waiting.push(await container.writeFrame(frames++, record, false))
-    if (record.kind === 'end' || waiting.reduce((sum, { length }) => sum + length, 0) >= UPLOAD_BYTES)
-      uploads = await uploadParts(me, uploads, concat(waiting.splice(0)), signal, id)
+    const size = waiting.reduce((sum, { length }) => sum + length, 0)
+    if (record.kind !== 'end' && size < UPLOAD_BYTES) return
+    if (!room.fits(bytesIn([{ uploads }]) + size)) {
+      await deleteParts(me, uploads)
+      throw new NoRoom()
+    }
+    uploads = await uploadParts(me, uploads, concat(waiting.splice(0)), signal, {
+      backupId: id,
+      replaces: room.replaces,
+    })
   }
   await write({ kind: 'start', did: me.did, createdAt: new Date().toISOString(), total: 0 })
   for await (const page of pages) {

@@ -6,13 +6,13 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
 import type { ArchivedConversation } from '../model/types.js'
 import type { Archived } from '../timeline/types.js'
-import { create, hasConflict } from './manage.js'
-import { CLOSING, openedBy, type Part } from './manifest.js'
+import { create, hasConflict, newOwn, opens, replacing } from './manage.js'
+import { CLOSING, oldestFirst, openedBy, type Part } from './manifest.js'
 import { BACKUP, readOwn, saveOwn, type Revision } from './own.js'
 import { readPart } from './part.js'
 import type { RestoreSummary } from './types.js'
 
-/** Adds their messages to the timelines, and then starts this device's backup with the code, unless it has one. */
+/** Adds their messages to the timelines. From then on, the code opens this device's backup. */
 export async function restoreBackups(me: Catbird, code: string, options: HistoryOptions = {}): Promise<RestoreSummary> {
   secretOf(code)
   const { signal, onProgress } = options
@@ -35,17 +35,16 @@ export async function restoreBackups(me: Catbird, code: string, options: History
         summary.missing += await importConversation(me, secret, parts, onStored, signal)
       if (summary.missing === before) absorbed.push({ id, revision })
     }
-    await takeOver(me, code, absorbed)
-    return summary
+    const earlier = await takeOver(me, code, absorbed)
+    return { ...summary, ...(earlier && { earlier }) }
   }
   return exclusive(me, BACKUP, run, signal)
 }
 
-/** Returns the parts of each conversation: those of imported messages, and then the others, each oldest first. */
+/** Returns the parts of each conversation. */
 function byConversation(parts: Part[]): Part[][] {
   const all = new Map<string, Part[]>()
-  const inOrder = [...parts].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
-  for (const part of inOrder) all.set(part.convoId, [...(all.get(part.convoId) ?? []), part])
+  for (const part of oldestFirst(parts)) all.set(part.convoId, [...(all.get(part.convoId) ?? []), part])
   return [...all.values()]
 }
 
@@ -73,12 +72,16 @@ async function importConversation(
   return missing
 }
 
-/** Makes this device's backup due, so that it gets the imported messages. */
-async function takeOver(me: Catbird, code: string, imported: Revision[]): Promise<void> {
+/** Puts this device's backup under the code. Returns the id of its earlier backup, if that has another code. */
+async function takeOver(me: Catbird, code: string, imported: Revision[]): Promise<string | undefined> {
   const earlier = await readOwn(me)
-  const own = earlier && !hasConflict(earlier) ? earlier : await create(me, code).catch(ignore('UploadsDisabled'))
-  if (!own) return
-  const absorbed = new Map([...own.absorbed, ...imported].map(backup => [backup.id, backup]))
-  absorbed.delete(own.id)
-  await saveOwn(me, { ...own, attemptedAt: undefined, absorbed: [...absorbed.values()] })
+  if (!earlier) {
+    const own = await create(me, code).catch(ignore('UploadsDisabled'))
+    if (own) await saveOwn(me, replacing(own, imported))
+    return undefined
+  }
+  // This needs no answer of the server, so no refusal can leave the device writing under a leaked code.
+  const isUsable = opens(code, earlier) && !hasConflict(earlier)
+  await saveOwn(me, replacing(isUsable ? earlier : newOwn(code), imported))
+  return isUsable || hasConflict(earlier) ? undefined : earlier.id
 }

@@ -26,6 +26,8 @@ export interface BackupStatus {
   completeAt?: string
   /** Why the last attempt has failed, unless the cause was temporary. */
   error?: CatbirdError
+  /** The ids of the conversations with messages that are too large for the backup, or have found no room in it. */
+  incomplete?: string[]
 }
 
 export interface RestoreSummary {
@@ -37,4 +39,6 @@ export interface RestoreSummary {
   missing: number
   /** When the newest of them was written. */
   createdAt: string
+  /** The id of this device's backup under another code, which gets no more messages. See replaceBackup(). */
+  earlier?: string
 }

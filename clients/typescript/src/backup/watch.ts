@@ -12,9 +12,10 @@ const POLL_MS = 60_000
 
 const isDue = (own: Own) => !hasConflict(own) && Math.abs(Date.now() - (own.attemptedAt ?? 0)) >= INTERVAL_MS
 
-const statusOf = ({ completeAt, error }: Own): BackupStatus => ({
+const statusOf = ({ completeAt, error, incomplete = [] }: Own): BackupStatus => ({
   ...(completeAt !== undefined && { completeAt: new Date(completeAt).toISOString() }),
   ...(error && { error: fromData(error) }),
+  ...(incomplete.length > 0 && { incomplete }),
 })
 
 /**
@@ -29,7 +30,7 @@ export function watchBackup(me: Catbird, listener?: (status: BackupStatus | unde
 
   async function report() {
     const own = await readOwn(me)
-    const text = JSON.stringify([own?.id, own?.completeAt, own?.error])
+    const text = JSON.stringify([own?.id, own?.completeAt, own?.error, own?.incomplete])
     if (text !== reported && !signal.aborted) queueMicrotask(() => listener?.(own && statusOf(own)))
     reported = text
     if (own && isDue(own) && me.online) updates.wake()

@@ -8,10 +8,11 @@ import type { Catbird } from '../client/catbird.js'
 import type { Block } from '../messages/blocks.js'
 import { without } from '../messages/ranges.js'
 import type { ArchivedConversation, ConversationInfo, Covered } from '../model/types.js'
-import type { Outline } from '../timeline/types.js'
+import type { Archived, Outline } from '../timeline/types.js'
 import { CLOSING, fetchBackup, openManifest, sealManifest, type Part } from './manifest.js'
 import { saveOwn, type Own } from './own.js'
 import { writePart } from './part.js'
+import { bytesIn, NoRoom, type Room } from './room.js'
 
 /** The manifest is stored this often during a run, so that short visits add up. */
 const CHECKPOINT_MS = 3000
@@ -28,13 +29,16 @@ export class Writer {
   readonly #parts = new Map<string, Part>()
   /** The uploads that the server has. */
   #uploads = new Set<string>()
+  /** The conversations with parts that have no room. */
+  readonly #crowdedOut = new Set<string>()
   #isStored = false
   #storedAt = performance.now()
 
-  /** It raises `own.revision`. */
+  /** It raises `own.revision`, and sets `own.incomplete`. */
   constructor(
     private readonly me: Catbird,
     private readonly own: Own,
+    private readonly room: Room,
     private readonly signal?: AbortSignal,
   ) {}
 
@@ -42,13 +46,42 @@ export class Writer {
     const sources = await this.#outlines()
     await this.#load(sources)
     try {
-      for (const source of sources) await this.#writeConversation(source).catch(ignore('ConvoNotFound'))
+      for (const source of sources) await this.#fit(source).catch(ignore('ConvoNotFound'))
     } catch (error) {
       // This keeps what has fitted, frees the parts that are gone, and renews the backup.
       if (hasCode(error, 'QuotaExceeded', 'UploadTooLarge')) await this.#store()
       throw error
     }
     await this.#store()
+    const withLarge = [...this.#parts.values()].filter(part => part.tooLarge).map(part => part.convoId)
+    this.own.incomplete = [...new Set([...this.#crowdedOut, ...withLarge])]
+    if (this.#crowdedOut.size > 0) throw new NoRoom()
+  }
+
+  /** Writes as much of a conversation as there is room for. */
+  async #fit(source: Source): Promise<void> {
+    for (;;) {
+      try {
+        await this.#writeConversation(source)
+        return
+      } catch (error) {
+        if (!(error instanceof NoRoom)) throw error
+      }
+      // Storing the manifest frees the earlier versions of its parts, which may be enough.
+      if (this.#isStored && !this.#displace(source.info.id)) break
+      await this.#store()
+    }
+    this.#crowdedOut.add(source.info.id)
+  }
+
+  #displace(convoId: string): boolean {
+    const displaced = this.room.displaced([...this.#parts.values()], convoId)
+    for (const part of displaced) {
+      this.#parts.delete(keyOf(part))
+      this.#crowdedOut.add(part.convoId)
+      this.#isStored = false
+    }
+    return displaced.length > 0
   }
 
   /** Returns the conversations that have something to keep, the most recently active first. */
@@ -76,6 +109,7 @@ export class Writer {
     )
     for (const part of parts) if (wanted.has(keyOf(part))) this.#parts.set(keyOf(part), part)
     this.#uploads = new Set(view?.uploads)
+    this.room.used = view?.size ?? 0
     const isIntact = this.#parts.size === parts.length && parts.every(part => this.#isOnServer(part))
     this.#isStored = isIntact && Math.abs(Date.now() - Date.parse(createdAt)) < RENEWAL_MS
   }
@@ -91,23 +125,39 @@ export class Writer {
     }
     const last = toConversation({ ...conversation, ...closing, covers })
     const label = { convoId: info.id, name: CLOSING, version: (await sha256(encode(last))).slice(0, 32) }
-    await this.#ensure(label, () => writePart(this.me, this.own, last, [[]], this.signal))
+    await this.#ensure(label, () => writePart(this.me, this.own, this.room, last, [[]], this.signal))
   }
 
   async #writeBlock(conversation: ArchivedConversation, block: Block) {
-    const { me } = this
+    const { me, room } = this
+    let [bytes, tooLarge] = [0, 0]
     let leftOut: Covered | undefined
+    function leaveOut({ fromSeq, toSeq }: Covered) {
+      leftOut = {
+        fromSeq: Math.min(fromSeq, leftOut?.fromSeq ?? Infinity),
+        toSeq: Math.max(toSeq, leftOut?.toSeq ?? 0),
+      }
+    }
+    function isKept({ seq, data }: Archived) {
+      if (room.isTooLarge(data.length, bytes)) {
+        tooLarge++
+        leaveOut({ fromSeq: seq, toSeq: seq })
+        return false
+      }
+      bytes += data.length
+      return true
+    }
     async function* pages() {
       let cursor: string | undefined
       do {
         const page = await me.link.call('exportBlock', { convoId: conversation.id, block, cursor })
         cursor = page.cursor
-        leftOut = page.leftOut
-        yield page.messages
+        if (page.leftOut) leaveOut(page.leftOut)
+        yield page.messages.filter(isKept)
       } while (cursor !== undefined)
     }
-    const written = await writePart(me, this.own, conversation, pages(), this.signal)
-    return { ...written, leftOut }
+    const written = await writePart(me, this.own, room, conversation, pages(), this.signal)
+    return { ...written, leftOut, ...(tooLarge > 0 && { tooLarge }) }
   }
 
   /** Returns the part with this label, and writes it unless the server has it. */
@@ -117,6 +167,7 @@ export class Writer {
     const part = { ...label, ...(await write()) }
     this.#parts.set(keyOf(part), part)
     for (const id of idsOf(part)) this.#uploads.add(id)
+    this.room.used += bytesIn([part])
     this.#isStored = false
     if (performance.now() - this.#storedAt >= CHECKPOINT_MS) await this.#store()
     return part
@@ -135,6 +186,7 @@ export class Writer {
     own.revision++
     await saveOwn(me, own)
     await storeManifest(me, own, parts, uploads)
+    this.room.used = bytesIn(parts.filter(part => this.#isOnServer(part)))
     this.#isStored = true
     this.#storedAt = performance.now()
   }

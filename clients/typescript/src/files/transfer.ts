@@ -42,6 +42,8 @@ export interface PutOptions extends TransferOptions {
   convoId?: string
   /** The backup that a private upload is for. */
   backupId?: string
+  /** The backups that it will replace. */
+  replaces?: string[]
   sha256?: Uint8Array
   /** Finds an earlier upload of the same bytes. */
   idempotencyKey?: string
@@ -67,11 +69,11 @@ export const digest = async (bytes: Uint8Array<ArrayBuffer>) =>
 /** Stores the bytes, and returns the id of the upload. A failure frees the quota. */
 export function putBytes(link: Link, content: Uint8Array, options: PutOptions = {}): Promise<string> {
   const bytes = content as Uint8Array<ArrayBuffer>
-  const { convoId, backupId, idempotencyKey = randomId(), patient = false } = options
+  const { convoId, backupId, replaces, idempotencyKey = randomId(), patient = false } = options
   const mayBeStored = options.idempotencyKey !== undefined && bytes.length > SMALL_BYTES
   return transfer(link, bytes.length, options, async ({ signal, attempt, pause }) => {
     const sha256 = toHex(options.sha256 ?? (await digest(bytes)))
-    const input = { convoId, backupId, size: bytes.length, sha256, idempotencyKey }
+    const input = { convoId, backupId, replaces, size: bytes.length, sha256, idempotencyKey }
     let reserved: Promise<{ id: string } | undefined> | undefined
     let failingSince: number | undefined
     async function ask<T>(call: () => Promise<T>): Promise<T> {

@@ -6,14 +6,15 @@ import { useSession } from '../session.js'
 
 interface Props {
   backups?: BackupInfo[]
-  /** `inUse` says whether another device would write the backup again. */
-  onDelete?: (backup: BackupInfo, inUse: boolean) => void
+  onDelete?: (backup: BackupInfo) => void
 }
 
 export function BackupList({ backups, onDelete }: Props) {
   const { me } = useSession()
   const { value: devices, error } = useDevices()
   const isOther = ({ deviceId }: BackupInfo) => devices?.others.some(other => other.deviceId === deviceId) === true
+  const isInUse = ({ deviceId }: BackupInfo) =>
+    deviceId !== me.deviceId && devices?.all.some(device => device.deviceId === deviceId) !== false
   function titleOf(backup: BackupInfo) {
     if (backup.deviceId === me.deviceId) return backup.own ? 'This device' : 'This device, earlier'
     return isOther(backup) ? deviceName(backup.deviceId) : devices ? 'An earlier device' : 'Another device'
@@ -29,13 +30,14 @@ export function BackupList({ backups, onDelete }: Props) {
             <small>
               Saved {dayOrTime(backup.updatedAt)} · {formatSize(backup.size)}
             </small>
+            {onDelete && isInUse(backup) && <small>To delete it, use that device, or remove the device first.</small>}
           </div>
-          {onDelete && (
+          {onDelete && !isInUse(backup) && (
             <button
               class="danger"
               aria-label={`Delete the backup: ${titleOf(backup)}`}
               onClick={() => {
-                onDelete(backup, isOther(backup))
+                onDelete(backup)
               }}
             >
               Delete

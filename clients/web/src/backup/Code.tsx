@@ -1,6 +1,6 @@
 // The dialogs that ask for the recovery code.
 import { newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
-import { listBackups, restoreBackups, startBackup } from '@catbird/client/backup'
+import { listBackups, replaceBackup, restoreBackups, startBackup } from '@catbird/client/backup'
 import { useState } from 'preact/hooks'
 import { Progress } from '../history/Progress.js'
 import { useAction, useLoaded } from '../hooks.js'
@@ -8,7 +8,7 @@ import { setPreference } from '../preferences.js'
 import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { Form, Problem } from '../ui/Form.js'
-import { Dialog, toast } from '../ui/index.js'
+import { confirm, Dialog, toast } from '../ui/index.js'
 import { BackupList } from './BackupList.js'
 
 interface FieldProps {
@@ -66,7 +66,7 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
   async function start() {
     await startBackup(me, code, { shown })
     setPreference(account, 'backupOffered', 'done')
-    toast('The automatic backup is on.')
+    toast('The automatic backup is on. This code opens it.')
     hide()
   }
   const copy = () =>
@@ -79,8 +79,8 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
       <Form action={action} label="Start backup" onSubmit={start}>
         {replaces ? (
           <p>
-            This device starts a new backup of the messages that it has. Other backups keep their code. If you have
-            already made a new code on another device, enter that one.
+            This device starts a new backup of the messages that it has, and then deletes its earlier one. Other backups
+            keep their code. If you have already made a new code on another device, enter that one.
           </p>
         ) : (
           <p>
@@ -99,7 +99,15 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
   )
 }
 
-/** Imports the account's backups, and starts one for this device with the same code. */
+const askToDeleteEarlier = () =>
+  confirm({
+    title: 'Delete the backup with your other code?',
+    text: 'This device now backs up all its messages with the code that you have just entered. Its earlier backup gets no new messages, and your other code still opens it. Delete it if somebody else may know that code.',
+    action: 'Delete',
+    decline: 'Keep it',
+  })
+
+/** Imports the account's backups, and puts that of this device under the same code. */
 export function EnterCode() {
   const { me } = useSession()
   const { account, show, hide } = useShell()
@@ -108,11 +116,12 @@ export function EnterCode() {
   const [code, setCode] = useState('')
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function restore(signal: AbortSignal) {
-    const { backups, missing } = await restoreBackups(me, code, { signal, onProgress })
+    const { backups, missing, earlier } = await restoreBackups(me, code, { signal, onProgress })
     setPreference(account, 'backupOffered', 'done')
+    if (earlier && (await askToDeleteEarlier())) await replaceBackup(me, earlier)
     if (missing > 0) throw new Error('Some of your messages are back, but a part of the backup is missing. Try again.')
     setPreference(account, 'historyOffered', 'restored')
-    const hasOthers = backups < (list?.backups.length ?? 0)
+    const hasOthers = backups + (earlier ? 1 : 0) < (list?.backups.length ?? 0)
     toast(hasOthers ? 'Some of your messages are back. Other backups need another code.' : 'Your messages are back.')
     hide()
   }
@@ -122,7 +131,7 @@ export function EnterCode() {
         <BackupList backups={list?.backups} />
         <Problem text={error} />
         <CodeField label="Recovery code" autocomplete="current-password" value={code} onChange={setCode} />
-        <p class="muted">This device then keeps its own backup, with the same code.</p>
+        <p class="muted">From then on, this code opens this device’s backup too.</p>
         {action.busy && <Progress progress={progress} />}
         {!action.busy && !!list?.quota && (
           <button

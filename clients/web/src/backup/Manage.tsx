@@ -11,7 +11,8 @@ import { describeStatus, useStatus } from './status.js'
 
 /** An item of the settings, unless the server neither has nor accepts backups. */
 export function BackupItem() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { show } = useShell()
   const status = useStatus()
   const { value: list } = useLoaded(() => listBackups(me), [me, me.online, status === 'off'])
@@ -21,7 +22,7 @@ export function BackupItem() {
     <li>
       <div>
         <strong>Automatic backup</strong>
-        <small>{describeStatus(status)}</small>
+        <small>{describeStatus(status, session)}</small>
       </div>
       <button
         aria-label={`${label}: Automatic backup`}
@@ -37,18 +38,17 @@ export function BackupItem() {
 
 /** The account's backups, and what can be done with them. */
 export function Manage() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { account, show, hide } = useShell()
   const action = useAction()
   const status = useStatus()
   const { value: list, error, reload } = useLoaded(() => listBackups(me), [me, status])
   const hasBackups = !!list?.backups.length
-  async function remove({ id, own }: BackupInfo, inUse: boolean) {
+  async function remove({ id, own }: BackupInfo) {
     const text = own
       ? 'This device stops backing up. It keeps its messages.'
-      : inUse
-        ? 'If that device is still in use, it writes its backup again. To prevent that, delete the backup there.'
-        : 'Messages that none of your devices has are lost for good.'
+      : 'Messages that none of your devices has are lost for good.'
     if (!(await confirm({ title: 'Delete this backup?', text, action: 'Delete' }))) return
     setPreference(account, 'backupOffered', 'done')
     await deleteBackup(me, id)
@@ -59,15 +59,15 @@ export function Manage() {
   return (
     <Dialog title="Automatic backup" onClose={hide}>
       <div class="stack">
-        <p>{status && describeStatus(status)}</p>
+        <p>{status && describeStatus(status, session)}</p>
         <p class="muted">
-          A device updates its backup every hour while Catbird is open. The server deletes a backup a year after its
-          last update.
+          The code that you last entered or made on a device opens its backup. A device updates its backup every hour
+          while Catbird is open. The server deletes a backup a year after its last update.
         </p>
         <BackupList
           backups={list?.backups}
-          onDelete={(backup, inUse) => {
-            action.run(() => remove(backup, inUse))
+          onDelete={backup => {
+            action.run(() => remove(backup))
           }}
         />
         <Problem text={action.error || error} />

@@ -8,7 +8,7 @@ import { useSession } from '../session.js'
 import { useShell } from '../shell.js'
 import { EnterCode, NewCode } from './Code.js'
 import { Manage } from './Manage.js'
-import { describeProblem, useBackupOnLeaving, useStatus } from './status.js'
+import { describeLeftOut, describeProblem, useBackupOnLeaving, useStatus } from './status.js'
 
 /** Returns the account's backups, as long as this device has none and its user has not answered an offer. */
 function useUnanswered(status?: BackupStatus | 'off') {
@@ -46,6 +46,7 @@ function OneTimeNotice({ label, dialog, children }: Props) {
 
 /** Offers the account's backups to a device without one, and reports that the device's own has stopped. */
 export function Urgent() {
+  const session = useSession()
   const { show } = useShell()
   const status = useStatus()
   const list = useUnanswered(status)
@@ -71,7 +72,7 @@ export function Urgent() {
         setDismissed(true)
       }}
     >
-      Your backup has stopped. {describeProblem(status.error)}
+      Your backup is not complete. {describeProblem(status.error)} {describeLeftOut(status, session)}
     </Notice>
   )
 }

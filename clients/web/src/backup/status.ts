@@ -1,13 +1,17 @@
-import type { Catbird, CatbirdError } from '@catbird/client'
+import type { CatbirdError } from '@catbird/client'
 import { backUp, watchBackup, type BackupStatus } from '@catbird/client/backup'
 import { useEffect, useState } from 'preact/hooks'
+import { formatList } from '../chat/format.js'
+import { isolate } from '../chat/text.js'
 import { describe, isServerFull } from '../errors.js'
 import { dayOrTime } from '../format.js'
-import { useSession } from '../session.js'
+import { useSession, type Session } from '../session.js'
+import { shortTitleOf } from '../titles.js'
 
 /** How long a sign-out waits for the backup. */
 const PATIENCE_MS = 30_000
 const OFFLINE_PATIENCE_MS = 2000
+const NAMED_CHATS = 5
 const LEAVING_INTERVAL_MS = 5 * 60_000
 
 /** Keeps the backup up to date while the component is shown. Returns undefined until the status is known. */
@@ -45,21 +49,38 @@ export function useBackupOnLeaving(): void {
 }
 
 /** Updates the backup, and returns what the user must know about it, unless it is off. */
-export async function backUpBeforeSignOut(me: Catbird): Promise<string | undefined> {
+export async function backUpBeforeSignOut(session: Session): Promise<string | undefined> {
+  const { me } = session
   try {
     const signal = AbortSignal.timeout(me.online ? PATIENCE_MS : OFFLINE_PATIENCE_MS)
     if (!(await backUp(me, { signal }))) return undefined
-    return 'Your backup is up to date, except for files and disappearing messages. You need its recovery code.'
+    const status = await new Promise<BackupStatus | undefined>(resolve => {
+      const stop = watchBackup(me, status => {
+        stop()
+        resolve(status)
+      })
+    })
+    const done = 'Your backup is up to date, except for files and disappearing messages. You need its recovery code.'
+    return `${done} ${describeLeftOut(status ?? {}, session)}`.trim()
   } catch {
     return 'Your backup could not be updated, so it may lack messages.'
   }
 }
 
-export function describeStatus(status: BackupStatus | 'off'): string {
+export function describeStatus(status: BackupStatus | 'off', session: Session): string {
   if (status === 'off') return 'Off on this device.'
   const { completeAt, error } = status
   const progress = completeAt ? `Last complete: ${dayOrTime(completeAt)}.` : 'Not complete yet.'
-  return error ? `${progress} ${describeProblem(error)}` : progress
+  return [progress, error && describeProblem(error), describeLeftOut(status, session)].filter(Boolean).join(' ')
+}
+
+/** Names the conversations that the backup does not have whole, if there are any. */
+export function describeLeftOut({ incomplete = [] }: BackupStatus, session: Session): string {
+  const chats = session.me.conversations().filter(({ id }) => incomplete.includes(id))
+  if (chats.length === 0) return ''
+  if (chats.length > NAMED_CHATS) return `Some messages of ${String(chats.length)} chats do not fit into the backup.`
+  const names = formatList(chats.map(({ info }) => isolate(shortTitleOf(info, session))))
+  return `Some messages do not fit into the backup. They are in: ${names}.`
 }
 
 export function describeProblem(error: CatbirdError): string {

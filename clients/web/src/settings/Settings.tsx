@@ -161,7 +161,8 @@ function ReadReceipts() {
 }
 
 function AccountItems() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { account, show, hide, signOut, perform } = useShell()
   const { busy, error, run } = useAction()
   const signingOut = useAction()
@@ -171,7 +172,7 @@ function AccountItems() {
     const backUp = () => {
       show(<CreateBackup />)
     }
-    const aboutBackup = await backup?.backUpBeforeSignOut(me)
+    const aboutBackup = await backup?.backUpBeforeSignOut(session)
     if (await confirmSignOut(others, me, backUp, aboutBackup)) signOut()
   }
   return (

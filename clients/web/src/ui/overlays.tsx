@@ -10,6 +10,8 @@ interface Question {
   text: string
   /** The label of the button that confirms. */
   action: string
+  /** The label of the other button, if it cancels nothing. */
+  decline?: string
   /** The action destroys nothing. */
   harmless?: boolean
   /** A further button, which cancels and then runs its function. */
@@ -68,7 +70,7 @@ export function Overlays() {
           <p>{question.text}</p>
           <div class="dialog-actions">
             <button autofocus onClick={cancel}>
-              Cancel
+              {question.decline ?? 'Cancel'}
             </button>
             {instead && (
               <button
