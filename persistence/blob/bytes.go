@@ -19,12 +19,15 @@ func Write(ctx context.Context, s Store, key string, data []byte) error {
 }
 
 // Read returns an object of at most 8 MiB, or ErrNotFound.
-func Read(ctx context.Context, s Store, key string) ([]byte, error) {
-	r, err := s.Open(ctx, key)
-	if err != nil {
-		return nil, err
-	}
-	return readAndClose(r)
+func Read(ctx context.Context, s Store, key string) (data []byte, err error) {
+	err = Retry(ctx, func() error {
+		r, err := s.Open(ctx, key)
+		if err == nil {
+			data, err = readAndClose(r)
+		}
+		return err
+	})
+	return data, err
 }
 
 func describe(key string, data []byte) Object {

@@ -5,7 +5,11 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 )
+
+// SetTimeout sets how long a request may make no progress.
+func (s *S3) SetTimeout(d time.Duration) { s.timeout = d }
 
 // EnableVersioning makes the bucket keep old versions.
 func (s *S3) EnableVersioning(ctx context.Context) error {

@@ -51,6 +51,7 @@ type S3 struct {
 	internal, public *url.URL // of the bucket
 	signer           *sigv4.Signer
 	client           *http.Client
+	timeout          time.Duration            // s3Timeout, except in tests
 	features         atomic.Pointer[Features] // nil until Probe has found them
 }
 
@@ -72,7 +73,7 @@ func OpenS3(cfg S3Config) (*S3, error) {
 		return nil, err
 	}
 	return &S3{
-		cfg: cfg, internal: internal, public: public,
+		cfg: cfg, internal: internal, public: public, timeout: s3Timeout,
 		signer: sigv4.New(func(o *v4.SignerOptions) { o.HeaderRules, o.DisableDoublePathEscape = allHeaders{}, true }),
 		client: &http.Client{
 			Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: s3Connections, IdleConnTimeout: time.Minute, DisableCompression: true},

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -9,13 +10,13 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/aws/smithy-go/aws-http-auth/credentials"
 	"github.com/aws/smithy-go/aws-http-auth/sigv4"
 	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
-	"github.com/cenkalti/backoff/v5"
 )
 
 const (
@@ -23,9 +24,6 @@ const (
 	s3Timeout = 20 * time.Second
 	// s3RequestTTL allows for a clock that differs from that of the service.
 	s3RequestTTL = 15 * time.Minute
-	// The pauses between s3Attempts double, and add up to about three seconds.
-	s3Attempts   = 6
-	s3FirstPause = 100 * time.Millisecond
 )
 
 var (
@@ -40,15 +38,34 @@ type ResponseError struct {
 	Method string
 	Status int
 	Code   string // such as NoSuchBucket; it may be empty
+	Region string // of the bucket, if the service names another one than the configured one
 }
 
 func (e *ResponseError) Error() string {
-	return fmt.Sprintf("S3: %s: status %d, code %.64q", e.Method, e.Status, e.Code)
+	text := fmt.Sprintf("S3: %s: status %d, code %.64q", e.Method, e.Status, e.Code)
+	if e.Region != "" {
+		text += ": the bucket is in the region " + e.Region
+	}
+	return text
 }
 
-// temporary reports whether the service asks for the request to be repeated, as it does with SlowDown.
-func (e *ResponseError) temporary() bool {
-	return e.Status == http.StatusTooManyRequests || e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented
+// expectedRegion finds the region in the message with which S3 refuses a signed URL.
+var expectedRegion = regexp.MustCompile(`expecting '([^']+)'`)
+
+var regionName = regexp.MustCompile(`^[\w-]{1,63}$`)
+
+// parseFailure returns the error in a response.
+func (s *S3) parseFailure(method string, status int, header http.Header, body []byte) *ResponseError {
+	var failure struct{ Code, Message, Region string }
+	_ = xml.Unmarshal(body, &failure) // the response to HEAD has no body
+	if found := expectedRegion.FindStringSubmatch(failure.Message); found != nil {
+		failure.Region = found[1]
+	}
+	e := &ResponseError{Method: method, Status: status, Code: failure.Code}
+	if region := cmp.Or(header.Get("X-Amz-Bucket-Region"), failure.Region); region != s.cfg.Region && regionName.MatchString(region) {
+		e.Region = region
+	}
+	return e
 }
 
 type s3Request struct {
@@ -84,85 +101,80 @@ func (s *S3) presign(ctx context.Context, r s3Request, ttl time.Duration) (strin
 }
 
 // call sends a request and returns the body of its response.
-func (s *S3) call(ctx context.Context, r s3Request) ([]byte, error) {
-	response, err := s.send(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return readAndClose(response)
+func (s *S3) call(ctx context.Context, r s3Request) (body []byte, err error) {
+	err = s.exchange(ctx, r, func(response *s3Response) (err error) {
+		body, err = readAndClose(response)
+		return err
+	})
+	return body, err
 }
 
-// send sends a request, and repeats it while the service is overloaded. Its errors never contain the signed URL.
+// send sends a request. The caller closes the response.
 func (s *S3) send(ctx context.Context, r s3Request) (response *s3Response, err error) {
-	attempts, nextBody := bodies(r.body)
-	err = retry(ctx, attempts, func() (err error) {
-		r.body = nextBody()
-		response, err = s.sendOnce(ctx, r)
-		return err
+	err = s.exchange(ctx, r, func(received *s3Response) error {
+		response = received
+		return nil
 	})
 	return response, err
 }
 
-// Retry repeats f while a bucket is overloaded. [S3.Put] does that itself only for a body that it can read again,
-// so f should open any other body anew.
-func Retry(ctx context.Context, f func() error) error { return retry(ctx, s3Attempts, f) }
-
-func retry(ctx context.Context, attempts int, f func() error) error {
-	pauses := backoff.NewExponentialBackOff()
-	pauses.InitialInterval, pauses.Multiplier = s3FirstPause, 2
-	for attempt := 1; ; attempt++ {
-		err := f()
-		if failure, ok := errors.AsType[*ResponseError](err); !ok || !failure.temporary() || attempt == attempts {
+// exchange sends a request and passes its response to use. It repeats both after a temporary failure, if the body can
+// be read again. Its errors never contain the signed URL.
+func (s *S3) exchange(ctx context.Context, r s3Request, use func(*s3Response) error) error {
+	repeatable, nextBody := bodies(r.body)
+	attempt := func() error {
+		r.body = nextBody()
+		response, err := s.sendOnce(ctx, r)
+		if err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(pauses.NextBackOff()):
-		}
+		return use(response)
 	}
+	if !repeatable {
+		return attempt()
+	}
+	return Retry(ctx, attempt)
 }
 
-// bodies returns how often body can be sent, and a function that returns a reader for each attempt. The readers
+// bodies returns whether body can be sent again, and a function that returns a reader for each attempt. The readers
 // are independent, because net/http may still use one after the response has arrived.
-func bodies(body io.Reader) (attempts int, next func() io.Reader) {
+func bodies(body io.Reader) (repeatable bool, next func() io.Reader) {
 	if body == nil {
-		return s3Attempts, func() io.Reader { return nil }
+		return true, func() io.Reader { return nil }
 	}
 	if file, ok := body.(interface {
 		io.ReaderAt
 		io.Seeker
 	}); ok {
 		if start, err := file.Seek(0, io.SeekCurrent); err == nil {
-			return s3Attempts, func() io.Reader { return io.NewSectionReader(file, start, 1<<62) }
+			return true, func() io.Reader { return io.NewSectionReader(file, start, 1<<62) }
 		}
 	}
-	return 1, func() io.Reader { return body }
+	return false, func() io.Reader { return body }
 }
 
 func (s *S3) sendOnce(ctx context.Context, r s3Request) (*s3Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	response := &s3Response{body: http.NoBody, cancel: cancel, stall: time.AfterFunc(s3Timeout, func() { cancel(errStalled) })}
-	req, err := s.newRequest(ctx, r, func() { response.stall.Reset(s3Timeout) })
+	response := &s3Response{body: http.NoBody, cancel: cancel, timeout: s.timeout, stall: time.AfterFunc(s.timeout, func() { cancel(errStalled) })}
+	req, err := s.newRequest(ctx, r, func() { response.stall.Reset(s.timeout) })
 	if err != nil {
 		return nil, errors.Join(err, response.Close())
 	}
 	resp, err := s.client.Do(req) //nolint:bodyclose // response.Close closes it
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("S3: %s: %w", r.method, errors.Unwrap(err)), response.Close())
+		return nil, errors.Join(fmt.Errorf("S3: %s: %w", r.method, connectionError{errors.Unwrap(err)}), response.Close())
 	}
 	response.stall.Stop()
 	response.body, response.length, response.etag = resp.Body, resp.ContentLength, resp.Header.Get("Etag")
 	if resp.StatusCode < http.StatusMultipleChoices {
 		return response, nil
 	}
-	var failure struct{ Code string }
 	body, _ := readAndClose(response) // the status is enough
-	_ = xml.Unmarshal(body, &failure) // the response to HEAD has no body
+	failure := s.parseFailure(r.method, resp.StatusCode, resp.Header, body)
 	if resp.StatusCode == http.StatusNotFound && (r.method == http.MethodHead || failure.Code == "NoSuchKey") {
 		return nil, ErrNotFound
 	}
-	return nil, &ResponseError{Method: r.method, Status: resp.StatusCode, Code: failure.Code}
+	return nil, failure
 }
 
 // newRequest signs r. It calls progress whenever a part of the body is sent.
@@ -184,10 +196,10 @@ func (s *S3) newRequest(ctx context.Context, r s3Request, progress func()) (*htt
 		_, err := io.Copy(io.Discard, verified(r.object, r.body))
 		return req, err
 	}
-	attempts, next := bodies(r.body)
+	repeatable, next := bodies(r.body)
 	open := func() io.ReadCloser { return io.NopCloser(progressReader{verified(r.object, next()), progress}) }
 	req.Body, req.ContentLength = open(), r.object.Size
-	if attempts > 1 {
+	if repeatable {
 		req.GetBody = func() (io.ReadCloser, error) { return open(), nil }
 	}
 	return req, nil
@@ -200,22 +212,31 @@ type progressReader struct {
 
 func (p progressReader) Read(b []byte) (int, error) {
 	defer p.progress()
-	return p.source.Read(b)
+	n, err := p.source.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = finalError{err} // the connection is not at fault
+	}
+	return n, err
 }
 
 // s3Response is the body of a response. A read fails if the service sends nothing for s3Timeout.
 type s3Response struct {
-	length int64
-	etag   string
-	body   io.ReadCloser
-	stall  *time.Timer
-	cancel context.CancelCauseFunc
+	length  int64
+	etag    string
+	body    io.ReadCloser
+	timeout time.Duration
+	stall   *time.Timer
+	cancel  context.CancelCauseFunc
 }
 
 func (r *s3Response) Read(b []byte) (int, error) {
-	r.stall.Reset(s3Timeout)
+	r.stall.Reset(r.timeout)
 	defer r.stall.Stop()
-	return r.body.Read(b)
+	n, err := r.body.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = connectionError{err}
+	}
+	return n, err
 }
 
 func (r *s3Response) Close() error {

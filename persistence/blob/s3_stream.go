@@ -32,12 +32,12 @@ func (s *S3) PutStream(ctx context.Context, key string, body io.Reader, about in
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	object, buffer := s.internal.JoinPath(key), make([]byte, max(minPartSize, about/maxParts))
-	first, err := readPart(body, buffer)
+	object, partSize := s.internal.JoinPath(key), max(minPartSize, about/maxParts)
+	first, err := io.ReadAll(io.LimitReader(body, partSize))
 	if err != nil {
 		return err
 	}
-	if len(first) < len(buffer) {
+	if int64(len(first)) < partSize {
 		_, err := s.call(ctx, requestWith(http.MethodPut, object, nil, first))
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *S3) PutStream(ctx context.Context, key string, body io.Reader, about in
 	if xml.Unmarshal(response, &upload) != nil || upload.ID == "" {
 		return errors.New("S3: the response does not begin a multipart upload")
 	}
-	if err := s.putParts(ctx, object, upload.ID, first, body); err != nil {
+	if err := s.putParts(ctx, key, upload.ID, first, body); err != nil {
 		// The service would keep the parts, and charge for them.
 		abort, cancel := context.WithTimeout(context.WithoutCancel(ctx), s3Timeout)
 		defer cancel()
@@ -62,22 +62,21 @@ func (s *S3) PutStream(ctx context.Context, key string, body io.Reader, about in
 }
 
 // putParts sends part and then rest in parts of the same size, and completes the upload.
-func (s *S3) putParts(ctx context.Context, object *url.URL, id string, part []byte, rest io.Reader) error {
+func (s *S3) putParts(ctx context.Context, key, id string, part []byte, rest io.Reader) error {
+	object := s.internal.JoinPath(key)
 	var list struct {
 		XMLName xml.Name `xml:"CompleteMultipartUpload"`
 		Part    []uploadedPart
 	}
+	var size int64
 	for number := 1; len(part) > 0; number++ {
 		response, err := s.send(ctx, requestWith(http.MethodPut, object, url.Values{"uploadId": {id}, "partNumber": {strconv.Itoa(number)}}, part))
 		if err != nil {
 			return err
 		}
-		list.Part = append(list.Part, uploadedPart{number, response.etag})
-		if _, err := readAndClose(response); err != nil {
-			return err
-		}
-		// net/http may still read the previous buffer.
-		if part, err = readPart(rest, make([]byte, len(part))); err != nil {
+		list.Part, size = append(list.Part, uploadedPart{number, response.etag}), size+int64(len(part))
+		_, _ = readAndClose(response) // the ETag confirms the part
+		if part, err = io.ReadAll(io.LimitReader(rest, int64(len(part)))); err != nil {
 			return err
 		}
 	}
@@ -85,25 +84,29 @@ func (s *S3) putParts(ctx context.Context, object *url.URL, id string, part []by
 	if err != nil {
 		return err
 	}
-	response, err := s.call(ctx, requestWith(http.MethodPost, object, url.Values{"uploadId": {id}}, request))
+	err = s.exchange(ctx, requestWith(http.MethodPost, object, url.Values{"uploadId": {id}}, request), s.readCompletion)
+	if hasStatus(err, http.StatusNotFound) { // an attempt whose response was lost may have completed the upload
+		if stored, failure := s.Stat(ctx, key); failure == nil && stored == size {
+			return nil
+		}
+	}
+	return err
+}
+
+// readCompletion returns the error of completing an upload, which comes with status 200.
+func (s *S3) readCompletion(response *s3Response) error {
+	body, err := readAndClose(response)
 	if err != nil {
 		return err
 	}
-	var result struct {
-		XMLName xml.Name
-		Code    string
+	var result struct{ XMLName xml.Name }
+	if err := xml.Unmarshal(body, &result); err != nil {
+		return connectionError{fmt.Errorf("S3: the upload was not completed: %w", err)}
 	}
-	if xml.Unmarshal(response, &result) != nil || result.XMLName.Local == "Error" { // it comes with status 200
-		return fmt.Errorf("S3: the upload was not completed: code %.64q", result.Code)
+	if result.XMLName.Local == "Error" {
+		return s.parseFailure(http.MethodPost, http.StatusOK, nil, body)
 	}
 	return nil
-}
-
-// readPart fills buffer, and returns a shorter part only at the end of r.
-func readPart(r io.Reader, buffer []byte) ([]byte, error) {
-	part := bytes.NewBuffer(buffer[:0])
-	_, err := io.Copy(struct{ io.Writer }{part}, io.LimitReader(r, int64(len(buffer)))) // ReadFrom would grow the buffer
-	return part.Bytes(), err
 }
 
 func requestWith(method string, u *url.URL, query url.Values, body []byte) s3Request {

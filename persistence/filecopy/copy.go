@@ -117,7 +117,7 @@ func (j *Job) copyFile(ctx context.Context, u persistence.ListedUpload) (copied 
 		var failure error
 		err := blob.Retry(ctx, func() (err error) {
 			failure, err = read(ctx, source, u, func(body io.Reader) error { return j.To.Put(ctx, o, body) })
-			return err
+			return cmp.Or(failure, err)
 		})
 		if failure == nil && err == nil {
 			cause, err = j.checkCopy(ctx, u)
@@ -151,11 +151,12 @@ func (j *Job) checkCopy(ctx context.Context, u persistence.ListedUpload) (cause,
 }
 
 func verify(ctx context.Context, from Source, u persistence.ListedUpload) error {
-	failure, err := read(ctx, from, u, func(body io.Reader) error {
-		_, err := io.Copy(io.Discard, body)
-		return err
+	return blob.Retry(ctx, func() error {
+		return cmp.Or(read(ctx, from, u, func(body io.Reader) error {
+			_, err := io.Copy(io.Discard, body)
+			return err
+		}))
 	})
-	return cmp.Or(failure, err)
 }
 
 // read passes a file to use, and returns the errors of the source and of use.

@@ -129,6 +129,8 @@ func describeFailure(err error, bucket bool) string {
 		cause += " " + response.Code
 	}
 	switch {
+	case response.Region != "":
+		return cause + "; set S3_REGION=" + response.Region
 	case response.Status == http.StatusUnauthorized, response.Status == http.StatusForbidden:
 		return cause + "; check the access key, its permissions, and the node's clock"
 	case response.Status < http.StatusInternalServerError:

@@ -27,6 +27,7 @@ type Bucket struct {
 
 	mu        sync.Mutex
 	objects   map[string]object
+	parts     map[string]map[int][]byte // of the multipart upload of each key
 	changes   []string
 	intercept Interceptor
 }
@@ -76,8 +77,8 @@ func Start(t testing.TB) *Bucket {
 
 // Listen is Start outside a test. The caller must call stop.
 func Listen() (b *Bucket, stop func()) {
-	b = &Bucket{objects: map[string]object{}}
-	server := httptest.NewServer(http.HandlerFunc(b.serve))
+	b = &Bucket{objects: map[string]object{}, parts: map[string]map[int][]byte{}}
+	server := httptest.NewServer(b)
 	b.URL = server.URL
 	return b, server.Close
 }
@@ -120,7 +121,8 @@ func refuse(w http.ResponseWriter, status int, code string) {
 	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
 }
 
-func (b *Bucket) serve(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP lets a test put a faulty connection in front of the bucket.
+func (b *Bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		refuse(w, http.StatusBadRequest, "IncompleteBody")
@@ -141,6 +143,11 @@ func (b *Bucket) serve(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "NoSuchBucket")
 	case key == "":
 		b.list(w, r.URL.Query().Get("prefix"))
+	case r.URL.Query().Has("uploads"):
+		b.parts[key] = map[int][]byte{}
+		fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+	case r.URL.Query().Has("uploadId"):
+		b.continueUpload(w, r, key, body)
 	case r.Method == http.MethodPut && exists && r.Header.Get("If-None-Match") == "*":
 		refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")
 	case r.Method == http.MethodPut:
@@ -154,6 +161,26 @@ func (b *Bucket) serve(w http.ResponseWriter, r *http.Request) {
 	default:
 		w.Header().Set("Content-Length", strconv.Itoa(len(o.data)))
 		_, _ = w.Write(o.data) // the client reports a failure
+	}
+}
+
+func (b *Bucket) continueUpload(w http.ResponseWriter, r *http.Request, key string, body []byte) {
+	switch parts := b.parts[key]; {
+	case parts == nil:
+		refuse(w, http.StatusNotFound, "NoSuchUpload")
+	case r.Method == http.MethodPut:
+		number, _ := strconv.Atoi(r.URL.Query().Get("partNumber"))
+		parts[number] = body
+	case r.Method == http.MethodPost:
+		var data []byte
+		for i := range len(parts) {
+			data = append(data, parts[i+1]...)
+		}
+		b.objects[key], b.changes = object{data, time.Now()}, append(b.changes, "PUT "+key)
+		fmt.Fprint(w, "<CompleteMultipartUploadResult/>")
+		fallthrough
+	default:
+		delete(b.parts, key)
 	}
 }
 
