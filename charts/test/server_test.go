@@ -170,10 +170,12 @@ func TestSchemaHasTheLimitsOfTheServer(t *testing.T) {
 }
 
 func TestSchemaTakesTheDurationsOfTheManual(t *testing.T) {
-	for text, valid := range map[string]bool{"720h": true, "1h30m": true, "90d": true, "2 weeks": true, "1y": true, "3 months": false, "90": false} {
-		_, err := openChart(t).Render(parseValues(t, fmt.Sprintf(`config: {MESSAGE_RETENTION: %q}`, text)), chart.Options{})
-		if (err == nil) != valid {
-			t.Errorf("%s: %v", text, err)
+	for text, valid := range map[string]bool{"720h": true, "1h30m": true, "90d": true, "2 weeks": true, "1y": true, "3 months": true, "3M": false, "90": false} {
+		for _, name := range []string{"MESSAGE_RETENTION", "ACTOR_IDLE_TIMEOUT"} {
+			_, err := openChart(t).Render(parseValues(t, fmt.Sprintf(`config: {%s: %q}`, name, text)), chart.Options{})
+			if (err == nil) != valid {
+				t.Errorf("%s=%s: %v", name, text, err)
+			}
 		}
 	}
 }

@@ -77,7 +77,7 @@ type Cluster struct {
 type Policy struct {
 	MaxMembers       int           `name:"max-members" env:"MAX_MEMBERS" default:"1000" help:"Maximum number of active members of a conversation."`
 	RemovePolicy     string        `name:"remove-policy" env:"REMOVE_POLICY" default:"creator" help:"Who can remove other members: creator, or member for every member."`
-	MessageRetention time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" default:"720h" help:"How long application messages are kept. 0 keeps them forever. A change affects only new messages."`
+	MessageRetention time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" default:"720h" help:"How long application messages and their files are kept. 0 keeps them forever. A change affects only new messages."`
 	CommitRetention  time.Duration `name:"commit-retention" env:"COMMIT_RETENTION" default:"0s" help:"How long commits are kept. 0 keeps them forever."`
 }
 
@@ -122,7 +122,7 @@ type Drain struct {
 
 // Log configures the logs.
 type Log struct {
-	Level  string `name:"log-level" env:"LOG_LEVEL" default:"info" help:"trace, debug, info, warn or error. Components can have their own level: info,actor=debug."`
+	Level  string `name:"log-level" env:"LOG_LEVEL" default:"info" help:"trace, debug, info, warn or error. Components can have their own level: info,actor=debug. If it is not set, the level in RUST_LOG applies."`
 	Format string `name:"log-format" env:"LOG_FORMAT" default:"json" help:"json or text."`
 }
 

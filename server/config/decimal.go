@@ -47,6 +47,12 @@ func decodeDecimal(ctx *kong.DecodeContext, target reflect.Value) error {
 		}
 		return fmt.Errorf("%q is not a size such as 100MB, 1.5GiB or a decimal number of bytes", text)
 	}
+	if strings.HasSuffix(ctx.Value.Name, "-days") {
+		if setDays(target, text) {
+			return nil
+		}
+		return fmt.Errorf("%q is not a whole decimal number of days, such as 14, 14d or 2 weeks", text)
+	}
 	if target.CanFloat() {
 		return fmt.Errorf("%q is not a decimal number such as 2.5", text)
 	}

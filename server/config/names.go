@@ -12,7 +12,7 @@ import (
 const ownEnvironment = "CATBIRD_CHECK_NAMES"
 
 // foreignName matches the variables of the Go runtime, the system and the libraries that a node uses.
-var foreignName = regexp.MustCompile(`^(GO[A-Z]+|PG[A-Z]+|(AWS|OTEL|SSL)_\w+|(?i:(https?|no)_proxy)|TZ|TMPDIR)$`)
+var foreignName = regexp.MustCompile(`^(GO[A-Z]+|PG[A-Z]+|(AWS|OTEL|SSL)_\w+|(?i:(https?|no)_proxy)|RUST_LOG|TZ|TMPDIR)$`)
 
 // CheckEnvironment refuses a misspelled setting in the environment of the systemd unit. Any other environment may
 // have variables of other programs, and is not checked.

@@ -33,8 +33,7 @@ func setSize(target reflect.Value, text string) bool {
 const day = 24 * time.Hour
 
 var (
-	durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([A-Za-z]+) *`)
-	// durationUnits has no month, whose length varies.
+	durationPart  = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([A-Za-z]+) *`)
 	durationUnits = map[time.Duration]string{
 		time.Millisecond: "ms",
 		time.Second:      "s sec secs second seconds",
@@ -42,6 +41,7 @@ var (
 		time.Hour:        "h hr hrs hour hours",
 		day:              "d day days",
 		7 * day:          "w week weeks",
+		30 * day:         "mo month months",
 		365 * day:        "y year years",
 	}
 )
@@ -53,10 +53,28 @@ func decodeDuration(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 	d, ok := parseDuration(strings.TrimSpace(token.String()))
 	if !ok {
-		return fmt.Errorf("%q is not a duration such as 30s, 5m, 12h or 90d", token.String())
+		return fmt.Errorf("%q is not a duration such as 30s, 5m, 12h, 90d or 6 months", token.String())
 	}
 	target.SetInt(int64(d))
 	return nil
+}
+
+// setDays parses a duration of whole days into target, and reports whether text is one.
+func setDays(target reflect.Value, text string) bool {
+	d, ok := parseDuration(text)
+	return ok && d%day == 0 && setNumber(target, strconv.FormatInt(int64(d/day), 10))
+}
+
+// InWords returns a duration in the largest unit that divides it, such as "6 minutes".
+func InWords(d time.Duration) string {
+	for _, unit := range []string{"year", "day", "hour", "minute", "second"} {
+		if length := durationUnit(unit); d == length {
+			return "1 " + unit
+		} else if d%length == 0 {
+			return fmt.Sprintf("%d %ss", int64(d/length), unit)
+		}
+	}
+	return d.String()
 }
 
 // parseDuration accepts what [time.ParseDuration] does, and also "90d" and "1 day 12 hours".

@@ -12,8 +12,8 @@ import (
 
 // Alerts configures where catbirdctl status --notify reports to. A node only validates these settings.
 type Alerts struct {
-	URL       Secret `name:"alert-url" env:"ALERT_URL" help:"URL that receives a POST when the daily check finds a new problem, and when a problem ends: an ntfy topic, or a webhook of a chat."`
-	Heartbeat Secret `name:"heartbeat-url" env:"HEARTBEAT_URL" help:"URL that receives a GET after each daily check that finds no problem. Use a service that alerts you when these stop."`
+	URL       Secret `name:"alert-url" env:"ALERT_URL" help:"URL that receives a POST when a check finds a new problem or report, and when a problem ends: an ntfy topic, or a webhook of a chat."`
+	Heartbeat Secret `name:"heartbeat-url" env:"HEARTBEAT_URL" help:"URL that receives a GET after each daily check that finds no problem. An open report counts only without ALERT_URL. Use a service that alerts you when these stop."`
 }
 
 // Check returns an error that names the first invalid setting, or nil.
@@ -33,9 +33,10 @@ func trimURL(name string, v *Secret) error {
 
 // Backups configures catbird-server backup --auto. A node only validates these settings.
 type Backups struct {
-	Dir   string `name:"backup-dir" env:"BACKUP_DIR" default:"/var/backups/catbird" help:"Directory of the nightly backups of the embedded database."`
-	Days  int    `name:"backup-days" env:"BACKUP_DAYS" default:"7" help:"For how many days nightly backups are kept. Days without a backup do not count. 0 turns them off."`
-	Files Switch `name:"backup-files" env:"BACKUP_FILES" default:"true" help:"Include the files of messages in nightly backups."`
+	Dir        string `name:"backup-dir" env:"BACKUP_DIR" default:"/var/backups/catbird" help:"Directory of the nightly backups of the embedded database."`
+	Days       int    `name:"backup-days" env:"BACKUP_DAYS" default:"7" help:"For how many days nightly backups are kept. Days without a backup do not count. 0 turns them off."`
+	Files      Switch `name:"backup-files" env:"BACKUP_FILES" default:"true" help:"Include the files of messages in nightly backups."`
+	ShareFiles Switch `name:"backup-share-files" env:"BACKUP_SHARE_FILES" default:"false" help:"Store each file once for all nightly backups, in the folder nightly-files beside them. A backup is then complete only with that folder. New installations turn this on."`
 
 	PublicKey         string `name:"backup-public-key" env:"BACKUP_PUBLIC_KEY" help:"Public key, age1…, with which the copies in BACKUP_S3_BUCKET are encrypted. catbirdctl backup-key creates one."`
 	S3Bucket          string `name:"backup-s3-bucket" env:"BACKUP_S3_BUCKET" help:"Bucket that receives an encrypted copy of each nightly backup. Needs BACKUP_PUBLIC_KEY and an access key."`

@@ -204,11 +204,10 @@ replace those of the chart, because server-side apply rejects duplicates.
 
 {{/* A duration such as 1m30s in seconds. */}}
 {{- define "catbird.seconds" -}}
-{{- $units := dict "ms" 0.001 "s" 1.0 "m" 60.0 "h" 3600.0 }}
+{{- $units := dict "ms" 0.001 "s" 1.0 "m" 60.0 "h" 3600.0 "d" 86400.0 "w" 604800.0 "mo" 2592000.0 "y" 31536000.0 }}
 {{- $sum := 0.0 }}
-{{- range regexFindAll "[0-9.]+[a-z]+" . -1 }}
-{{- $unit := regexFind "[a-z]+$" . }}
-{{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) (get $units $unit)) }}
+{{- range regexFindAll "[0-9.]+[a-z]+" (nospace .) -1 }}
+{{- $sum = addf $sum (mulf (regexFind "[0-9.]+" . | float64) (get $units (regexFind "ms|mo|[a-z]" .))) }}
 {{- end }}
 {{- $sum }}
 {{- end }}
