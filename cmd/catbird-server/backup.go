@@ -53,11 +53,18 @@ func (c *backupCmd) Run(ctx context.Context, s streams) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	return c.save(ctx, s)
+	return c.save(ctx, s, intoBackup)
+}
+
+// fileTarget returns where the listed files of a backup go.
+type fileTarget func(listed persistence.LiveUploads, backup *sqlite.Draft) (filecopy.Target, error)
+
+func intoBackup(_ persistence.LiveUploads, backup *sqlite.Draft) (filecopy.Target, error) {
+	return backup, nil
 }
 
 // save writes a backup to c.File.
-func (c *backupCmd) save(ctx context.Context, s streams) error {
+func (c *backupCmd) save(ctx context.Context, s streams, target fileTarget) error {
 	if sqlite.IsTransferred(c.DataDir) {
 		warn(s, "the database in %s was transferred to PostgreSQL, so this backup lacks everything since then: use pg_dump", c.DataDir)
 	}
@@ -79,7 +86,11 @@ func (c *backupCmd) save(ctx context.Context, s streams) error {
 	defer release()
 	var files filecopy.Result
 	progress := fileProgress(s)
-	err = sqlite.Backup(ctx, c.DataDir, c.File, func(listed, live persistence.LiveUploads, to *sqlite.Draft) error {
+	err = sqlite.Backup(ctx, c.DataDir, c.File, func(listed, live persistence.LiveUploads, draft *sqlite.Draft) error {
+		to, err := target(listed, draft)
+		if err != nil {
+			return err
+		}
 		earlier := files.Copied
 		result, err := filecopy.Copy(ctx, filecopy.Job{Listed: listed, Live: live, To: to, From: sources, Progress: progress})
 		files = result

@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
-	"catbird/internal/disk"
+	"catbird/persistence"
+	"catbird/persistence/blob"
+	"catbird/persistence/filecopy"
 	"catbird/persistence/sqlite"
+	"catbird/server"
 	"catbird/server/backups"
 	"catbird/server/config"
 )
@@ -28,12 +32,30 @@ func (c *backupCmd) runNightly(ctx context.Context, s streams) error {
 		return nil
 	}
 	c.WithoutFiles = c.WithoutFiles || !bool(c.Backups.Files)
-	if err := c.makeRoom(ctx, s); err != nil {
+	size, err := sqlite.SpaceForBackup(ctx, c.DataDir, c.Backups.Dir, !c.WithoutFiles && !c.sharesFiles())
+	if err != nil {
 		return err
 	}
+	dir, err := backups.OpenDir(ctx, c.Backups.Dir)
+	if err != nil {
+		return fmt.Errorf("BACKUP_DIR: %w", err)
+	}
+	defer dir.Close()
 	backup := backups.Next(c.Backups.Dir, time.Now())
-	c.File = backup.Name
-	incomplete := c.save(ctx, s)
+	c.File, backup.Size = backup.Name, size
+	replaced, err := c.makeRoom(ctx, s, dir, backup)
+	if err != nil {
+		return err
+	}
+	incomplete := c.save(ctx, s, func(listed persistence.LiveUploads, draft *sqlite.Draft) (filecopy.Target, error) {
+		if !c.sharesFiles() {
+			return draft, nil
+		}
+		if err := draft.MarkFilesShared(); err != nil {
+			return nil, err
+		}
+		return dir.Share(ctx, backup, listed)
+	})
 	info, err := os.Stat(backup.Name)
 	if err != nil {
 		return cmp.Or(incomplete, err)
@@ -42,36 +64,52 @@ func (c *backupCmd) runNightly(ctx context.Context, s streams) error {
 	// A backup that lacks files is worth a copy, but does not replace the earlier ones.
 	prune := incomplete == nil
 	if prune {
-		var all []backups.Backup
-		if all, err = backups.List(c.Backups.Dir, backup.Time); err == nil {
-			err = removeBackups(s, backups.Expired(all, c.Backups.Days))
-		}
+		err = errors.Join(removeBackups(s, replaced), c.removeExpired(s, backup), dir.Sweep(ctx, nil))
 	}
-	return errors.Join(incomplete, err, c.copyToBucket(ctx, s, backup, prune))
+	return errors.Join(incomplete, err, c.copyToBucket(ctx, s, dir, backup, prune))
 }
 
-// makeRoom creates BACKUP_DIR, and deletes early backups if the next one would not fit.
-func (c *backupCmd) makeRoom(ctx context.Context, s streams) error {
-	dir := c.Backups.Dir
-	size, err := sqlite.SpaceForBackup(ctx, c.DataDir, dir, !c.WithoutFiles)
+func (c *backupCmd) sharesFiles() bool { return bool(c.Backups.ShareFiles) && !c.WithoutFiles }
+
+// filesToShare returns the sizes of the files that the next backup will share.
+func (c *backupCmd) filesToShare(ctx context.Context) (map[string]int64, error) {
+	if !c.sharesFiles() {
+		return nil, nil
+	}
+	live, err := sqlite.OpenReader(ctx, filepath.Join(c.DataDir, server.EmbeddedFile))
+	if err != nil {
+		return nil, err
+	}
+	sizes, err := filecopy.Sizes(ctx, live)
+	return sizes, errors.Join(err, live.Close())
+}
+
+// makeRoom deletes backups early if the next one would not fit. It returns those that must go afterward.
+func (c *backupCmd) makeRoom(ctx context.Context, s streams, dir *backups.Dir, next backups.Backup) ([]backups.Backup, error) {
+	shared, err := c.filesToShare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	room, err := dir.Measure(ctx, next, shared, c.Backups.Days)
+	if err != nil {
+		return nil, fmt.Errorf("BACKUP_DIR: %w", err)
+	}
+	before, after, err := room.Displaced()
+	if err != nil {
+		return nil, fmt.Errorf("no room in %s: %w", c.Backups.Dir, err)
+	}
+	if len(before) > len(backups.Expired(append(room.All, next), room.Days)) {
+		warn(s, "the disk of %s has no room for all backups of %d days, so some are deleted early", c.Backups.Dir, room.Days)
+	}
+	return after, errors.Join(removeBackups(s, before), dir.Sweep(ctx, shared))
+}
+
+func (c *backupCmd) removeExpired(s streams, latest backups.Backup) error {
+	all, err := backups.List(c.Backups.Dir, latest.Time)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("BACKUP_DIR: %w", err)
-	}
-	all, err := backups.List(dir, time.Now())
-	if err != nil {
-		return fmt.Errorf("BACKUP_DIR: %w", err)
-	}
-	displaced, err := backups.Displaced(all, size, disk.Measure(dir))
-	if err != nil {
-		return fmt.Errorf("no room in %s: %w", dir, err)
-	}
-	if len(displaced) > len(backups.Expired(all, c.Backups.Days-1)) {
-		warn(s, "the disk of %s has no room for the backups of %d days, so the oldest are deleted early", dir, c.Backups.Days)
-	}
-	return removeBackups(s, displaced)
+	return removeBackups(s, backups.Expired(all, c.Backups.Days))
 }
 
 func removeBackups(s streams, old []backups.Backup) error {
@@ -84,7 +122,7 @@ func removeBackups(s streams, old []backups.Backup) error {
 	return nil
 }
 
-func (c *backupCmd) copyToBucket(ctx context.Context, s streams, backup backups.Backup, prune bool) error {
+func (c *backupCmd) copyToBucket(ctx context.Context, s streams, dir *backups.Dir, backup backups.Backup, prune bool) error {
 	name := c.Backups.S3Bucket
 	if name == "" {
 		return nil
@@ -98,9 +136,19 @@ func (c *backupCmd) copyToBucket(ctx context.Context, s streams, backup backups.
 		return err
 	}
 	defer bucket.Close()
-	key, err := bucket.Copy(ctx, backup)
+	if c.sharesFiles() {
+		err = bucket.CopyFiles(ctx, dir, backup)
+	}
+	var key string
+	if err == nil {
+		key, err = bucket.Copy(ctx, backup)
+	}
 	if err != nil {
-		return fmt.Errorf("the backup is on this machine, but not in the bucket %s: check the bucket, and the settings that begin with BACKUP_S3_: %w", name, err)
+		advice := "check the bucket, and the settings that begin with BACKUP_S3_"
+		if refusal, ok := errors.AsType[*blob.ResponseError](err); ok && refusal.Region != "" {
+			advice = "set BACKUP_S3_REGION=" + refusal.Region
+		}
+		return fmt.Errorf("the backup is on this machine, but not in the bucket %s: %s: %w", name, advice, err)
 	}
 	fmt.Fprintf(s.out, "Copied it, encrypted, to %s in the bucket %s.\n", key, name)
 	if !prune {

@@ -153,3 +153,12 @@ func TestNightlyBackupsDoNotFillTheDisk(t *testing.T) {
 		expectNightly(t, append(env, "BACKUP_FILES=false"), exitOK, "without files")
 	})
 }
+
+func TestNightlyBackupOfRelease05IsRestored(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	const recorded = "../../test/upgrade/testdata/a819d140-nightly"
+	data := t.TempDir()
+	expectExit(t, nil, exitOK, "Restored", "restore", "--data-dir", data, "--key", recorded+".key", recorded+".age")
+	expectCleanData(t, harness.Start(t, harness.DataDir(data)))
+}

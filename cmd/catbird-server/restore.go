@@ -14,10 +14,11 @@ import (
 )
 
 type restoreCmd struct {
-	backupFlags `embed:""`
-	From        []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. All directories DATA_DIR.old* are always used."`
-	Key         string   `name:"key" placeholder:"FILE" help:"File with the secret key, if the backup is an encrypted copy from BACKUP_S3_BUCKET."`
-	File        string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
+	backupFlags  `embed:""`
+	From         []string `name:"from" sep:"none" placeholder:"PATH" help:"The previous data directory, a later backup or a copy of the record, from which to take later bans and erasures, and missing files. Repeat the flag for several. All directories DATA_DIR.old* are always used."`
+	Key          string   `name:"key" placeholder:"FILE" help:"File with the secret key, if the backup is an encrypted copy from BACKUP_S3_BUCKET."`
+	AllowMissing bool     `name:"allow-missing-files" help:"Restore a nightly backup even if files that it shares with others are not found."`
+	File         string   `arg:"" help:"File that the command backup wrote. DATA_DIR must have no database."`
 }
 
 // Run restores a backup. It never writes to a bucket, so that a rehearsal cannot change that of a running node.
@@ -63,8 +64,7 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 		if err != nil {
 			return err
 		}
-		sources := append([]filecopy.Source{backup}, later.files...)
-		if files, err = filecopy.Copy(ctx, filecopy.Job{Listed: backup, To: linkingDir{dir, c.DataDir, paths}, From: sources, Progress: fileProgress(s)}); err != nil {
+		if files, err = c.copyFiles(ctx, s, backup, linkingDir{dir, c.DataDir, paths}, later.files); err != nil {
 			return err
 		}
 		return later.save(ctx, c.DataDir)

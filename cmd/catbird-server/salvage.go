@@ -13,6 +13,7 @@ import (
 	"catbird/persistence/filecopy"
 	"catbird/persistence/sqlite"
 	"catbird/server"
+	"catbird/server/backups"
 	"catbird/server/decisions"
 )
 
@@ -68,7 +69,7 @@ func (s *salvage) add(ctx context.Context, path string) error {
 func (s *salvage) addFiles(ctx context.Context, path string) (*sqlite.Reader, error) {
 	db, err := sqlite.OpenReader(ctx, path)
 	if err == nil {
-		s.open, s.files = append(s.open, db), append(s.files, db)
+		s.open, s.files = append(s.open, db), append(s.files, db, backups.FilesBeside(path))
 	}
 	return db, err
 }

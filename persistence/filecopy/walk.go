@@ -3,6 +3,7 @@ package filecopy
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -38,6 +39,18 @@ func eachUpload(ctx context.Context, db persistence.LiveUploads, f func(context.
 		}
 		from = page[pageSize].ID
 	}
+}
+
+// Sizes returns the size of each live upload, by the key of its file.
+func Sizes(ctx context.Context, db persistence.LiveUploads) (map[string]int64, error) {
+	var mu sync.Mutex
+	sizes := map[string]int64{}
+	return sizes, eachUpload(ctx, db, func(_ context.Context, u persistence.ListedUpload) error {
+		mu.Lock()
+		defer mu.Unlock()
+		sizes[persistence.UploadKey(u.ID)] = u.Size
+		return nil
+	})
 }
 
 // isLive reports whether u has not been deleted since it was listed.

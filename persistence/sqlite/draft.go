@@ -103,7 +103,7 @@ func resumeDraft(ctx context.Context, dir string, lock *os.File) *Draft {
 	if err != nil {
 		return nil
 	}
-	if !d.hasFiles() || d.checkPages(ctx) != nil || d.runEach(ctx, dropTablesSQL) != nil {
+	if !d.hasFiles() || d.checkPages(ctx) != nil || d.runEach(ctx, dropTablesSQL, `SELECT 'PRAGMA main.user_version = 0'`) != nil {
 		_ = d.Close() // the caller deletes it
 		return nil
 	}
@@ -167,6 +167,15 @@ func (d *Draft) runEach(ctx context.Context, queries ...string) error {
 		}
 	}
 	return nil
+}
+
+// MarkFilesShared records that the files of this backup are stored beside it. A restore could not tell otherwise
+// whether they were left out on purpose.
+func (d *Draft) MarkFilesShared() error {
+	return d.use(func(c *conn) error {
+		_, err := c.exec(`PRAGMA main.user_version = 1`)
+		return err
+	})
 }
 
 // Put stores a file.

@@ -73,6 +73,12 @@ func (r *Reader) ListUploads(_ context.Context, from string, limit int) (out []p
 	return out, err
 }
 
+// FilesShared reports whether a backup has the mark of [Draft.MarkFilesShared].
+func (r *Reader) FilesShared() (shared bool, err error) {
+	err = r.use(func(c *conn) error { return c.row(`SELECT user_version = 1 FROM pragma_user_version`).scan(&shared) })
+	return shared, err
+}
+
 // Decisions returns all decisions. For a database that does not list them yet, it returns what the migration would add.
 func (r *Reader) Decisions(ctx context.Context) (out []persistence.Decision, err error) {
 	err = r.use(func(c *conn) error {

@@ -1,8 +1,11 @@
 // Package backups manages the nightly backups of an embedded database: their names, which of them are kept, the room
 // for the next one, and their encrypted copies in a bucket. Package sqlite writes the backups themselves.
 //
-// It deletes only what has the name of a nightly backup, so the operator's own files can share the directory and
-// the bucket.
+// Backups can share their files in [FilesName], which has a list for each backup. A list and its files are written
+// before their backup, and deleted after it, so every backup that exists is whole.
+//
+// The package deletes only nightly backups and their files, so the operator's own can share the directory and the
+// bucket.
 package backups
 
 import (
@@ -83,20 +86,46 @@ func Expired(all []Backup, days int) []Backup {
 // a node refuses uploads.
 func LowSpace(size int64) int64 { return min(size/4, 2<<30) }
 
-// Displaced returns the oldest of all that must go, so that a backup of the given size leaves the disk well above
-// [LowSpace]. It never returns the latest backup, and returns an error if deleting the others would not be enough.
-func Displaced(all []Backup, size int64, space disk.Space) ([]Backup, error) {
-	reserve := LowSpace(space.Size) * 3 / 2
-	for n, free := 0, space.Free; ; n++ {
-		if free >= size+reserve {
-			return all[:n], nil
+// Room is what a disk must hold.
+type Room struct {
+	disk.Space
+	// All are the existing backups, oldest first. The size of Next is what it will add to the disk.
+	All  []Backup
+	Next Backup
+	Days int
+	// Release returns the bytes that deleting a backup frees, after the backups of its earlier calls.
+	Release func(Backup) int64
+}
+
+// Displaced returns the backups that must go before and after the next one is written, so that the disk stays well
+// above [LowSpace]: those that expire, then those with a later one of the same day, and then the oldest. The latest
+// backup never goes before. Displaced returns an error if deleting the others would not be enough.
+func (r Room) Displaced() (before, after []Backup, err error) {
+	planned := append(slices.Clone(r.All), r.Next)
+	expired := len(Expired(planned, r.Days))
+	var spare, lastOfDay []Backup
+	for i, b := range r.All {
+		if i < expired || b.Time.Format(time.DateOnly) == planned[i+1].Time.Format(time.DateOnly) {
+			spare = append(spare, b)
+		} else if i < len(r.All)-1 {
+			lastOfDay = append(lastOfDay, b)
 		}
-		if n >= len(all)-1 {
-			return nil, fmt.Errorf("the disk has %s free, but the backup needs %s and must leave %s: free some space, or set BACKUP_DIR to another disk",
-				FormatSize(space.Free), FormatSize(size), FormatSize(reserve))
-		}
-		free += all[n].Size
 	}
+	reserve, left := LowSpace(r.Size)*3/2, r.Free-r.Next.Size
+	for _, b := range append(spare, lastOfDay...) {
+		switch {
+		case left >= reserve:
+		case b != r.All[len(r.All)-1]:
+			before, left = append(before, b), left+r.Release(b)
+		case left >= reserve/2: // half of the reserve is lent until the next backup is complete
+			after, left = append(after, b), left+r.Release(b)
+		}
+	}
+	if left < reserve {
+		return nil, nil, fmt.Errorf("the disk has %s free, but the backup needs %s and must leave %s: free some space, or set BACKUP_DIR to another disk",
+			FormatSize(r.Free), FormatSize(r.Next.Size), FormatSize(reserve))
+	}
+	return before, after, nil
 }
 
 // FormatSize returns a number of bytes in a form such as "1.5 GiB".

@@ -60,15 +60,25 @@ func TestExpired(t *testing.T) {
 }
 
 func TestDisplaced(t *testing.T) {
-	all := aged(48, 24, 0)
-	for free, want := range map[int64]int{10: 0, 4: 0, 3: 1, 2: 2, 1: -1} { // in GiB; 3 must stay free
-		got, err := Displaced(all, 1<<30, disk.Space{Size: 40 << 30, Free: free << 30})
-		if (err != nil) != (want < 0) || !slices.Equal(got, all[:max(want, 0)]) {
-			t.Errorf("with %d GiB: got %d, %v; want %d", free, len(got), err, want)
+	for name, c := range map[string]struct {
+		all           []Backup
+		free          int64 // in GiB; the next backup needs 1, and 3 must stay free
+		before, after []Backup
+		fails         bool
+	}{
+		"enough room":                  {all: aged(72, 48, 24), free: 4},
+		"the oldest":                   {all: aged(72, 48, 24), free: 2, before: aged(72, 48)},
+		"never the latest":             {all: aged(72, 48, 24), free: 1, fails: true},
+		"the first leaves the reserve": {free: 3, fails: true},
+		"the same day's first":         {all: aged(48, 25, 24, 2, 1), free: 2, before: aged(25, 2)},
+		"what expires anyway":          {all: aged(96, 72, 48, 25, 24), free: 3, before: aged(96)},
+		"today's afterward":            {all: aged(48, 24, 1), free: 3, after: aged(1)},
+		"no room for both of today":    {all: aged(48, 24, 1), free: 2, before: aged(48, 24)},
+	} {
+		room := Room{Space: disk.Space{Size: 40 << 30, Free: c.free << 30}, All: c.all, Next: aged(0)[0], Days: 4, Release: func(b Backup) int64 { return b.Size }}
+		if before, after, err := room.Displaced(); (err != nil) != c.fails || !slices.Equal(before, c.before) || !slices.Equal(after, c.after) {
+			t.Errorf("%s: got %v and %v, %v", name, before, after, err)
 		}
-	}
-	if _, err := Displaced(nil, 1<<30, disk.Space{Size: 40 << 30, Free: 3 << 30}); err == nil {
-		t.Error("the first backup may take the reserve")
 	}
 }
 
