@@ -67,7 +67,7 @@ type bansCmd struct{}
 
 // Run lists all bans.
 func (bansCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(node *admin.Client) (admin.BansPage, error) {
+	return queryWithHandles(ctx, t, func(node *admin.Client) (admin.BansPage, error) {
 		all := admin.BansPage{Bans: []persistence.Ban{}}
 		for {
 			page, err := node.Bans(ctx, all.Cursor)
@@ -79,14 +79,18 @@ func (bansCmd) Run(ctx context.Context, t *tool) error {
 	}, writeBans)
 }
 
-func writeBans(w io.Writer, p admin.BansPage) error {
+func writeBans(w io.Writer, p admin.BansPage, lookUp handleLookup) error {
 	if len(p.Bans) == 0 {
 		return printLine(w, "No account is banned.")
 	}
-	t := newTable(w)
-	t.row("ACCOUNT", "SINCE", "REASON")
+	var dids []string
 	for _, b := range p.Bans {
-		t.row(b.Account, formatTime(b.CreatedAt), b.Reason)
+		dids = append(dids, b.Account)
+	}
+	t, names := newTable(w), lookUp(dids...)
+	t.row("ACCOUNT", "HANDLE", "SINCE", "REASON")
+	for _, b := range p.Bans {
+		t.row(b.Account, names.of(b.Account), formatTime(b.CreatedAt), b.Reason)
 	}
 	return t.Flush()
 }

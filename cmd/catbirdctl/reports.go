@@ -26,7 +26,7 @@ type listReportsCmd struct {
 
 // Run lists a page of reports.
 func (c *listReportsCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(node *admin.Client) (admin.ReportsPage, error) { return node.Reports(ctx, c.All, c.Cursor) }, writeReports)
+	return queryWithHandles(ctx, t, func(node *admin.Client) (admin.ReportsPage, error) { return node.Reports(ctx, c.All, c.Cursor) }, writeReports)
 }
 
 type showReportCmd struct {
@@ -35,7 +35,7 @@ type showReportCmd struct {
 
 // Run shows a report.
 func (c *showReportCmd) Run(ctx context.Context, t *tool) error {
-	return query(ctx, t, func(node *admin.Client) (moderation.Report, error) { return node.Report(ctx, c.ID) }, writeReport)
+	return queryWithHandles(ctx, t, func(node *admin.Client) (moderation.Report, error) { return node.Report(ctx, c.ID) }, writeReport)
 }
 
 type closeReportCmd struct {
@@ -49,18 +49,22 @@ func (c *closeReportCmd) Run(ctx context.Context, t *tool) error {
 		func(w io.Writer, r moderation.Report) error { return printLine(w, "report %s is closed", r.ID) })
 }
 
-func writeReports(w io.Writer, p admin.ReportsPage) error {
+func writeReports(w io.Writer, p admin.ReportsPage, lookUp handleLookup) error {
 	if len(p.Reports) == 0 {
 		return printLine(w, "There are no reports to list.")
 	}
-	t := newTable(w)
-	t.row("REPORT", "STATE", "REPORTED", "SENDER", "PROOF", "REASON")
+	var dids []string
+	for _, r := range p.Reports {
+		dids = append(dids, r.Sender)
+	}
+	t, names := newTable(w), lookUp(dids...)
+	t.row("REPORT", "STATE", "REPORTED", "SENDER", "HANDLE", "PROOF", "REASON")
 	for _, r := range p.Reports {
 		state := "open"
 		if r.ClosedAt != nil {
 			state = "closed"
 		}
-		t.row(r.ID, state, formatTime(r.CreatedAt), r.Sender, proofOf(r.Unproven), summarize(r.Reason))
+		t.row(r.ID, state, formatTime(r.CreatedAt), r.Sender, names.of(r.Sender), proofOf(r.Unproven), summarize(r.Reason))
 	}
 	if err := t.Flush(); err != nil || p.Cursor == "" {
 		return err
@@ -86,16 +90,16 @@ func summarize(text string) string {
 	return cmp.Or(string(runes), "-")
 }
 
-func writeReport(w io.Writer, r moderation.Report) error {
+func writeReport(w io.Writer, r moderation.Report, lookUp handleLookup) error {
 	versions := r.Versions
 	if len(versions) == 0 { // from a node of release 0.3
 		versions = []moderation.Version{{Evidence: moderation.Evidence{SentAt: r.SentAt}, Decoded: r.Decoded}}
 	}
-	t := newTable(w)
+	t, names := newTable(w), lookUp(r.Reporter, r.Sender)
 	t.row("report", r.ID)
-	t.row("reporter", r.Reporter)
+	t.row("reporter", names.beside(r.Reporter))
 	t.row("reported", formatTime(r.CreatedAt))
-	t.row("sender", r.Sender)
+	t.row("sender", names.beside(r.Sender))
 	t.row("proof", proofOf(r.Unproven))
 	if !versions[0].SentAt.IsZero() {
 		t.row("sent", formatTime(r.SentAt))

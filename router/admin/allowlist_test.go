@@ -101,3 +101,16 @@ func TestAllowedAccountsArePaged(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestHandles(t *testing.T) {
+	a := newPrivateAPI(t, nil)
+	for query, want := range map[string]string{
+		"did=did:plc:alice&did=did:plc:gone": `[{"did":"did:plc:alice","handle":"alice.example.org"},{"did":"did:plc:gone"}]`,
+		"did=did:plc:impostor":               `"unverifiedHandle":"carol.example.org"`,
+		"did=alice":                          "at most 100 DIDs",
+	} {
+		if got := request(a, "GET", "/handles?"+query, "").Body.String(); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", query, got, want)
+		}
+	}
+}

@@ -63,6 +63,8 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /reports/{id}/files/{number}", limited(a.getReportedFile))
 	// Closes a report. The body can have a `note`.
 	a.route(engine, "POST /reports/{id}/close", limited(a.closeReport))
+	// The `accounts` of up to 100 parameters `did`, with their handles as in `GET /allowed`.
+	a.route(engine, "GET /handles", limited(a.getHandles))
 	// A page of bans. Pass `cursor` for the next one.
 	a.route(engine, "GET /bans", limited(a.getBans))
 	// Bans a DID with all its fragments. The body can have a `note`. As for an unban and an erasure, `warnings` says if

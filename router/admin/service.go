@@ -24,6 +24,8 @@ type Service struct {
 	Push []push.ServiceHealth `json:"push"`
 	// Allowed is the length of the list of allowed accounts.
 	Allowed int `json:"allowed"`
+	// RetentionSeconds is MESSAGE_RETENTION. Nodes before release 0.6 omit it.
+	RetentionSeconds *int64 `json:"retentionSeconds,omitempty"`
 }
 
 // Upload describes a request with a large body.
