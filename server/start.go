@@ -148,7 +148,7 @@ func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error 
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 		pause := wait/2 + rand.N(wait/2) // so that nodes do not retry at the same time
-		log.Warn("database not ready: trying again", "attempt", attempt, "wait", pause, "error", err)
+		log.Error("database not ready: trying again", "attempt", attempt, "wait", pause, "error", err)
 		wait = min(2*wait, maxBackoff)
 		t := time.NewTimer(pause)
 		select {

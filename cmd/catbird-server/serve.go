@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"catbird/clients/web"
 	"catbird/server"
 	"catbird/server/config"
+	"catbird/server/crashes"
 	"catbird/server/telemetry"
 )
 
@@ -32,9 +34,12 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	if err := prepareConfig(&c.Config); err != nil {
 		return err
 	}
-	log, err := newLogger(s, c.Log)
+	log, err := loggerOf(s, command, c.Log)
 	if err != nil {
 		return err
+	}
+	for _, doubt := range c.Implausible() {
+		log.With("component", "app").Warn("a setting is implausible", "problem", doubt)
 	}
 	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App()})
 	if err != nil {
@@ -43,7 +48,10 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	recordAccess(&c.Config, restored, log.With("component", "app"))
 	ballast := make([]byte, min(gcBallast, debug.SetMemoryLimit(-1)/8))
 	defer runtime.KeepAlive(ballast)
-	return node.Run(ctx)
+	stopped := crashes.Record(c.Database.DataDir, node.Ready())
+	err = node.Run(ctx)
+	stopped(ctx.Err() != nil)
+	return err
 }
 
 // gcBallast is the size of an allocation that makes garbage collection less frequent. The collector
@@ -63,6 +71,20 @@ func prepareConfig(c *config.Config) error {
 	return nil
 }
 
+// loggerOf returns the logger of a command. Without LOG_LEVEL, it has the level of the legacy server's RUST_LOG.
+func loggerOf(s streams, command *kong.Context, c config.Log) (*slog.Logger, error) {
+	filter := os.Getenv("RUST_LOG")
+	if filter == "" || isGiven(command, "log-level") {
+		return newLogger(s, c)
+	}
+	c.Level = telemetry.LevelsOfRustLog(filter)
+	log, err := newLogger(s, c)
+	if err == nil && c.Level == "" {
+		log.With("component", "app").Warn("RUST_LOG has no level for this server: set LOG_LEVEL")
+	}
+	return log, err
+}
+
 func newLogger(s streams, c config.Log) (*slog.Logger, error) {
 	levels, err := telemetry.ParseLevels(c.Level)
 	if err != nil {
@@ -78,13 +100,13 @@ type migrateCmd struct {
 }
 
 // Run migrates the database.
-func (c *migrateCmd) Run(ctx context.Context, s streams) error {
+func (c *migrateCmd) Run(ctx context.Context, s streams, command *kong.Context) error {
 	all := config.Default()
 	all.Database, all.Log = c.Database, c.Log
 	if err := all.CheckDatabase(); err != nil {
 		return &usageError{err}
 	}
-	log, err := newLogger(s, c.Log)
+	log, err := loggerOf(s, command, c.Log)
 	if err != nil {
 		return err
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/time/rate"
 
 	"catbird/persistence"
 )
@@ -20,6 +22,8 @@ type pool struct {
 	wait    time.Duration
 	breaker *breaker // nil for the session pool
 	waits   *atomic.Int64
+	log     *slog.Logger
+	logged  rate.Sometimes
 	// views are the statements that create temporary views. They run on each connection before its
 	// first use.
 	views atomic.Pointer[[]string]
@@ -40,7 +44,7 @@ func (s *Store) newPool(size int, b *breaker) (*pool, error) {
 		}
 		return id.read(ctx, conn)
 	}
-	out := &pool{wait: s.cfg.AcquireTimeout, breaker: b, waits: &s.waits}
+	out := &pool{wait: s.cfg.AcquireTimeout, breaker: b, waits: &s.waits, log: s.log, logged: rate.Sometimes{Interval: 10 * time.Second}}
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		if views := out.views.Load(); views != nil {
 			if err := createViews(ctx, conn, *views); err != nil {
@@ -69,7 +73,7 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 		p.waits.Add(1)
 	}
 	if err := p.takeSlot(ctx); err != nil {
-		return nil, fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, err)
+		return nil, p.unavailable(err, start)
 	}
 	conn, err := p.p.Acquire(ctx)
 	if err == nil {
@@ -82,7 +86,18 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if s := p.p.Stat(); waitedLongEnough && !errors.Is(err, context.Canceled) && s.AcquiredConns() < s.MaxConns() {
 		p.breaker.failed()
 	}
-	return nil, fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, err)
+	return nil, p.unavailable(err, start)
+}
+
+// unavailable logs that a call got no connection, unless the call hardly waited, and returns ErrUnavailable.
+func (p *pool) unavailable(cause error, start time.Time) error {
+	impatient := errors.Is(cause, context.DeadlineExceeded) && time.Since(start) < min(p.wait, breakerPause)
+	if !impatient && !errors.Is(cause, context.Canceled) {
+		p.logged.Do(func() {
+			p.log.Error("database pool has no connection", "in_use", p.p.Stat().AcquiredConns(), "size", p.size(), "error", cause)
+		})
+	}
+	return fmt.Errorf("%w: no connection: %w", persistence.ErrUnavailable, cause)
 }
 
 // release returns conn to the pool and records whether the database responded. A broken connection
