@@ -31,12 +31,12 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl && \
     ln -s catbirdctl /rootfs/usr/local/bin/catbird-load
 
-# The binaries need CA certificates, a user, DATA_DIR for the embedded database, and /tmp for `dev`.
-RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data && mkdir -m 1777 /rootfs/tmp \
+# The binaries need CA certificates, a user, DATA_DIR for the embedded database, BACKUP_DIR, and /tmp for `dev`.
+RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data /rootfs/backups && mkdir -m 1777 /rootfs/tmp \
     && cp /etc/ssl/certs/ca-certificates.crt /rootfs/etc/ssl/certs/ \
     && echo 'catbird:x:65532:65532:catbird:/nonexistent:/sbin/nologin' > /rootfs/etc/passwd \
     && echo 'catbird:x:65532:' > /rootfs/etc/group \
-    && chown 65532:65532 /rootfs/data && chmod 0700 /rootfs/data
+    && chown 65532:65532 /rootfs/data /rootfs/backups && chmod 0700 /rootfs/data /rootfs/backups
 
 FROM scratch
 ARG VERSION=
@@ -47,10 +47,11 @@ LABEL org.opencontainers.image.title="catbird" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 COPY --from=build /rootfs/ /
-ENV PATH=/usr/local/bin DATA_DIR=/data
+ENV PATH=/usr/local/bin DATA_DIR=/data BACKUP_DIR=/backups CATBIRD_CONTAINER=1
 # Kubernetes (runAsNonRoot) requires a numeric user.
 USER 65532:65532
 # SERVICE_DOMAIN, client API, internal port, gossip.
 EXPOSE 80 443 8080 8081 7946/tcp 7946/udp
 ENTRYPOINT ["catbird-server"]
-CMD ["serve"]
+# A node with nightly backups and alerts. The command `serve` runs only the node, as in a cluster.
+CMD ["supervise"]

@@ -43,6 +43,13 @@ build: ## Build catbird-server, catbirdctl and catbird-load into bin/
 build-with-app: web ## Build them with the chat app inside catbird-server, as in a release (needs Node)
 	@$(MAKE) --no-print-directory build TAGS=webapp
 
+# Every variable on the command line is a setting, except these of the build.
+SETTINGS = $(filter-out BIN VERSION DESTDIR PATH,$(foreach v,$(.VARIABLES),$(if $(findstring command line,$(origin $(v))),$(v))))
+.PHONY: install
+install: ## Build the server with the chat app, and install or upgrade it on this machine (SERVICE_DOMAIN=chat.example.org, and other settings)
+	@env -u MAKEFLAGS -u CATBIRD_ENV_FILE $(SETTINGS:%=-u %) sh tools/install.sh '$(BIN)' \
+		$(foreach v,$(sort $(SETTINGS)),'$(v)=$(subst ','\'',$(value $(v)))')
+
 # Each test states its own tier: see test/tier and clients/typescript/tiers.js.
 test test-more test-web test-chart lint: export GOGC = 400
 test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
@@ -110,7 +117,8 @@ NPM := sh tools/npm.sh
 WEB := PACKAGE=web $(NPM)
 .PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation test-dishonest bench-client mlscheck
 
-client: ## Build the TypeScript client
+# Build the TypeScript client.
+client:
 	@$(NPM) run --silent build
 
 # The tests need no type declarations. make lint checks the types.
@@ -157,7 +165,7 @@ test-host: this-release
 
 test-systemd: this-release
 	@sh test/systemd/prepare.sh
-	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" \
+	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" \
 		go test -count=1 -timeout 1h -run '$(RUN)' -exec 'sh isolate.sh' ./test/systemd
 
 # The TypeScript benchmarks use package mls through this program.

@@ -20,6 +20,7 @@ x-node: &node
     args:
       # Default: the version from git.
       VERSION: ${VERSION:-}
+  command: [serve]
   environment: &environment
     DATABASE_URL: postgresql://catbird:${POSTGRES_PASSWORD:-catbird}@postgres:5432/catbird
     REDIS_URL: redis://redis:6379

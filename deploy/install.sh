@@ -4,16 +4,24 @@
 # Installs or upgrades Catbird as a systemd service, and restarts it. The given settings replace those in
 # /etc/catbird/catbird.env. All others and the data stay. If the server does not start, the script puts every file
 # back. DESTDIR is put before every path, and skips the checks of the public address. See docs/host.md.
+#
+# `make install` passes --programs=DIR first. `catbirdctl set` passes --only-settings to the installed copy of this script.
 set -eu
 cd "$(dirname "$0")/.."
 bin=${DESTDIR-}/usr/local/bin
+lib=${DESTDIR-}/usr/local/lib/catbird
 units=${DESTDIR-}/etc/systemd/system
 settings=${DESTDIR-}/etc/catbird/catbird.env
 backups=${DESTDIR-}/var/backups/catbird
 ports=$units/catbird-server.service.d/ports.conf
-timers=$(cd deploy/systemd && echo *.timer)
+timers='catbird-backup.timer catbird-check.timer catbird-status.timer catbird-watch.timer'
+programs=. only_settings='' host='' command='sh deploy/install.sh' me=install.sh
+case ${1-} in
+--programs=*) programs=${1#*=} command='make install' && shift ;;
+--only-settings) programs=$bin only_settings=1 command='catbirdctl set' me=catbirdctl && shift ;;
+esac
 
-say() { printf 'install.sh: %s\n' "$1" >&2; }
+say() { printf '%s: %s\n' "$me" "$1" >&2; }
 fail() {
 	say "$1"
 	exit 1
@@ -32,7 +40,34 @@ put() { text=$(printf '%s\n' "$text" | sed "/^[[:space:]]*${1%%=*}[[:space:]]*=/
 needs_certificate() { has SERVICE_DOMAIN && ! value "$text" BEHIND_PROXY_PORT | grep -q '[1-9]'; }
 # domain_in TEXT prints SERVICE_DOMAIN without what an address bar adds.
 domain_in() { value "$1" SERVICE_DOMAIN | tr '[:upper:]' '[:lower:]' | sed -E 's,^(https?://)?,,; s,\.?(:443)?/*$,,'; }
-check() { printf '%s\n' "$text" | ./catbird-server setup "$@" -; }
+check() { printf '%s\n' "$text" | "$programs/catbird-server" setup "$@" -; }
+# version_in DIR prints the server's version for sort -V, which puts 1.0~rc before 1.0.
+version_in() { "$1/catbird-server" version 2>/dev/null | sed -n 's/[-.]dirty$//; s/-/~/; /^[0-9]/p'; }
+
+confirm_downgrade() {
+	old=$(version_in "$bin") new=$(version_in "$programs")
+	if [ -n "$new" ] && ! printf '%s\n' "$old" "$new" | sort -CV; then
+		confirm "$(echo "Catbird $old is installed, and this is the older $new." | tr '~' -) A rollback locks out whoever has opened the newer app. Roll back?" \
+			"to change a setting, run catbirdctl set NAME=value"
+	fi
+}
+
+# put_quoted NAME=VALUE protects the quotes and backslashes that systemd would remove.
+put_quoted() {
+	case ${1#*=} in
+	*[\\\"\']*) put "${1%%=*}=\"$(printf %s "${1#*=}" | sed 's/[\\"]/\\&/g')\"" ;;
+	*) put "$1" ;;
+	esac
+}
+
+ask_host() {
+	{ answers=$(printf '%s\n' "$text" | "$programs/catbird-server" setup ask /dev/fd/3 3<&0 <&4); } 4<&0 || refuse "run this again"
+	while IFS= read -r line; do
+		case $line in '') ;; HOST=*) host=${line#*=} ;; *) put_quoted "$line" ;; esac
+	done <<-END
+		$answers
+	END
+}
 
 choose_settings() {
 	previous=
@@ -43,11 +78,9 @@ choose_settings() {
 		case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, such as SERVICE_DOMAIN=chat.example.org" ;; esac
 		printf '%s\n' "$help" | grep -qw -- "[$]$name" || has "$name" || fail "$name is not a setting: see docs/settings.md"
 		[ "$(printf %s "$setting" | wc -l)" -eq 0 ] || fail "the value of $name has several lines"
-		# systemd would remove quotes and backslashes.
-		case ${setting#*=} in *[\\\"\']*) setting="$name=\"$(printf %s "${setting#*=}" | sed 's/[\\"]/\\&/g')\"" ;; esac
-		put "$setting"
+		put_quoted "$setting"
 	done
-	has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: sh deploy/install.sh SERVICE_DOMAIN=chat.example.org"
+	has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: $command SERVICE_DOMAIN=chat.example.org"
 	domain=$(domain_in "$previous")
 	if [ -n "$domain" ] && [ "$domain" != "$(domain_in "$text")" ]; then
 		confirm "Browsers keep their messages and keys only for $domain. Change the domain?" "see docs/host.md"
@@ -61,6 +94,7 @@ choose_settings() {
 
 check_machine() {
 	check settings || refuse "correct the setting in the arguments or in $settings"
+	check plausible --previous="$settings" || refuse "correct the value; if you do mean it, write it into $settings yourself, and restart"
 	pid=$(systemctl show --property=MainPID --value catbird-server)
 	if ! check ports --replaces="$pid"; then
 		if [ "$(systemctl is-active catbird-server)" = activating ]; then
@@ -93,8 +127,11 @@ back_up() {
 
 # each_file COMMAND calls COMMAND TARGET MODE SOURCE for every file that the script installs.
 each_file() {
-	for file in catbird-server catbirdctl; do "$1" "$bin/$file" 0755 $file; done
-	for file in deploy/systemd/*.service deploy/systemd/*.timer; do "$1" "$units/${file##*/}" 0644 "$file"; done
+	if [ -z "$only_settings" ]; then
+		for file in catbird-server catbirdctl; do "$1" "$bin/$file" 0755 "$programs/$file"; done
+		for file in deploy/systemd/*.service deploy/systemd/*.timer; do "$1" "$units/${file##*/}" 0644 "$file"; done
+		for file in deploy/install.sh deploy/uninstall.sh deploy/systemd/ports.conf deploy/systemd/catbird.env; do "$1" "$lib/$file" 0644 $file; done
+	fi
 	if has SERVICE_DOMAIN; then "$1" "$ports" 0644 deploy/systemd/ports.conf; fi
 	printf '%s\n' "$text" | "$1" "$settings" 0600 /dev/stdin
 }
@@ -148,10 +185,12 @@ undo() {
 
 command -v systemctl >/dev/null || fail "this machine has no systemd: use the image, or run ./catbird-server yourself"
 [ -n "${DESTDIR-}" ] || [ "$(id -u)" = 0 ] || fail "run this as root"
-help=$(./catbird-server serve --help) || fail "use an unpacked release for this machine's platform"
+help=$("$programs/catbird-server" serve --help) || fail "run make install in a clone, or use an unpacked release for this machine's platform"
+confirm_downgrade
 choose_settings "$@"
 check_machine
-if [ -e "$bin/catbird-server" ] && [ -n "$previous" ] && ! cmp -s catbird-server "$bin/catbird-server"; then back_up; fi
+if [ -z "$previous" ] && [ -t 0 ]; then ask_host; fi
+if [ -e "$bin/catbird-server" ] && [ -n "$previous" ] && ! cmp -s "$programs/catbird-server" "$bin/catbird-server"; then back_up; fi
 
 trap 'exit 1' HUP INT PIPE TERM
 trap 'each_file clean' EXIT
@@ -168,10 +207,17 @@ trap - EXIT
 each_file clean
 
 await settled 60 || true
-log warning
+log warning | sed '/no account is allowed/d' # the host is allowed next, and the status says if nobody is
+if [ -n "$host" ] && ! CATBIRD_ENV_FILE=$settings "$bin/catbirdctl" allow --may-invite "$host"; then
+	say "you are not allowed in yet: check your handle, and run catbirdctl allow --may-invite HANDLE"
+fi
 systemctl start catbird-backup.service || true # the status reports a failure
-for timer in $timers; do systemctl enable --quiet --now "$timer"; done
+# A change of settings leaves a timer off that the operator has turned off.
+if [ -z "$only_settings" ] || [ "$pid" = 0 ]; then
+	for timer in $timers; do systemctl enable --quiet --now "$timer"; done
+fi
 if [ -z "${DESTDIR-}" ] && ! "$bin/catbirdctl" status; then
 	fail "the server is installed and running, but needs your attention: do what the lines above say, and check with catbirdctl status"
 fi
 echo "Catbird is running. To follow its log: journalctl -fu catbird-server"
+[ -n "$previous" ] || ! has SERVICE_DOMAIN || echo "Open https://$(domain_in "$text") and sign in."

@@ -23,15 +23,15 @@ case $* in
 *) fail "the only option is --delete-data" ;;
 esac
 
-for unit in catbird-status.timer catbird-backup.timer catbird-check.timer \
-	catbird-status.service catbird-backup.service catbird-check.service catbird-server.service; do
+for unit in catbird-watch.timer catbird-status.timer catbird-backup.timer catbird-check.timer \
+	catbird-watch.service catbird-status.service catbird-backup.service catbird-check.service catbird-server.service; do
 	[ -e "$units/$unit" ] || continue
 	systemctl disable --quiet --now "$unit"
 	systemctl reset-failed "$unit" 2>/dev/null || true
 	rm "$units/$unit"
 done
 rm -f "$units/catbird-server.service.d/ports.conf" /usr/local/bin/catbird-server /usr/local/bin/catbirdctl
-rm -rf /var/lib/catbird-status
+rm -rf /var/lib/catbird-status /usr/local/lib/catbird
 rmdir "$units/catbird-server.service.d" 2>/dev/null || true # it may have the operator's own files
 systemctl daemon-reload
 

@@ -12,6 +12,7 @@ for name in LICENSE README.md CHANGELOG.md CONTRIBUTING.md docker-compose.yml \
 	cp -RL "$name" "$target/$name"
 done
 cd "$target"
+rm -f deploy/compose/.env # the settings of whoever builds
 
 # Remove temporary files. Only patterns for names are supported.
 rules=$(grep -v -e '^#' -e '^$' charts/catbird/.helmignore)
@@ -31,7 +32,7 @@ stamp() {
 }
 number='[0-9]+\.[0-9]+\.[0-9]+'
 stamp charts/catbird/Chart.yaml '^version: "?|^appVersion: "?' "$number"
-stamp docker-compose.yml 'image: [^ ]+:[$][{]VERSION:-' dev
+for file in docker-compose.yml deploy/compose/compose.yaml; do stamp $file 'image: [^ ]+:[$][{]VERSION:-' dev; done
 find k8s -name '*.yaml' | while read -r file; do
 	stamp "$file" '^ +app\.kubernetes\.io/version: |^ +image: [^ ]*catbird:' "$number"
 done

@@ -1,6 +1,7 @@
 package charttest
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -69,6 +70,32 @@ func TestComposeStartsACluster(t *testing.T) {
 				t.Errorf("%s is published to %q", name, port.HostIP)
 			}
 		}
+	}
+}
+
+func TestComposeForOneNode(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(dir+"/.env", []byte("MESSAGE_RETENTION=1 year\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p, err := loader.LoadWithContext(t.Context(), types.ConfigDetails{
+		WorkingDir: dir, ConfigFiles: []types.ConfigFile{{Filename: repository + "/deploy/compose/compose.yaml"}},
+		Environment: types.Mapping{"SERVICE_DOMAIN": "chat.test"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, image, known := p.Services["catbird"], readFile(t, repository+"/Dockerfile"), serverSettings(t)
+	for variable := range s.Environment {
+		if !slices.Contains(known, variable) {
+			t.Errorf("%s is not a setting", variable)
+		}
+	}
+	if s.Command != nil || s.Restart == "" || *s.Environment["MESSAGE_RETENTION"] != "1 year" {
+		t.Errorf("the node lacks its jobs, its restarts or the settings of .env: %+v", s)
+	}
+	if want := "DATA_DIR=" + s.Volumes[0].Target + " BACKUP_DIR=" + s.Volumes[1].Target + " "; !strings.Contains(image, want) {
+		t.Errorf("the image does not set %s", want)
 	}
 }
 

@@ -28,18 +28,20 @@ const (
 )
 
 type cli struct {
-	Serve    serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
-	Dev      devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
-	Migrate  migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
-	Backup   backupCmd        `cmd:"" help:"Write a backup of the embedded database and its files to a new file. The node can keep running."`
-	Restore  restoreCmd       `cmd:"" help:"Create the embedded database and its files from a backup."`
-	Transfer transferCmd      `cmd:"" help:"Copy the embedded database to an empty PostgreSQL database and its files to S3_BUCKET, and verify the copy. Run it again to resume."`
-	Export   exportFilesCmd   `cmd:"" name:"export-files" help:"Copy the files that the database lists to a directory, and verify them. Run it again to resume."`
-	Import   importFilesCmd   `cmd:"" name:"import-files" help:"Copy the files that S3_BUCKET or DATA_DIR lacks from a directory or a backup, and verify them. Run it again to resume."`
-	Reapply  reapplyCmd       `cmd:"" help:"List or repeat the bans and erasures that a restored database lacks."`
-	Setup    setupCmd         `cmd:"" help:"Run the checks of deploy/install.sh."`
-	Print    versionCmd       `cmd:"" name:"version" help:"Print the version."`
-	Version  kong.VersionFlag `name:"version" help:"Print the version."`
+	Serve     serveCmd         `cmd:"" default:"withargs" help:"Run a node. This is the default command."`
+	Dev       devCmd           `cmd:"" help:"Run a development server: development tokens, actors, temporary data, and CORS for localhost."`
+	Migrate   migrateCmd       `cmd:"" help:"Migrate the database, and exit."`
+	Backup    backupCmd        `cmd:"" help:"Write a backup of the embedded database and its files to a new file. The node can keep running."`
+	Restore   restoreCmd       `cmd:"" help:"Create the embedded database and its files from a backup."`
+	Transfer  transferCmd      `cmd:"" help:"Copy the embedded database to an empty PostgreSQL database and its files to S3_BUCKET, and verify the copy. Run it again to resume."`
+	Export    exportFilesCmd   `cmd:"" name:"export-files" help:"Copy the files that the database lists to a directory, and verify them. Run it again to resume."`
+	Import    importFilesCmd   `cmd:"" name:"import-files" help:"Copy the files that S3_BUCKET or DATA_DIR lacks from a directory or a backup, and verify them. Run it again to resume."`
+	Reapply   reapplyCmd       `cmd:"" help:"List or repeat the bans and erasures that a restored database lacks."`
+	Setup     setupCmd         `cmd:"" help:"Run the checks and questions of deploy/install.sh."`
+	Supervise superviseCmd     `cmd:"" help:"Run a node with nightly backups, checks and alerts. The image does this by default."`
+	Job       jobCmd           `cmd:"" help:"In the container: run the nightly backup or check now."`
+	Print     versionCmd       `cmd:"" name:"version" help:"Print the version."`
+	Version   kong.VersionFlag `name:"version" help:"Print the version."`
 }
 
 // streams holds a command's standard output and standard error.
@@ -52,6 +54,12 @@ func main() { os.Exit(run(os.Args[1:], streams{os.Stdout, os.Stderr}, os.Exit)) 
 func run(args []string, s streams, exit func(int)) int {
 	if err := config.UnsetEmpty(); err != nil {
 		return fail(s, exitUsage, err)
+	}
+	// The parser reads the variables of all commands, and an invalid one must lead to an alert.
+	if len(args) == 1 && args[0] == "supervise" {
+		ctx, stop := signalContext(exit)
+		defer stop()
+		return exitCode(s, superviseCmd{}.Run(ctx, s))
 	}
 	var c cli
 	parser, err := kong.New(&c,
@@ -76,7 +84,12 @@ func run(args []string, s streams, exit func(int)) int {
 	defer stop()
 	command.BindTo(ctx, (*context.Context)(nil))
 	command.Bind(s)
-	if err := command.Run(); err != nil {
+	return exitCode(s, command.Run())
+}
+
+// exitCode prints the error of a command, and returns its exit code.
+func exitCode(s streams, err error) int {
+	if err != nil {
 		var usage *usageError
 		if errors.As(err, &usage) {
 			return fail(s, exitUsage, err)

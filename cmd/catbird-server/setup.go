@@ -2,21 +2,26 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"os/signal"
 	"regexp"
 	"slices"
+	"strings"
+	"syscall"
 
 	"catbird/server/config"
 	"catbird/server/setup"
 )
 
 type setupCmd struct {
-	Check    string `arg:"" enum:"settings,ports,domain,ready,settled" help:"settings: they are valid. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
+	Check    string `arg:"" enum:"settings,plausible,ask,ports,domain,ready,settled" help:"settings: they are valid. plausible: none that has changed looks like a mistake. ask: ask for those of a first installation, and print the answers. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
 	File     string `arg:"" help:"Settings in the form of /etc/catbird/catbird.env, or - for standard input."`
 	Replaces int    `name:"replaces" placeholder:"PID" help:"Count the ports of this process as free."`
+	Previous string `name:"previous" placeholder:"FILE" help:"The settings before the change. The file need not exist."`
 }
 
 // Run runs one check. It ignores the settings in its own environment.
@@ -39,6 +44,13 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 		return err
 	}
 	switch c.Check {
+	case "plausible":
+		return c.checkPlausible(&cfg)
+	case "ask":
+		signal.Reset(os.Interrupt, syscall.SIGTERM) // ctx cannot end a read from the terminal
+		answers, err := setup.Ask(os.Stdin, s.err, vars)
+		fmt.Fprint(s.out, answers)
+		return err
 	case "ports":
 		return setup.CheckPorts(ctx, &cfg, c.Replaces)
 	case "domain":
@@ -47,6 +59,21 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 		return setup.CheckReady(ctx, &cfg)
 	case "settled":
 		return setup.CheckSettled(ctx, &cfg)
+	}
+	return nil
+}
+
+// checkPlausible accepts what the previous settings already had, so that it never holds up an upgrade.
+func (c *setupCmd) checkPlausible(cfg *config.Config) error {
+	doubts := cfg.Implausible()
+	previous, _ := config.ReadEnvFile(c.Previous) // otherwise, every value is new
+	for name, value := range previous {
+		if old, err := config.FromVars(map[string]string{name: value}); err == nil {
+			doubts = slices.DeleteFunc(doubts, func(doubt string) bool { return slices.Contains(old.Implausible(), doubt) })
+		}
+	}
+	if len(doubts) > 0 {
+		return &usageError{errors.New(strings.Join(doubts, "; "))}
 	}
 	return nil
 }

@@ -42,6 +42,7 @@ const (
 
 type cli struct {
 	Status statusCmd `cmd:"" help:"Check what users need, from DNS and the certificate to disk space and backups, and say what to do. The exit code is 1 if there is a problem."`
+	Set    setCmd    `cmd:"" help:"Change settings of the server on this machine, and restart it. If it does not start, the change is undone."`
 	Nodes  nodesCmd  `cmd:"" help:"List the nodes of the cluster with their state, health, actors and partitions."`
 	Ring   ringCmd   `cmd:"" help:"Show how conversations are distributed, and whether all nodes agree."`
 	Owner  ownerCmd  `cmd:"" help:"Show which node should own a conversation, and which one does."`

@@ -71,6 +71,9 @@ func loadSettings() (settings config.Config, invalid, err error) {
 	config.SetDefaults(installed)
 	_, invalid = config.CheckNames(slices.Sorted(maps.Keys(installed)))
 	vars := map[string]string{}
+	if installed != nil {
+		vars["DATA_DIR"] = config.InstalledDataDir
+	}
 	for _, name := range config.Vars() {
 		if value := os.Getenv(name); value != "" {
 			if _, err := config.FromVars(map[string]string{name: value}); err != nil {

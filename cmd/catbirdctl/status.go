@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"catbird/router/admin"
 	"catbird/server/status"
 	"catbird/server/telemetry"
+	"catbird/server/upkeep"
 )
 
 const (
@@ -30,7 +32,8 @@ const (
 type statusCmd struct {
 	Notify    bool   `name:"notify" xor:"alert" help:"Also send new and ended problems to ALERT_URL, and call HEARTBEAT_URL if there is no problem."`
 	TestAlert bool   `name:"test-alert" xor:"alert" help:"Only send a test message to ALERT_URL."`
-	StateFile string `name:"state-file" default:"/var/lib/catbird-status/sent.json" help:"Where --notify remembers the problems that it has sent."`
+	StateFile string `name:"state-file" placeholder:"FILE" help:"Where --notify remembers the problems that it has sent. The default is /var/lib/catbird-status/sent.json, or in the container DATA_DIR/upkeep/sent.json."`
+	Urgent    bool   `name:"urgent" help:"Check only the server, its crashes and the reports, and do not call HEARTBEAT_URL."`
 }
 
 // Run checks the installation.
@@ -38,6 +41,14 @@ func (c *statusCmd) Run(ctx context.Context, t *tool) error {
 	settings, invalid, err := loadSettings()
 	if err != nil && t.target.isLocal() {
 		return err
+	}
+	platform, stateDir, unit := status.ThisPlatform(), "/var/lib/catbird-status", status.SystemdUnit
+	if platform != status.Systemd {
+		stateDir, unit = upkeep.StateDir(settings.Database.DataDir), nil
+	}
+	c.StateFile = cmp.Or(c.StateFile, filepath.Join(stateDir, "sent.json"))
+	if c.Urgent {
+		settings.Alerts.Heartbeat = ""
 	}
 	timeout := t.timeoutOr(requestTimeout)
 	host, _ := os.Hostname() // the domain is the better name
@@ -47,9 +58,12 @@ func (c *statusCmd) Run(ctx context.Context, t *tool) error {
 	if c.TestAlert {
 		return sendTestAlert(ctx, t, &notifier)
 	}
-	checker := status.Checker{Node: func(ctx context.Context) (*admin.Client, error) { return t.connect(ctx, timeout) }, Timeout: timeout}
+	checker := status.Checker{
+		Node: func(ctx context.Context) (*admin.Client, error) { return t.connect(ctx, timeout) }, Timeout: timeout,
+		Platform: platform, Urgent: c.Urgent,
+	}
 	if t.target.isLocal() {
-		checker.Machine = &status.Machine{Settings: settings, Invalid: invalid, Unit: status.SystemdUnit}
+		checker.Machine = &status.Machine{Settings: settings, Invalid: invalid, Unit: unit}
 	}
 	if c.Notify {
 		checker.Patience = min(startPatience, timeout)

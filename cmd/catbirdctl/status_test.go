@@ -80,7 +80,12 @@ func (h *host) run(args ...string) (code int, output string) {
 // expectDaily runs the command of the unit. It expects one request with all of want, or none without any.
 func (h *host) expectDaily(wantCode int, want ...string) {
 	h.t.Helper()
-	unit, err := config.ReadEnvFile("../../deploy/systemd/catbird-status.service")
+	h.expectUnit("status", wantCode, want...)
+}
+
+func (h *host) expectUnit(name string, wantCode int, want ...string) {
+	h.t.Helper()
+	unit, err := config.ReadEnvFile("../../deploy/systemd/catbird-" + name + ".service")
 	h.expect(err, "", "read the unit")
 	args := append(strings.Fields(unit["ExecStart"])[1:], "--state-file", filepath.Join(h.dir, "sent.json"))
 	if h.stopped {
@@ -93,6 +98,8 @@ func (h *host) expectDaily(wantCode int, want ...string) {
 	if len(want) > 0 {
 		if got := <-h.received; slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(got, w) }) {
 			h.t.Fatalf("got %q, want %q", got, want)
+		} else if strings.Contains(got, "spam") {
+			h.t.Fatalf("the alert has a text of the report: %q", got)
 		}
 	}
 }
@@ -125,6 +132,28 @@ func TestDailyStatus(t *testing.T) {
 	h.write("catbird.env", "MAX_MEMBERS=many\n")
 	h.expectDaily(exitCheckFailed, "Problem: The server does not respond", "MAX_MEMBERS")
 	h.expectDaily(exitCheckFailed)
+}
+
+func TestUrgentStatus(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	h := newHost(t)
+	h.expectUnit("watch", exitOK)
+	content := h.text("spam")
+	h.report(h.reporter, h.send(h.sender, content, catbird.SendMessage{}), content, "", "report")
+	h.expectUnit("watch", exitCheckFailed, "/alert", "1 open report")
+	h.expectUnit("watch", exitCheckFailed)
+	h.expectDaily(exitCheckFailed, "/beat")
+
+	h.write("catbird.env", "MAX_UPLOAD_BYTES=100\nDATA_DIR="+h.dir+"\n")
+	h.write("catbird.starts", strings.Repeat(time.Now().Format(time.RFC3339)+"\n", 3))
+	h.expectUnit("watch", exitCheckFailed, "keeps crashing: 2 times")
+	_, out := h.run("status")
+	for _, want := range []string{"deleted after 30 days", "only 100 bytes", "set BACKUP_SHARE_FILES=true"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("want %q in:\n%s", want, out)
+		}
+	}
 }
 
 func TestStatusReportsFailingPushes(t *testing.T) {

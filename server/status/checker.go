@@ -20,7 +20,10 @@ type Checker struct {
 	// Timeout limits each request, and Patience the wait for a node that is starting.
 	Timeout, Patience time.Duration
 	// Machine is nil if the node runs on another machine.
-	Machine *Machine
+	Machine  *Machine
+	Platform Platform
+	// Urgent selects only the checks that are cheap, and whose problems cannot wait for the next morning.
+	Urgent bool
 
 	// LookupHost, Dial and Roots replace those of the system.
 	LookupHost func(ctx context.Context, host string) ([]string, error)
@@ -33,11 +36,9 @@ type Machine struct {
 	Settings config.Config
 	// Invalid lists the settings that could not be read.
 	Invalid error
-	// Unit returns the properties of a systemd unit. It may be nil.
+	// Unit returns the properties of a systemd unit. It is nil in a container.
 	Unit func(ctx context.Context, name string) map[string]string
 }
-
-const readLog = "journalctl -u catbird-server -n 20"
 
 // Run returns the findings of all checks that can run.
 func (c *Checker) Run(ctx context.Context) (r Report) {
@@ -52,23 +53,33 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(problem("server", "The server runs %s, which is older than this command.", state.Version).advise("Upgrade or restart it."))
 	case err != nil:
 		r.add(problem("server", "The server does not respond: %v.", err).
-			advise("See why with: %s. Then start it with: systemctl restart catbird-server", readLog))
+			advise("See why with: {log}. Then start it with: {restart}"))
 	case state.State != "ready":
 		r.add(problem("server", "The server is %s, and does not serve users.", state.State).
-			advise("If that lasts, see why with: %s", readLog))
+			advise("If that lasts, see why with: {log}"))
 	default:
 		r.add(ok("server", "Catbird %s is running.", state.Version))
 		r.add(checkHealth(state.Checks)...)
+		r.add(checkReports(ctx, node))
+		if c.Urgent {
+			break
+		}
 		r.add(c.checkPublic(ctx, service)...)
 		r.add(checkDisk(service.Disk)...)
-		r.add(checkPush(service.Push), checkReports(ctx, node), checkAccess(state.Private, service.Allowed, c.Machine))
+		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
+		r.add(checkRetention(service.RetentionSeconds)...)
 	}
-	if c.Machine == nil {
+	if c.Machine != nil {
+		r.add(c.Machine.checkCrashes(time.Now()))
+	}
+	switch {
+	case c.Urgent:
+	case c.Machine == nil:
 		r.add(note("backup", "Backups were not checked.").advise("Run this command on the server's machine."))
-	} else {
-		r.add(c.Machine.check(ctx, service.Embedded || err != nil && c.Machine.Settings.Embedded())...)
+	default:
+		r.add(c.Machine.check(ctx, c.Platform, service.Embedded || err != nil && c.Machine.Settings.Embedded())...)
 	}
-	return r
+	return c.Platform.fill(r)
 }
 
 // awaitNode returns the state of the node when it is ready, or after c.Patience.

@@ -1,7 +1,7 @@
 // Package status checks what the users of a service need, and sends the problems to its operator.
 //
 // [Checker.Run] asks a node for its state, uses its public address as a client would, and looks at the backups and
-// the systemd units of this machine. [Notifier] sends each problem once, and once more when it has ended. A check
+// the jobs of this machine. [Notifier] sends each problem once, and once more when it has ended. A check
 // that could not run has no finding, so its problems neither begin nor end.
 package status
 
@@ -21,7 +21,7 @@ const (
 	Problem State = "problem"
 )
 
-// Finding is one result of a check. Only the check of the node's health can have several.
+// Finding is one result of a check. Some checks can have several.
 type Finding struct {
 	Check string `json:"check"`
 	State State  `json:"state"`
@@ -33,6 +33,8 @@ type Finding struct {
 	topic string
 	// latest is the time of the newest item in a problem. A later one is news.
 	latest time.Time
+	// routine marks a problem that is work for the operator, but no fault of the service.
+	routine bool
 }
 
 func ok(check, format string, args ...any) Finding {

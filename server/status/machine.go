@@ -10,34 +10,60 @@ import (
 
 	"catbird/server/backups"
 	"catbird/server/config"
+	"catbird/server/crashes"
+	"catbird/server/upkeep"
 )
 
 // maxBackupAge allows for the timer's delay and a long backup, but not for a missed night.
 const maxBackupAge = 27 * time.Hour
 
-const backUpNow = "systemctl start catbird-backup"
+// minCrashes in an hour are a problem. A single one may be a power failure.
+const minCrashes = 2
 
-func (m *Machine) check(ctx context.Context, embedded bool) (found []Finding) {
+func (m *Machine) checkCrashes(now time.Time) Finding {
+	if n := crashes.Since(m.Settings.Database.DataDir, now.Add(-time.Hour)); n >= minCrashes {
+		return problem("crashes", "The server keeps crashing: %d times in the last hour.", n).advise("It may lack memory. See why with: {long log}")
+	}
+	return ok("crashes", "The server has not crashed repeatedly in the last hour.")
+}
+
+func (m *Machine) checkSettings() (found []Finding) {
 	if m.Invalid != nil {
 		found = append(found, problem("settings", "A setting is invalid, so the server cannot start again: %s.", strings.ReplaceAll(m.Invalid.Error(), "\n", "; ")).
-			advise("Correct it in %s.", config.EnvFile))
-	} else {
-		found = append(found, ok("settings", "The settings can be read."))
+			advise("Correct it {settings}."))
+	}
+	for _, doubt := range m.Settings.Implausible() {
+		found = append(found, note("settings", "%s.", doubt).advise("Unless that is intended, correct it {settings}."))
+	}
+	if found == nil {
+		return []Finding{ok("settings", "The settings can be read.")}
+	}
+	return found
+}
+
+func (m *Machine) check(ctx context.Context, platform Platform, embedded bool) []Finding {
+	found := m.checkSettings()
+	if platform == Kubernetes {
+		return append(found, note("backup", "The chart makes no backups.").advise("Make sure that something else does."))
 	}
 	found = append(found, checkBackups(&m.Settings.Backups, embedded, time.Now()))
+	if b := m.Settings.Backups; embedded && b.Days > 0 && bool(b.Files && !b.ShareFiles) {
+		found = append(found, note("backup size", "Every backup has its own copy of all files.").
+			advise("To store each file once, set BACKUP_SHARE_FILES=true. If you copy backups yourself, copy all of %s from then on.", b.Dir))
+	}
 	found = append(found, m.checkEnabled(ctx)...)
 	subject := "The last nightly backup"
 	if m.Settings.Backups.S3Bucket != "" {
 		subject += " with its copy to the bucket"
 	}
-	job := m.checkUnit(ctx, "backup job", "catbird-backup", subject, backUpNow)
+	job := m.checkJob(ctx, "backup job", upkeep.Backup, subject)
 	if len(job) > 0 && job[0].State == OK && (!embedded || m.Settings.Backups.Days == 0) {
 		job[0].Text = "The nightly job makes no backup."
 	}
 	found = append(found, job...)
-	found = append(found, m.checkUnit(ctx, "data", "catbird-check", "The last nightly check of the data", "systemctl start catbird-check")...)
+	found = append(found, m.checkJob(ctx, "data", upkeep.Check, "The last nightly check of the data")...)
 	if m.Settings.Alerts.URL == "" {
-		found = append(found, note("alerts", "Problems are only written to the journal.").advise("To receive them, set ALERT_URL. See docs/host.md."))
+		found = append(found, note("alerts", "Problems are only written to the log.").advise("To receive them, set ALERT_URL. See docs/host.md."))
 	}
 	return found
 }
@@ -52,19 +78,23 @@ func checkBackups(cfg *config.Backups, embedded bool, now time.Time) Finding {
 	all, err := backups.List(cfg.Dir, now)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return problem("backup", "You may not read %s.", cfg.Dir).advise("Run this command as root.")
+		return problem("backup", "You may not read %s.", cfg.Dir).advise("{permit}")
 	case err != nil:
 		return problem("backup", "The backups cannot be listed: %v.", err).advise("Check BACKUP_DIR and its disk.")
 	case len(all) == 0:
-		return problem("backup", "There is no nightly backup in %s.", cfg.Dir).advise("Make one with: %s", backUpNow)
+		return problem("backup", "There is no nightly backup in %s.", cfg.Dir).advise("Make one with: {backup}")
 	}
 	latest := all[len(all)-1]
 	age := now.Sub(latest.Time)
 	if age > maxBackupAge {
 		return problem("backup", "The last backup is %s old.", span(age)).
-			advise("Make one with: %s. Turn the timer on with: systemctl enable --now catbird-backup.timer", backUpNow)
+			advise("Make one with: {backup}. {schedule}")
 	}
-	f := ok("backup", "The last one is %s old and has %s. %s has %s.", span(age), backups.FormatSize(latest.Size), cfg.Dir, Count(len(all), "backup"))
+	size := backups.FormatSize(latest.Size)
+	if cfg.Files && cfg.ShareFiles {
+		size += ", besides the shared files"
+	}
+	f := ok("backup", "The last one is %s old and has %s. %s has %s.", span(age), size, cfg.Dir, Count(len(all), "backup"))
 	if cfg.S3Bucket == "" {
 		f.State = Note
 		return f.advise("They are lost with this machine, unless you copy them. To have that done, set BACKUP_S3_BUCKET. See docs/backup.md.")
@@ -78,12 +108,14 @@ func (m *Machine) checkEnabled(ctx context.Context) []Finding {
 		return nil
 	}
 	server, timer := m.Unit(ctx, "catbird-server.service")["UnitFileState"], m.Unit(ctx, "catbird-status.timer")["UnitFileState"]
-	const advice = "Turn it on with: systemctl enable --now catbird-server catbird-status.timer catbird-backup.timer catbird-check.timer"
+	const advice = "Turn it on with: systemctl enable --now catbird-server catbird-status.timer catbird-backup.timer catbird-check.timer catbird-watch.timer"
 	switch {
 	case server == "disabled":
 		return []Finding{problem("units", "The server does not start when the machine does.").advise(advice)}
 	case timer == "disabled":
 		return []Finding{problem("units", "The daily check is turned off, so no alert is sent.").advise(advice)}
+	case m.Unit(ctx, "catbird-watch.timer")["UnitFileState"] == "disabled":
+		return []Finding{problem("units", "Reports and crashes are sent only once a day.").advise(advice)}
 	case server == "enabled":
 		return []Finding{ok("units", "The server starts when the machine does.")}
 	default:
@@ -91,15 +123,20 @@ func (m *Machine) checkEnabled(ctx context.Context) []Finding {
 	}
 }
 
-// checkUnit returns the result of a unit's last run, unless it is running or has not run since the machine started.
-func (m *Machine) checkUnit(ctx context.Context, check, unit, subject, command string) []Finding {
+// checkJob returns the result of a job's last run. systemd has none while it runs, or after the machine has started.
+func (m *Machine) checkJob(ctx context.Context, check string, job upkeep.Job, subject string) []Finding {
+	var failed, ended bool
 	if m.Unit == nil {
-		return nil
+		last := job.Last(m.Settings.Database.DataDir)
+		failed, ended = last.Failed, !last.Started.IsZero()
+	} else {
+		p := m.Unit(ctx, "catbird-"+job.Name+".service")
+		failed, ended = p["ActiveState"] == "failed", p["ActiveState"] == "inactive" && strings.Trim(p["ExecMainExitTimestampMonotonic"], "0") != ""
 	}
-	switch p := m.Unit(ctx, unit+".service"); {
-	case p["ActiveState"] == "failed":
-		return []Finding{problem(check, "%s has failed.", subject).advise("See why with: journalctl -u %s -n 20. Then repeat it with: %s", unit, command)}
-	case p["ActiveState"] == "inactive" && strings.Trim(p["ExecMainExitTimestampMonotonic"], "0") != "":
+	switch {
+	case failed:
+		return []Finding{problem(check, "%s has failed.", subject).advise("See why with: {%[1]s log}. Then repeat it with: {%[1]s}", job.Name)}
+	case ended:
 		return []Finding{ok(check, "%s has succeeded.", subject)}
 	default:
 		return nil

@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"catbird/events/push"
 	"catbird/router/admin"
 	"catbird/server/backups"
+	"catbird/server/config"
 )
 
 const (
@@ -20,7 +22,7 @@ const (
 // checkHealth passes on the problems of the node's /health, which contain their own advice.
 func checkHealth(c admin.Checks) (found []Finding) {
 	if c.Database == "unhealthy" {
-		found = append(found, problem("health", "The database does not respond.").advise("Check that it is running. The log has the error: %s", readLog))
+		found = append(found, problem("health", "The database does not respond.").advise("Check that it is running. The log has the error: {log}"))
 	}
 	for line := range strings.Lines(c.Problems) {
 		f := problem("health", "The server reports: %s.", strings.TrimRight(line, ".\n"))
@@ -73,7 +75,7 @@ func checkReports(ctx context.Context, node *admin.Client) Finding {
 	for range maxReportPages {
 		page, err := node.Reports(ctx, false, cursor)
 		if err != nil {
-			return problem("reports", "The reports cannot be read: %v.", err).advise("The log may say why: %s", readLog)
+			return problem("reports", "The reports cannot be read: %v.", err).advise("The log may say why: {log}")
 		}
 		for _, report := range page.Reports { // oldest first
 			open, f.latest = open+1, report.CreatedAt
@@ -85,19 +87,31 @@ func checkReports(ctx context.Context, node *admin.Client) Finding {
 	if open == 0 {
 		return ok("reports", "No report is open.")
 	}
+	f.routine = true
 	f.Text = "Members have reported messages: " + Count(open, "open report") + "."
-	return f.advise("Read and close them with: catbirdctl reports")
+	return f.advise("Read and close them with: {ctl} reports")
+}
+
+func checkRetention(seconds *int64) []Finding {
+	switch {
+	case seconds == nil:
+		return nil
+	case *seconds == 0:
+		return []Finding{ok("retention", "New messages and files are kept forever.")}
+	default:
+		return []Finding{ok("retention", "New messages and files are deleted after %s.", config.InWords(time.Duration(*seconds)*time.Second))}
+	}
 }
 
 func checkAccess(private bool, allowed int, m *Machine) Finding {
 	const makePrivate = "set PRIVATE_SERVICE=true and OPERATOR_CONTACT"
 	switch {
 	case private && allowed == 0:
-		return note("access", "The service is private, and nobody is allowed yet.").advise("Let people in with: catbirdctl allow HANDLE")
+		return note("access", "The service is private, and nobody is allowed yet.").advise("Let people in with: {ctl} allow HANDLE")
 	case private:
 		return ok("access", "The service is private, for %s.", Count(allowed, "account"))
 	case m != nil && (bool(m.Settings.Moderation.Private) || strings.TrimSpace(m.Settings.Moderation.AllowedAccounts) != ""):
-		return problem("access", "The settings make the service private, but it is still public.").advise("Apply them with: systemctl restart catbird-server")
+		return problem("access", "The settings make the service private, but it is still public.").advise("Apply them with: {restart}")
 	case allowed > 0:
 		return note("access", "The service is public, although it has a list of %s.", Count(allowed, "allowed account")).advise("To apply the list, %s.", makePrivate)
 	default:

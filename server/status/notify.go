@@ -16,6 +16,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"catbird/internal/disk"
 	"catbird/internal/printable"
 	"catbird/server/config"
 )
@@ -24,6 +25,7 @@ const (
 	// maxMessage is below the 2,000 characters that Discord accepts.
 	maxMessage   = 1900
 	sendAttempts = 4
+	minStateSize = 8 << 10
 )
 
 // Notifier sends the changes between reports to the operator.
@@ -50,12 +52,14 @@ func (s sent) is(f Finding) bool {
 }
 
 // Notify sends one message with the new and the ended problems, if there are any. It then calls the heartbeat,
-// unless r has a problem. After a failure, the next call sends the same changes again.
+// unless r has a problem other than a report that ALERT_URL has received. After a failure,
+// the next call sends the same changes again.
 func (n *Notifier) Notify(ctx context.Context, r Report) (err error) {
 	if n.Alerts.URL != "" {
 		err = n.sendChanges(ctx, r)
 	}
-	if n.Alerts.Heartbeat != "" && len(r.Problems()) == 0 {
+	delivered := n.Alerts.URL != "" && err == nil
+	if n.Alerts.Heartbeat != "" && !slices.ContainsFunc(r.Problems(), func(f Finding) bool { return !f.routine || !delivered }) {
 		if _, failure := n.request(ctx, http.MethodGet, n.Alerts.Heartbeat, "", nil); failure != nil {
 			err = errors.Join(err, fmt.Errorf("HEARTBEAT_URL: %w", failure))
 		}
@@ -64,6 +68,13 @@ func (n *Notifier) Notify(ctx context.Context, r Report) (err error) {
 }
 
 func (n *Notifier) sendChanges(ctx context.Context, r Report) error {
+	// The daily and the urgent check can run together. An alert is also sent without the lock.
+	_ = os.MkdirAll(filepath.Dir(n.StateFile), 0o700)
+	limited, cancel := context.WithTimeout(ctx, n.Timeout)
+	defer cancel()
+	if unlock, err := disk.Lock(limited, n.StateFile); err == nil {
+		defer unlock()
+	}
 	var before []sent
 	stored, _ := os.ReadFile(n.StateFile)
 	if json.Unmarshal(stored, &before) != nil { // it is better to repeat a problem than to lose one
@@ -71,19 +82,32 @@ func (n *Notifier) sendChanges(ctx context.Context, r Report) error {
 	}
 	lines, after := compare(before, r)
 	if len(lines) == 0 {
+		if len(stored) == 0 {
+			_ = n.remember(nil) // takes the space while there is some
+		}
 		return nil
 	}
 	if err := n.Send(ctx, lines...); err != nil {
 		return err
 	}
-	stored, err := json.Marshal(after)
-	if err == nil {
-		err = errors.Join(os.MkdirAll(filepath.Dir(n.StateFile), 0o700), os.WriteFile(n.StateFile, stored, 0o600))
-	}
-	if err != nil {
+	if err := n.remember(after); err != nil {
 		return fmt.Errorf("the alert was sent, but will be repeated: %w", err)
 	}
 	return nil
+}
+
+// remember overwrites the padded state in place, so that a full disk is not reported every five minutes.
+func (n *Notifier) remember(problems []sent) error {
+	state, err := json.Marshal(problems)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(n.StateFile, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	size, err := f.Write(append(state, bytes.Repeat([]byte(" "), max(minStateSize-len(state), 0))...))
+	return errors.Join(err, f.Truncate(int64(size)), f.Close())
 }
 
 // compare returns a line for each change, and the problems that the operator has received after them.

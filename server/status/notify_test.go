@@ -96,3 +96,23 @@ func TestWebhookThatNeedsJSON(t *testing.T) {
 		t.Errorf("got %+v", message)
 	}
 }
+
+func TestOpenReportStopsTheHeartbeatOnlyWithoutAnAlert(t *testing.T) {
+	var refused atomic.Bool
+	n, received := newNotifier(t, func(r *http.Request) int {
+		if r.Method == http.MethodPost && !refused.Swap(true) {
+			return http.StatusNotFound
+		}
+		return http.StatusOK
+	})
+	open := Report{[]Finding{{Check: "reports", State: Problem, Text: "Reports.", routine: true}}}
+	for i, want := range []string{"", "POST Problem: Reports., GET", "GET", ""} {
+		if i == 3 {
+			n.Alerts.URL = ""
+		}
+		err := n.Notify(t.Context(), open)
+		if got := drain(received); got != want {
+			t.Errorf("step %d: got %q, %v; want %q", i, got, err, want)
+		}
+	}
+}

@@ -119,7 +119,7 @@ func (c *Checker) checkAddresses(ctx context.Context, origin *url.URL, addresses
 
 // checkCertificate also reports whether clients accept the certificate.
 func (c *Checker) checkCertificate(ctx context.Context, host, address string) (f Finding, usable bool) {
-	const advice = "If Catbird gets the certificate, its log says why it cannot: journalctl -u catbird-server -p err -n 5. Otherwise, renew that of your proxy."
+	const advice = "If Catbird gets the certificate, its log says why it cannot: {errors}. Otherwise, renew that of your proxy."
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	leaf, err := c.handshake(ctx, host, address)

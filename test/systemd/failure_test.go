@@ -39,4 +39,11 @@ func TestFailedNightlyJobsReachTheHost(t *testing.T) {
 		printf '[Service]\nExecStart=\nExecStart=/bin/false\n' >/run/systemd/system/catbird-check.service.d/damage.conf; systemctl daemon-reload`)
 	m.fails("systemctl start catbird-check")
 	expect("Problem: The last nightly check of the data has failed")
+
+	for range 2 {
+		m.run("systemctl kill --signal=KILL catbird-server")
+		m.await(serving)
+	}
+	nextNight(m, "catbird-watch")
+	expect("Problem: The server keeps crashing")
 }

@@ -3,12 +3,12 @@ package systemd
 import "testing"
 
 const (
-	install         = "sh /opt/release/deploy/install.sh "
-	installPrevious = "sh /opt/previous/deploy/install.sh "
-	local           = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
-	direct          = local + "ACME_CA=https://localhost:14000/dir "
-	private         = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
-	alice           = "did:plc:aaaaaaaaaaaaaaaaaaaaaaaa"
+	install   = "sh /opt/release/deploy/install.sh "
+	install04 = "sh /opt/0.4/deploy/install.sh "
+	local     = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
+	direct    = local + "ACME_CA=https://localhost:14000/dir "
+	private   = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
+	alice     = "did:plc:aaaaaaaaaaaaaaaaaaaaaaaa"
 	// withTokens lets smoke act as users.
 	withTokens = "DEV_TOKENS=true JWT_SECRET=0123456789abcdef0123456789abcdef "
 	smoke      = "catbirdctl smoke --url https://chat.example.org --without-health --audience did:web:chat.example.org --jwt-secret 0123456789abcdef0123456789abcdef"
@@ -39,7 +39,7 @@ func TestInstallRebootAndUninstall(t *testing.T) {
 	m.powerOn()
 	m.await(serving)
 	m.run("catbirdctl status")
-	m.run("for timer in backup check status; do systemctl is-active catbird-$timer.timer; done")
+	m.run("for timer in backup check status watch; do systemctl is-active catbird-$timer.timer; done")
 	m.run("systemctl start catbird-check.service")
 
 	const uninstall = "sh /opt/release/deploy/uninstall.sh "
@@ -50,7 +50,7 @@ func TestInstallRebootAndUninstall(t *testing.T) {
 	m.run("catbirdctl allowed", "private", alice)
 
 	m.unchanged(installedFiles, func() { m.fails("echo y | "+uninstall+"--delete-data", untouched) })
-	m.run("echo delete | " + uninstall + "--delete-data")
+	m.run("echo delete | sh /usr/local/lib/catbird/deploy/uninstall.sh --delete-data")
 	m.run(`find /etc /usr/local /var/backups /var/lib -name '*catbird*' ! -path '/var/lib/systemd/*'`, "^$")
 }
 
@@ -86,6 +86,22 @@ func TestMistakesChangeNothing(t *testing.T) {
 	m.run(install+"PRIVATE_SERVISE=", `^[^\n]*"MY_NOTE" is not a setting`, running)
 }
 
+func TestSettingsChangeWithoutTheRelease(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(install+direct, "deleted after 30 days", running)
+	m.run(breakRelease + `; sed -i '2s/.*/[ "$*" != version ] || exec echo 0.5.10/' /opt/broken/catbird-server`)
+	m.unchanged(installedFiles+";"+serverProcess, func() {
+		m.fails(installBroken+"MAX_MEMBERS=50", `older 0\.5\.10`, untouched, "catbirdctl set")
+		m.run("rm -r /opt/release")
+		for _, setting := range []string{"MESSAGE_RETENTION=6m", "MAX_UPLOAD_BYTES=100", "BACKUP_DIR=~/backups", "BACKUP_DIR=/disk # comment"} {
+			m.fails("catbirdctl set '"+setting+"'", untouched)
+		}
+	})
+	m.unchanged(installedFiles, func() { m.fails("catbirdctl set DATA_DIR=/usr/data", "previous programs and settings again") })
+	m.run("echo MAX_UPLOAD_BYTES=100 >>" + settings)
+	m.run("catbirdctl set 'MESSAGE_RETENTION=6 months' BACKUP_DAYS=14d", "only 100 bytes", "deleted after 180 days", running)
+}
+
 func TestFailedInstallLeavesNothing(t *testing.T) {
 	m := boot(t, usualLifetime)
 	m.run(breakRelease)
@@ -101,7 +117,7 @@ func TestNginxKeepsPort80(t *testing.T) {
 	m.run(installedFiles, "^$")
 
 	// Release 0.4 leaves its unit waiting for the port.
-	m.fails(installPrevious + direct)
+	m.fails(install04 + direct)
 	m.await(`[ "$(systemctl is-active catbird-server)" = activating ]`)
 	m.fails(install, "port 80 is in use by nginx", "now disabled")
 	m.run(nothingRuns)
@@ -109,9 +125,9 @@ func TestNginxKeepsPort80(t *testing.T) {
 	m.run("systemctl restart nginx; curl -fsS http://chat.example.org", "Welcome to nginx")
 }
 
-func TestUpgradeFromThePreviousRelease(t *testing.T) {
+func TestUpgradeFromRelease04(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.run(installPrevious+direct+private, running)
+	m.run(install04+direct+private, running)
 	m.run("catbirdctl allow " + alice)
 	m.run(breakRelease)
 
@@ -134,4 +150,15 @@ func TestUpgradeFromThePreviousRelease(t *testing.T) {
 	// The next upgrade finds the unit for backups.
 	m.unchanged(installedFiles, func() { m.fails(installBroken, "Making a backup", "previous programs and settings again") })
 	m.run("catbirdctl status")
+}
+
+func TestUpgradeFromRelease05(t *testing.T) {
+	m := boot(t, usualLifetime)
+	const install05, withoutApp = "sh /opt/0.5/deploy/install.sh ", "built without the chat app.*Found 1 problem"
+	m.fails(install05+direct+"MESSAGE_RETENTION=6m", withoutApp)
+	m.run(install, "Making a backup", "only 6 minutes", "set BACKUP_SHARE_FILES=true", running)
+	m.run("systemctl is-active catbird-watch.timer; test ! -e /var/backups/catbird/nightly-files")
+	m.run("catbirdctl set BACKUP_SHARE_FILES=true", "shared files", running)
+	m.run("for backup in $(" + backups + "); do catbird-server restore --data-dir $(mktemp -d) $backup; done")
+	m.fails("systemctl disable --now catbird-watch.timer; "+install05, withoutApp)
 }

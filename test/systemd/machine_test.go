@@ -31,12 +31,13 @@ const (
 	usualLifetime = 90 * 24 * time.Hour
 )
 
-// machine is a booted Debian. It has this release in /opt/release, and release 0.4 in /opt/previous.
+// machine is a booted Debian. It has this release in /opt/release, and earlier ones in /opt/0.4 and /opt/0.5.
 type machine struct {
 	t      *testing.T
 	root   string
 	nspawn *exec.Cmd
-	init   string // the id of its first process
+	mounts []string // options of systemd-nspawn
+	init   string   // the id of its first process
 }
 
 func must(t *testing.T, err error) {
@@ -47,17 +48,17 @@ func must(t *testing.T, err error) {
 }
 
 // boot starts a new machine whose authority issues certificates with the given lifetime.
-func boot(t *testing.T, lifetime time.Duration) *machine {
+func boot(t *testing.T, lifetime time.Duration, mounts ...string) *machine {
 	t.Helper()
 	archive := os.Getenv("TEST_RELEASE_ARCHIVE")
 	if archive == "" {
 		t.Skip("run make test-systemd")
 	}
 	dir := t.TempDir()
-	m := &machine{t: t, root: filepath.Join(dir, "root")}
+	m := &machine{t: t, mounts: mounts, root: filepath.Join(dir, "root")}
 	const script = `mount -t tmpfs tmpfs "$1" && mkdir "$1/root" "$1/upper" "$1/work"
 		mount -t overlay overlay -o "lowerdir=$2/debian,upperdir=$1/upper,workdir=$1/work" "$1/root"
-		cp -RL "$2/pebble" "$2/previous" "$1/root/opt/"
+		cp -RL "$2/pebble" "$2/0.4" "$2/0.5" "$1/root/opt/"
 		mkdir "$1/root/opt/release" && tar -xzf "$3" -C "$1/root/opt/release" --strip-components=1
 		sh testdata/machine.sh "$1/root" "$4"`
 	out, err := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", dir, tools, archive, fmt.Sprint(int(lifetime.Seconds()))).CombinedOutput()
@@ -82,7 +83,7 @@ func (m *machine) powerOn() {
 	m.t.Helper()
 	nspawn := exec.CommandContext(context.WithoutCancel(m.t.Context()), "systemd-nspawn", "--quiet", "--boot", "--directory="+m.root,
 		"--register=no", "--keep-unit", "--resolv-conf=off", "--link-journal=no", "--console=pipe")
-	nspawn.Stderr = m.t.Output()
+	nspawn.Args, nspawn.Stderr = append(nspawn.Args, m.mounts...), m.t.Output()
 	must(m.t, nspawn.Start())
 	m.nspawn = nspawn
 	m.eventually("the machine boots", func() bool {

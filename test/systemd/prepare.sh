@@ -1,12 +1,11 @@
 #!/bin/sh
 # Usage, as root on Debian or Ubuntu: prepare.sh
 #
-# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of release 0.4.
+# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of releases 0.4 and 0.5.
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/.tools/systemd
-packages=systemd,systemd-sysv,dbus,ca-certificates,curl,iproute2,nginx-light,caddy,procps
-previous=0905592b
+packages=systemd,systemd-sysv,dbus,ca-certificates,curl,iproute2,nginx-light,caddy,procps,make
 
 [ "$(id -u)" = 0 ] || {
 	echo "prepare.sh: systemd-nspawn needs root" >&2
@@ -29,16 +28,20 @@ fi
 
 ln -sfn "$(CGO_ENABLED=0 sh tools/pebble.sh)" "$dir/pebble"
 
-if [ ! -e "$dir/previous" ]; then
+# build_release FOLDER COMMIT VERSION
+build_release() {
+	[ ! -e "$dir/$1" ] || return 0
 	rm -rf "$dir/source"
 	mkdir "$dir/source"
-	git archive $previous | tar -x -C "$dir/source"
+	git archive "$2" | tar -x -C "$dir/source"
 	(
 		cd "$dir/source"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w -X catbird/server/telemetry.version=0.4.0' \
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X catbird/server/telemetry.version=$3" \
 			-o release/ ./cmd/catbird-server ./cmd/catbirdctl
 		mv deploy release/
 	)
-	mv "$dir/source/release" "$dir/previous"
+	mv "$dir/source/release" "$dir/$1"
 	rm -r "$dir/source"
-fi
+}
+build_release 0.4 0905592b 0.4.0
+build_release 0.5 a819d140 0.5.0

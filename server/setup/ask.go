@@ -1,0 +1,163 @@
+package setup
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+
+	"github.com/bluesky-social/indigo/atproto/syntax"
+	"github.com/dustin/go-humanize"
+
+	"catbird/conversation"
+	"catbird/internal/disk"
+	"catbird/server/config"
+)
+
+// The example from which the cost of the retention is calculated.
+const (
+	photosPerDay = 20
+	photoBytes   = 1_000_000
+)
+
+var errUnanswered = errors.New("a question was not answered")
+
+type interview struct {
+	in      *bufio.Scanner
+	out     io.Writer
+	vars    map[string]string
+	answers strings.Builder
+	err     error
+}
+
+// Ask asks the host of a new installation for what the valid settings in vars do not decide. It returns a line
+// NAME=value for each new setting, and for a private service a line HOST=account with the account to allow.
+func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
+	q := &interview{in: bufio.NewScanner(in), out: out, vars: maps.Clone(vars)}
+	fmt.Fprintln(out, "Enter accepts the answer in brackets. You can change each later with catbirdctl set.")
+	private := q.askAccess()
+	if vars["ALERT_URL"] == "" {
+		fmt.Fprint(q.out, "\nReports and failures can go to an ntfy topic, or a webhook of Slack, Mattermost or Discord.")
+		q.ask("URL for alerts", "none", func(url string) error {
+			if isNone(url) {
+				return nil
+			}
+			return q.set("ALERT_URL", url)
+		})
+	}
+	if vars["MESSAGE_RETENTION"] == "" {
+		q.askRetention(private)
+	}
+	return q.answers.String(), q.err
+}
+
+func isNone(answer string) bool {
+	return strings.EqualFold(answer, "none") || strings.EqualFold(answer, "no")
+}
+
+// ask repeats a question until accept returns nil, or the input ends.
+func (q *interview) ask(question, proposal string, accept func(string) error) {
+	if proposal != "" {
+		question += " [" + proposal + "]"
+	}
+	for q.err == nil {
+		if fmt.Fprintf(q.out, "\n%s: ", question); !q.in.Scan() {
+			q.err, q.out = errUnanswered, io.Discard
+		} else if err := accept(cmp.Or(strings.Trim(q.in.Text(), " \t\"'"), proposal)); err != nil {
+			fmt.Fprintf(q.out, "%v.", err)
+		} else {
+			return
+		}
+	}
+}
+
+// set adds a setting if it is valid and plausible.
+func (q *interview) set(name, value string) error {
+	cfg, err := config.FromVars(map[string]string{name: value})
+	if err := cmp.Or(err, cfg.Alerts.Check()); err != nil {
+		return err
+	}
+	if doubts := cfg.Implausible(); doubts != nil {
+		return errors.New(doubts[0])
+	}
+	q.vars[name] = value
+	fmt.Fprintf(&q.answers, "%s=%s\n", name, value)
+	return nil
+}
+
+func (q *interview) askAccess() (private bool) {
+	cfg, _ := config.FromVars(q.vars) // they are valid
+	private = bool(cfg.Moderation.Private) || cfg.Moderation.AllowedAccounts != ""
+	host := q.askHandle("none")
+	if q.vars["PRIVATE_SERVICE"] == "" && !private {
+		q.ask("Make the service private, for you and the people whom you invite?", "no", func(answer string) error {
+			switch strings.ToLower(answer) {
+			case "y", "yes", "private":
+				private = true
+				return q.set("PRIVATE_SERVICE", "true")
+			case "n", "no", "public":
+				return nil
+			}
+			return errors.New("answer yes or no")
+		})
+	}
+	if private && host == "" && q.vars["OPERATOR_CONTACT"] == "" {
+		fmt.Fprint(q.out, "A private service needs your handle, to let you in and to tell others whom to ask.")
+		host = q.askHandle("")
+	}
+	if private && host != "" {
+		fmt.Fprintf(&q.answers, "HOST=%s\n", host)
+	}
+	return private
+}
+
+// askHandle requires an answer if there is no proposal.
+func (q *interview) askHandle(proposal string) (host string) {
+	q.ask("Your handle, such as alice.bsky.social", proposal, func(answer string) error {
+		if proposal != "" && isNone(answer) {
+			return nil
+		}
+		account, isDID := conversation.ParseAccount(answer)
+		if _, err := syntax.ParseHandle(account); err == nil {
+			account = "@" + account
+		} else if !isDID {
+			return errors.New("write the whole handle, as your profile shows it")
+		}
+		if host = account; q.vars["OPERATOR_CONTACT"] != "" {
+			return nil
+		}
+		return q.set("OPERATOR_CONTACT", host)
+	})
+	return host
+}
+
+func (q *interview) askRetention(private bool) {
+	cfg, _ := config.FromVars(q.vars) // they are valid
+	copies := uint64(1)
+	if b := cfg.Backups; b.Files && b.ShareFiles {
+		copies += uint64(min(b.Days, 1))
+	} else if b.Files {
+		copies += uint64(b.Days)
+	}
+	daily, free := photosPerDay*photoBytes*copies, disk.Measure(cmp.Or(q.vars["DATA_DIR"], config.InstalledDataDir)).Free
+	fmt.Fprintf(q.out, "\nA new or restored phone gets only the photos that the server still has.\n"+
+		"With their backups, %d photos of %s a day take %s for 30 days, and %s for a year.\nThis disk has %s free.",
+		photosPerDay, humanize.Bytes(photoBytes), humanize.Bytes(30*daily), humanize.Bytes(365*daily), humanize.Bytes(uint64(free)))
+	proposal := config.InWords(cfg.Policy.MessageRetention)
+	if private {
+		proposal = "1 year"
+		fmt.Fprint(q.out, " For a private service, a year is recommended.")
+	}
+	q.ask("How long to keep messages and files, such as 6 months or forever", proposal, func(answer string) error {
+		switch answer = strings.Join(strings.Fields(answer), " "); strings.ToLower(answer) {
+		case "forever":
+			answer = "0"
+		case "a year", "one year":
+			answer = "1 year"
+		}
+		return q.set("MESSAGE_RETENTION", answer)
+	})
+}
