@@ -257,6 +257,8 @@ type Operations interface {
 	DeleteExpired(ctx context.Context, r Retention, batch int) (CleanupCounts, error)
 	// Stats returns connection statistics.
 	Stats() PoolStats
+	// Backlog returns how long requests have been waiting for a connection, or 0 if few are. It never blocks.
+	Backlog() time.Duration
 	// Close waits for running calls and closes all connections.
 	Close() error
 }

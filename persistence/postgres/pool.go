@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/time/rate"
 
+	"catbird/internal/backlog"
 	"catbird/persistence"
 )
 
@@ -24,6 +25,7 @@ type pool struct {
 	waits   *atomic.Int64
 	log     *slog.Logger
 	logged  rate.Sometimes
+	waiting backlog.Queue
 	// views are the statements that create temporary views. They run on each connection before its
 	// first use.
 	views atomic.Pointer[[]string]
@@ -72,6 +74,7 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if s := p.p.Stat(); s.IdleConns() == 0 && s.TotalConns() == s.MaxConns() {
 		p.waits.Add(1)
 	}
+	defer p.waiting.Leave(p.waiting.Enter())
 	if err := p.takeSlot(ctx); err != nil {
 		return nil, p.unavailable(err, start)
 	}
@@ -125,6 +128,12 @@ func (p *pool) size() int {
 		return cap(*slots)
 	}
 	return int(p.p.Stat().MaxConns())
+}
+
+// hasRoom reports whether a call would get a connection without waiting for another call.
+func (p *pool) hasRoom() bool {
+	s := p.p.Stat()
+	return int(s.AcquiredConns()+s.ConstructingConns()) < p.size()
 }
 
 func (p *pool) takeSlot(ctx context.Context) error {

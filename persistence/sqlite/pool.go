@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
+	"catbird/internal/backlog"
 	"catbird/persistence"
 )
 
@@ -22,7 +24,8 @@ var (
 // pool hands out connections in FIFO order, but serves urgent callers first: a session must be
 // renewed in time no matter how many writes are waiting.
 type pool struct {
-	max int
+	max     int
+	waiting backlog.Queue
 
 	mu      sync.Mutex
 	idle    []*conn
@@ -70,6 +73,7 @@ func (p *pool) acquire(ctx context.Context, urgent bool) (*conn, error) {
 	elem := queue.PushBack(w)
 	p.waits++
 	p.mu.Unlock()
+	defer p.waiting.Leave(p.waiting.Enter())
 	return p.wait(ctx, queue, elem, w)
 }
 
@@ -143,3 +147,6 @@ func (p *pool) stats() persistence.PoolStats {
 	defer p.mu.Unlock()
 	return persistence.PoolStats{Active: p.busy, Idle: len(p.idle), Max: p.max, Waits: p.waits}
 }
+
+// Backlog returns how long requests have been waiting for a connection, or 0 if few are.
+func (s *Store) Backlog() time.Duration { return max(s.readers.waiting.Age(), s.writers.waiting.Age()) }
