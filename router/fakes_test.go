@@ -44,6 +44,8 @@ type fakeStore struct {
 	publish  func() error
 }
 
+func (fakeStore) Backlog() time.Duration { return 0 }
+
 func (s fakeStore) Messages(ctx context.Context, q persistence.MessagesQuery) (persistence.MessagesPage, error) {
 	if s.messages != nil {
 		return s.messages(q)

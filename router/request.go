@@ -58,7 +58,10 @@ func (rt *Router) admit(r *request) error {
 	if r.endpoint.name == "" {
 		return rt.limitAddress(r, nil)
 	}
-	var err error
+	err := rt.overload.check(r.endpoint, r.start, rt.config.Store.Backlog()) // verifying a token may need the database
+	if err != nil {
+		return err
+	}
 	if r.token, err = bearerToken(r.http.Header); err != nil {
 		return rt.limitAddress(r, err)
 	}

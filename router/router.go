@@ -48,6 +48,7 @@ type Store interface {
 	persistence.Backups
 	persistence.Exports
 	persistence.Archiving
+	Backlog() time.Duration
 	Mute(ctx context.Context, convo, caller string, muted bool) error
 	DeletePushSubscription(ctx context.Context, did, device string) error
 	RequestErasure(ctx context.Context, account string) error
@@ -162,6 +163,7 @@ type Router struct {
 	config           Config
 	engine           *gin.Engine
 	inFlight         *inFlight
+	overload         overload
 	accountLimiter   *auth.RateLimiter[string]   // nil: no limit
 	addressLimiter   *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
 	ephemeralLimiter *auth.RateLimiter[string]

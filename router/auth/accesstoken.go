@@ -30,6 +30,8 @@ const (
 	// maxAccessTokenLookups limits concurrent lookups, so that bogus tokens cannot use
 	// all connections to the database.
 	maxAccessTokenLookups = 16
+	// maxLookupWait limits the wait for one of them to end.
+	maxLookupWait = 750 * time.Millisecond
 )
 
 // IsAccessToken reports whether token has the form of an access token. Service tokens are
@@ -96,6 +98,8 @@ func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller 
 	select {
 	case v.lookups <- struct{}{}:
 		defer func() { <-v.lookups }()
+	case <-time.After(maxLookupWait):
+		return Caller{}, conversation.NewError(conversation.Overloaded, "too many access tokens are being looked up")
 	case <-ctx.Done():
 		return Caller{}, ctx.Err()
 	}
