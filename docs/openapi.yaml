@@ -1772,6 +1772,100 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.getDeviceState:
+    get:
+      description: Answers the queries that follow a connect, each under its name. Lists have up to 100 entries.
+      operationId: getDeviceState
+      parameters:
+        - in: query
+          name: deviceId
+          required: false
+          schema:
+            description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+            maxLength: 64
+            pattern: ^[A-Za-z0-9._~-]*$
+            type: string
+        - in: query
+          name: cipherSuite
+          required: false
+          schema:
+            enum:
+              - MLS_128_DHKEMP256_AES128GCM_SHA256_P256
+              - MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519
+              - MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519
+              - MLS_256_DHKEMP384_AES256GCM_SHA384_P384
+              - MLS_256_DHKEMP521_AES256GCM_SHA512_P521
+              - MLS_256_DHKEMX448_AES256GCM_SHA512_Ed448
+              - MLS_256_DHKEMX448_CHACHA20POLY1305_SHA512_Ed448
+              - MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  getBackups:
+                    $ref: '#/components/schemas/getBackupsOutput'
+                  getBlocks:
+                    $ref: '#/components/schemas/getBlocksOutput'
+                  getDevices:
+                    $ref: '#/components/schemas/getDevicesOutput'
+                  getHistoryRequests:
+                    $ref: '#/components/schemas/getHistoryRequestsOutput'
+                  getKeyPackages:
+                    $ref: '#/components/schemas/getKeyPackagesOutput'
+                    description: For your own DID, if you have several devices.
+                  getLinks:
+                    $ref: '#/components/schemas/getLinksOutput'
+                  getPushKey:
+                    $ref: '#/components/schemas/getPushKeyOutput'
+                    description: Missing while the server has no key, or Web Push is off.
+                  getWelcomes:
+                    $ref: '#/components/schemas/getWelcomesOutput'
+                    description: As with former=true.
+                  listKeyPackages:
+                    $ref: '#/components/schemas/listKeyPackagesOutput'
+                  pushDigest:
+                    description: 'If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey and url, joined by line feeds. The keys have no padding.'
+                    type: string
+                required:
+                  - getDevices
+                  - listKeyPackages
+                  - getWelcomes
+                  - getHistoryRequests
+                  - getLinks
+                  - getBlocks
+                  - getBackups
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
+        - InvalidCipherSuite
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
   /xrpc/blue.catbird.mls.getDevices:
     get:
       description: Lists your devices. With `deviceId`, also returns that device's `status`.
@@ -2414,12 +2508,21 @@ paths:
           schema:
             description: Also works for the invitee of a direct conversation, and marks nothing as read.
             type: boolean
+        - in: query
+          name: withConvo
+          required: false
+          schema:
+            description: Also returns convo, unless you have left.
+            type: boolean
       responses:
         "200":
           content:
             application/json:
               schema:
                 properties:
+                  convo:
+                    $ref: '#/components/schemas/convoView'
+                    description: 'With withConvo: the entry of getConvos without its members, from before the page was read.'
                   cursor:
                     description: Continues after a page. The last page has none.
                     type: string
@@ -2539,6 +2642,60 @@ paths:
         - NotMember
         - NotAccepted
         - InvalidCursor
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+  /xrpc/blue.catbird.mls.getOutdated:
+    get:
+      description: Returns those of your notifications whose conversation you have read, muted or left, or whose message is gone.
+      operationId: getOutdated
+      parameters:
+        - in: query
+          name: notifications
+          required: true
+          schema:
+            description: Each is a seq, a colon and a convoId. An invitation has the seq 0.
+            items:
+              type: string
+            maxItems: 100
+            type: array
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  outdated:
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - outdated
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+      x-errors:
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken
@@ -5833,6 +5990,107 @@ components:
         - $type
         - payload
       type: object
+    getBackupsOutput:
+      properties:
+        backups:
+          items:
+            $ref: '#/components/schemas/backupView'
+          type: array
+        quota:
+          format: int64
+          type: integer
+      required:
+        - backups
+        - quota
+      type: object
+    getBlocksOutput:
+      properties:
+        blocks:
+          items:
+            $ref: '#/components/schemas/blockView'
+          type: array
+        cursor:
+          description: Continues after a page. The last page has none.
+          type: string
+      required:
+        - blocks
+      type: object
+    getDevicesOutput:
+      properties:
+        devices:
+          items:
+            $ref: '#/components/schemas/ownDeviceView'
+          type: array
+        removalsSince:
+          format: date-time
+          type: string
+        removedAt:
+          format: date-time
+          type: string
+        status:
+          type: string
+      required:
+        - devices
+      type: object
+    getHistoryRequestsOutput:
+      properties:
+        requests:
+          items:
+            $ref: '#/components/schemas/historyRequestView'
+          type: array
+      required:
+        - requests
+      type: object
+    getKeyPackagesOutput:
+      properties:
+        keyPackages:
+          items:
+            $ref: '#/components/schemas/keyPackageView'
+          type: array
+        missing:
+          description: The DIDs without key packages.
+          items:
+            type: string
+          type: array
+      required:
+        - keyPackages
+        - missing
+      type: object
+    getLinksOutput:
+      properties:
+        asked:
+          description: Your newest 100 requests that have not ended, including refused ones.
+          items:
+            $ref: '#/components/schemas/askedView'
+          type: array
+        links:
+          items:
+            $ref: '#/components/schemas/linkView'
+          type: array
+      required:
+        - links
+        - asked
+      type: object
+    getPushKeyOutput:
+      properties:
+        serverKey:
+          description: The server's public key for Web Push (RFC 8292), in base64url.
+          type: string
+      required:
+        - serverKey
+      type: object
+    getWelcomesOutput:
+      properties:
+        cursor:
+          description: Continues after a page. The last page has none.
+          type: string
+        welcomes:
+          items:
+            $ref: '#/components/schemas/welcomeView'
+          type: array
+      required:
+        - welcomes
+      type: object
     headerView:
       properties:
         name:
@@ -6072,6 +6330,15 @@ components:
         - record
         - expiresAt
         - requests
+      type: object
+    listKeyPackagesOutput:
+      properties:
+        keyPackages:
+          items:
+            $ref: '#/components/schemas/ownKeyPackageView'
+          type: array
+      required:
+        - keyPackages
       type: object
     memberDevicesView:
       properties:

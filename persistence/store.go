@@ -39,6 +39,7 @@ type Store interface {
 	PushSubscriptions
 	Alerts
 	Archiving
+	Summaries
 	Uploads
 	Backups
 	FileStores

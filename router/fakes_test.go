@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"

@@ -73,6 +73,8 @@ type getMessagesInput struct {
 	Deleted bool `json:"deleted"`
 	// Preview lets the invitee of a direct conversation read before it answers.
 	Preview bool `json:"preview"`
+	// WithConvo saves a notification the request for getConvos.
+	WithConvo bool `json:"withConvo"`
 }
 
 type getMessagesOutput struct {
@@ -81,6 +83,7 @@ type getMessagesOutput struct {
 	Cursor   string          `json:"cursor,omitempty"`
 	Periods  []periodView    `json:"periods,omitempty"`
 	Deleted  []tombstoneView `json:"deleted,omitempty"`
+	Convo    *convoView      `json:"convo,omitempty"`
 }
 
 type periodView struct {
@@ -110,6 +113,12 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 		return getMessagesOutput{}, err
 	}
 	rt.config.Dispatcher.CountPath(r.ctx, conversation.OpGetMessages, q.Convo)
+	var listed getConvosOutput
+	if in.WithConvo { // first, so that it names no entry beyond the page's lastSeq
+		if listed, err = rt.getConvos(r, &getConvosInput{ConvoID: q.Convo, Members: new(false)}); err != nil {
+			return getMessagesOutput{}, err
+		}
+	}
 	page, err := rt.config.Store.Messages(r.ctx, q)
 	if err != nil {
 		return getMessagesOutput{}, err
@@ -126,6 +135,9 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 	out := getMessagesOutput{LastSeq: page.LastSeq, Periods: viewPeriods(page.Periods)}
 	if n := len(page.Messages); n > 0 && page.More {
 		out.Cursor = page.Messages[n-1].ID
+	}
+	if len(listed.Conversations) > 0 {
+		out.Convo = &listed.Conversations[0]
 	}
 	messages, deleted := splitTombstones(page.Messages)
 	out.Messages, out.Deleted = viewMessages(q.Convo, messages), deleted

@@ -48,6 +48,7 @@ type Store interface {
 	persistence.Backups
 	persistence.Exports
 	persistence.Archiving
+	persistence.Summaries
 	Backlog() time.Duration
 	Mute(ctx context.Context, convo, caller string, muted bool) error
 	DeletePushSubscription(ctx context.Context, did, device string) error

@@ -99,6 +99,9 @@ func (a *Caller) GetMessages(ctx context.Context, in GetMessages) (out Messages,
 	if in.Preview {
 		q.Set("preview", "true")
 	}
+	if in.WithConvo {
+		q.Set("withConvo", "true")
+	}
 	if in.KeepUnread {
 		q.Set("markRead", "false")
 	}

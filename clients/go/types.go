@@ -225,6 +225,8 @@ type GetMessages struct {
 	Deleted bool
 	// Preview also works for the invitee of a direct conversation, and marks nothing as read.
 	Preview bool
+	// WithConvo requests [Messages.Convo].
+	WithConvo bool
 }
 
 // Messages is a page of a conversation's log, oldest first. LastSeq is the sequence number of
@@ -233,8 +235,9 @@ type Messages struct {
 	Messages []Message   `json:"messages"`
 	LastSeq  int64       `json:"lastSeq"`
 	Cursor   string      `json:"cursor"`
-	Periods  []Period    `json:"periods"` // oldest first; those that end before the page may be missing
-	Deleted  []Tombstone `json:"deleted"` // only if requested
+	Periods  []Period    `json:"periods"`         // oldest first; those that end before the page may be missing
+	Deleted  []Tombstone `json:"deleted"`         // only if requested
+	Convo    *Convo      `json:"convo,omitempty"` // only if requested by an active member; without members
 }
 
 // Period is a period of membership, whose entries the caller may read. The bounds are inclusive.

@@ -131,6 +131,10 @@ var conversationSteps = []step{
 		w.measure(func(ctx context.Context) error { return w.caller(alice).ReplaceConvo(ctx, w.id(1), w.id(2)) })
 	}},
 	as(alice, "getDirect", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDirect(ctx, bob)) }),
+	as(alice, "getDeviceState", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDeviceState(ctx)) }),
+	as(alice, "getOutdated", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
+		return errorOf(a.GetOutdated(ctx, []catbird.Notification{{ConvoID: live, Seq: 1}}))
+	}),
 	as(alice, "getEpoch", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetEpoch(ctx, live)) }),
 	as(alice, "addMembers", 0, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		used := catbird.KeyPackageHash{DID: w.did(newcomer), Hash: fmt.Sprintf("%x", sha256.Sum256(w.keyPackage("first")))}

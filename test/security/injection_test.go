@@ -137,6 +137,8 @@ func validValues(convo string) func(name string, s *schema) any {
 			return suite
 		case name == "didList" || name == "dids":
 			return "did:plc:carol"
+		case name == "notifications":
+			return "1:" + convo
 		case name == "kind":
 			return "deletion"
 		case name == "did":

@@ -134,6 +134,51 @@ export interface EventMessage {
   silent?: boolean
 }
 
+export interface GetBackupsOutput {
+  backups: BackupView[]
+  quota: number
+}
+
+export interface GetBlocksOutput {
+  blocks: BlockView[]
+  /** Continues after a page. The last page has none. */
+  cursor?: string
+}
+
+export interface GetDevicesOutput {
+  devices: OwnDeviceView[]
+  status?: string
+  removedAt?: string
+  removalsSince?: string
+}
+
+export interface GetHistoryRequestsOutput {
+  requests: HistoryRequestView[]
+}
+
+export interface GetKeyPackagesOutput {
+  keyPackages: KeyPackageView[]
+  /** The DIDs without key packages. */
+  missing: string[]
+}
+
+export interface GetLinksOutput {
+  links: LinkView[]
+  /** Your newest 100 requests that have not ended, including refused ones. */
+  asked: AskedView[]
+}
+
+export interface GetPushKeyOutput {
+  /** The server's public key for Web Push (RFC 8292), in base64url. */
+  serverKey: string
+}
+
+export interface GetWelcomesOutput {
+  welcomes: WelcomeView[]
+  /** Continues after a page. The last page has none. */
+  cursor?: string
+}
+
 export interface HeaderView {
   /** The name of an HTTP header. */
   name: string
@@ -209,6 +254,10 @@ export interface LinkView {
   record: Bytes
   expiresAt: string
   requests: JoinRequestView[]
+}
+
+export interface ListKeyPackagesOutput {
+  keyPackages: OwnKeyPackageView[]
 }
 
 export interface MemberDevicesView {
@@ -573,6 +622,8 @@ export interface Methods {
       deleted?: boolean
       /** Also works for the invitee of a direct conversation, and marks nothing as read. */
       preview?: boolean
+      /** Also returns convo, unless you have left. */
+      withConvo?: boolean
     }
     output: {
       messages: MessageView[]
@@ -584,6 +635,8 @@ export interface Methods {
       periods?: PeriodView[]
       /** With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit. */
       deleted?: TombstoneView[]
+      /** With withConvo: the entry of getConvos without its members, from before the page was read. */
+      convo?: ConvoView
     }
   }
   /** Marks messages up to `seq` as read. */
@@ -737,6 +790,30 @@ export interface Methods {
       removedAt?: string
       /** With the status unknown: the second since which the service records removals. An older device may have been removed before. */
       removalsSince?: string
+    }
+  }
+  /** Answers the queries that follow a connect, each under its name. Lists have up to 100 entries. */
+  getDeviceState: {
+    input: {
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId?: string
+      cipherSuite?: string
+    }
+    output: {
+      getDevices: GetDevicesOutput
+      listKeyPackages: ListKeyPackagesOutput
+      /** For your own DID, if you have several devices. */
+      getKeyPackages?: GetKeyPackagesOutput
+      /** As with former=true. */
+      getWelcomes: GetWelcomesOutput
+      getHistoryRequests: GetHistoryRequestsOutput
+      getLinks: GetLinksOutput
+      getBlocks: GetBlocksOutput
+      getBackups: GetBackupsOutput
+      /** Missing while the server has no key, or Web Push is off. */
+      getPushKey?: GetPushKeyOutput
+      /** If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey and url, joined by line feeds. The keys have no padding. */
+      pushDigest?: string
     }
   }
   /** Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens. */
@@ -1081,6 +1158,16 @@ export interface Methods {
     }
     output: Record<string, never>
   }
+  /** Returns those of your notifications whose conversation you have read, muted or left, or whose message is gone. */
+  getOutdated: {
+    input: {
+      /** Each is a seq, a colon and a convoId. An invitation has the seq 0. */
+      notifications: string[]
+    }
+    output: {
+      outdated: string[]
+    }
+  }
   /** Returns the key for which a device subscribes to Web Push. */
   getPushKey: {
     input: Record<string, never>
@@ -1348,6 +1435,7 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   publishKeyPackages: 'POST',
   listKeyPackages: 'GET',
   getDevices: 'GET',
+  getDeviceState: 'GET',
   removeDevice: 'POST',
   createHistoryRequest: 'POST',
   getHistoryRequests: 'GET',
@@ -1377,6 +1465,7 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   unmuteConvo: 'POST',
   archiveConvo: 'POST',
   unarchiveConvo: 'POST',
+  getOutdated: 'GET',
   getPushKey: 'GET',
   putPushSubscription: 'POST',
   deletePushSubscription: 'POST',
