@@ -1,10 +1,9 @@
 // The entry point @catbird/client/push. See docs/push.md.
-import { Handles } from './atproto/handles.js'
-import { Lifetime, within } from './base/async.js'
 import { CatbirdError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
 import type { Custom, FileKind, Options } from './model/types.js'
+import { findHandle } from './push/handle.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
 import { Reader, type Wanted } from './push/reader.js'
@@ -82,14 +81,6 @@ export async function readPush(
   return handle === undefined ? content : { ...content, handle }
 }
 
-async function findHandle({ identity }: Options, did: string, timeoutMs: number): Promise<string | undefined> {
-  const lifetime = new Lifetime()
-  const lookup = new Handles(identity, lifetime).handleOf(did, () => true).catch(() => undefined)
-  const handle = await within(Math.max(timeoutMs, 1), lookup, () => undefined)
-  lifetime.end(new CatbirdError('Closed', 'the notification was read'))
-  return handle
-}
-
 /**
  * Decrypts the message that a push notification names, whether or not the app is running. It writes nothing to the
  * store, and marks nothing as read. It resolves to undefined if there is nothing to show.
@@ -113,7 +104,7 @@ async function readContent(
   wanted: Wanted,
   timeoutMs: number,
 ): Promise<PushContent | undefined> {
-  return visit(options, timeoutMs, async ({ api, lifetime, store }) => {
+  return visit(options, { timeoutMs, pushes: 1 }, async ({ api, lifetime, store }) => {
     const found = await new Reader(options, api, lifetime, convoId, seq, wanted).find(store)
     if (!found) return undefined
     const about = { convoId, name: found.info.name, direct: found.info.direct }

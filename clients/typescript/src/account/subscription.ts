@@ -29,6 +29,7 @@ export class Subscription {
         // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
         if ((await Promise.race([registration.check(2), restart])) !== 'restart')
           await connect(context, restart, event => {
+            context.api.bundle?.noteEvent(event.kind)
             if (event.kind === 'ready') failures = 0
             if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
             onEvent(event)
@@ -36,6 +37,7 @@ export class Subscription {
       } catch (error) {
         context.report(error)
       }
+      context.api.bundle?.noteEvent('disconnected')
       onEvent({ kind: 'disconnected' })
       // A network that has just returned may still refuse the first attempt, so the backoff starts over.
       if (await Promise.race([lifetime.sleep(backoff(failures + 2)), restart])) failures = -1

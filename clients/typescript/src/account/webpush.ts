@@ -107,7 +107,12 @@ export class WebPush {
   }
 
   async #put(api: Caller, registration: PushRegistration): Promise<void> {
-    await this.context.records.set(RECORD, await putSubscription(this.context, api, registration, this.renew))
+    const { context, renew } = this
+    const isStored = await context.api.bundle?.hasPush(registration)
+    await context.records.set(
+      RECORD,
+      isStored ? registration : await putSubscription(context, api, registration, renew),
+    )
   }
 
   async #delete(api: Caller): Promise<void> {

@@ -1,9 +1,10 @@
 import { backoff, Deferred, type Lifetime } from '../base/async.js'
 import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
+import type { Bundle } from './bundle.js'
 import { Calls } from './calls.js'
 import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
-import type { MessageView } from './methods.gen.js'
+import { VERBS, type MessageView } from './methods.gen.js'
 import { Pace, type Origin } from './pace.js'
 import { Session } from './session.js'
 
@@ -32,6 +33,8 @@ export class Api {
   interruptions = 0
   /** Why the account gets no session. If this is set, each request has its own service token. */
   refusal?: CatbirdError['code']
+  /** Set with bundleReads. */
+  bundle?: Bundle
   readonly #pauses = new Set<Deferred>()
 
   constructor(
@@ -53,6 +56,8 @@ export class Api {
     origin: Origin = { priority: 'user' },
   ): Promise<Output<M>> {
     const { interruptions } = this
+    const bundled = this.bundle && (await this.bundle.answer(method, input))
+    if (bundled) return bundled
     const send = () => {
       // The caller has compared the log with its state, and the database may have been restored since.
       if (attempts === 1 && interruptions !== this.interruptions)
@@ -101,6 +106,8 @@ export class Api {
       else if (status !== 429) this.pace.noteFailure(subject, retryAfterMs)
       else if (!OWN_LIMITS.includes(method)) this.pace.noteRefusal(retryAfterMs)
       throw error
+    } finally {
+      if (VERBS[method] === 'POST') this.bundle?.noteChange(method)
     }
   }
 

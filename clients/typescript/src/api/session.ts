@@ -2,7 +2,7 @@ import { backoff, within, type Lifetime } from '../base/async.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions } from '../model/types.js'
-import { Clock } from './clock.js'
+import { Clock, type Reading } from './clock.js'
 import { PREFIX, ResponseError, type Http, type Input, type Method, type Output } from './http.js'
 import { claimOf, deviceToken, type SessionKey } from './tokens.js'
 
@@ -42,6 +42,13 @@ export interface KeyHolder {
   believesRemoval(): boolean
 }
 
+/** What another process needs to continue a session. */
+export interface Resumable {
+  accessToken: string
+  features: string[]
+  reading: Reading
+}
+
 type Created = Output<'createSession'>
 
 const isRefusal = (error: unknown): error is ResponseError => error instanceof ResponseError && error.status === 401
@@ -60,7 +67,9 @@ export class Session {
   features: string[] = []
   /** Called when `signedOut` or `removed` has changed. */
   onChange?: () => void
-  /** Called with each new access token before its first use. */
+  /** The last session that this process has started. */
+  latest?: Resumable
+  /** Called before the first use of a session from a service token. The key of a removed device starts none. */
   admit?: (accessToken: string) => Promise<void>
   #accessToken?: Promise<string>
   #refusals = 0
@@ -116,6 +125,13 @@ export class Session {
     }))
   }
 
+  /** Continues a session of an earlier process. If the server refuses it, the next attempt starts a new one. */
+  resume({ accessToken, features, reading }: Resumable): void {
+    this.clock.set(reading.server + Date.now() - reading.wall)
+    this.features = features
+    this.#accessToken = Promise.resolve(accessToken)
+  }
+
   /** Forgets a result of accessToken() that the server has refused. */
   discard(accessToken: Promise<string>): void {
     if (this.#accessToken === accessToken) this.#accessToken = undefined
@@ -147,7 +163,7 @@ export class Session {
     const key = withKey ? holder?.signatureKey : undefined
     const input = { deviceId: options.deviceId, signatureKey: key && { $bytes: toBase64(key) }, link: this.link }
     const created = await this.#request(input, token)
-    await this.#begin(created)
+    await this.#begin(created, this.admit)
     if (key) await holder?.noteSignIn?.(claimOf(token, 'aud') ?? options.service, created.keyStored === true)
     return created.accessToken
   }
@@ -199,13 +215,14 @@ export class Session {
     })
   }
 
-  async #begin({ accessToken, serverTime, features }: Created): Promise<string> {
+  async #begin({ accessToken, serverTime, features }: Created, admit?: Session['admit']): Promise<string> {
     this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
     this.#timeCheck = undefined
     this.features = Array.isArray(features) ? features : [] // Release 21f0b9e sends none.
     this.#refusals = this.#keyRefusals = 0
     this.#set({ signedOut: false, removed: this.removed })
-    await this.admit?.(accessToken)
+    await admit?.(accessToken)
+    this.latest = { accessToken, features: this.features, reading: { server: this.now(), wall: Date.now() } }
     this.#ban = undefined
     this.#set({ signedOut: false, removed: false })
     return accessToken

@@ -1,6 +1,7 @@
 import type { WorkerContext } from '../account/context.js'
 import { Subscription, type ServerEvent } from '../account/subscription.js'
 import { WebPush } from '../account/webpush.js'
+import { Bundle } from '../api/bundle.js'
 import { agree, type Reading } from '../api/clock.js'
 import { Deferred, Lifetime, within } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
@@ -77,6 +78,7 @@ export class Device implements Backend {
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)
       await device.#load()
+      if (options.bundleReads) device.#bundleReads()
       device.#closed = device.#run()
       return device
     } catch (error) {
@@ -113,6 +115,12 @@ export class Device implements Backend {
     await this.#actors.load()
     await this.#timelines.follower.load()
     this.#timelines.cursors.noteOpen()
+  }
+
+  #bundleReads(): void {
+    const { api, engine, signer } = this.context
+    const input = { deviceId: signer.deviceId, cipherSuite: engine.cipherSuite }
+    api.bundle = new Bundle({ ...input, did: signer.did }, () => api.call('getDeviceState', input, 2))
   }
 
   /** Without a connection, the last reading of the server's clock says which messages have disappeared. */

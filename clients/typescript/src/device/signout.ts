@@ -47,9 +47,11 @@ async function wipe(options: Options): Promise<void> {
   // After an earlier sign-out, the store may belong to a new device. A store that cannot be read is wiped.
   const owner = await storedDeviceId(options).catch(() => undefined)
   if (owner !== undefined && owner !== options.deviceId) return
-  await within(STORE_TIMEOUT_MS, Promise.resolve(options.store.wipe?.())).catch((error: unknown) => {
-    throw toError(error, 'StoreFailed')
-  })
+  await within(STORE_TIMEOUT_MS, Promise.all([options.store.wipe?.(), options.pushStore?.wipe?.()])).catch(
+    (error: unknown) => {
+      throw toError(error, 'StoreFailed')
+    },
+  )
 }
 
 /** Either step stops others from encrypting to the device, so one does not depend on the other. */

@@ -141,7 +141,10 @@ export function checkOptions(options: Options): Options {
     throw invalid('identity must be an Identity, such as repositoryIdentity()')
   if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
     throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
-  const { protection = 'preferred', renewPush } = options
+  const { protection = 'preferred', pushStore, renewPush } = options
+  const isSame = pushStore === store || (store.sharedName !== undefined && pushStore?.sharedName === store.sharedName)
+  if (isSame || (pushStore && typeof pushStore.open !== 'function'))
+    throw invalid('pushStore must be a Store, and another one than store')
   if (!['undefined', 'function'].includes(typeof renewPush)) throw invalid('renewPush must be a function')
   if (!['off', 'preferred', 'required', 'strict'].includes(protection))
     throw invalid('protection must be "off", "preferred", "required" or "strict"')
@@ -157,6 +160,8 @@ export function checkOptions(options: Options): Options {
     deviceName: toLabel(checkText('deviceName', options.deviceName ?? '', MAX_DEVICE_NAME_LENGTH)) || undefined,
     store,
     storeKey,
+    pushStore,
+    bundleReads: options.bundleReads === true,
     identity,
     engine: options.engine,
     renewPush,

@@ -27,6 +27,16 @@ export interface Options {
   store: Store
   /** An AES-GCM key, or 32 random bytes, that encrypts all values in the store. */
   storeKey?: Key | Uint8Array
+  /**
+   * A second store, in which readPush and its siblings keep their session and the handles of senders. Without it, each
+   * call signs in. Pass it to Catbird.open too, so that signOut() erases it.
+   */
+  pushStore?: Store
+  /**
+   * Fetches the account's devices, links, blocks, backups and history requests with one request after each connect.
+   * For up to ten seconds, these lists can then lack what another device has just changed. Default: false.
+   */
+  bundleReads?: boolean
   identity: Identity
   /** Default: tsMls(). */
   engine?: Engine

@@ -1,5 +1,5 @@
 import type { WorkerContext } from '../account/context.js'
-import type { Api, ConvoView, Entry } from '../api/api.js'
+import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, type Lifetime } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
@@ -9,13 +9,15 @@ import { tsMls } from '../mls/tsmls.js'
 import type { UnverifiedMessage } from '../model/preview.js'
 import type { ConversationInfo, Options } from '../model/types.js'
 import { hasStarted } from '../protection/roster.js'
+import { beforeAnchor, pageInput } from '../receive/log.js'
 import { readPreview } from '../receive/preview.js'
 import type { Item } from '../state/snapshot.js'
-import { isNeverPlain, rosterIn } from '../state/standing.js'
+import { isEstablished, isNeverPlain, rosterIn } from '../state/standing.js'
 import { replayJournal } from '../store/journal.js'
 import { Records, type OpenStore } from '../store/store.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { StoppedActors } from './actors.js'
+import type { ReadOnlyApi } from './readonlyapi.js'
 import { openContext } from './visit.js'
 import { StoreView } from './view.js'
 
@@ -58,7 +60,7 @@ export class Reader {
 
   constructor(
     private readonly options: Options,
-    private readonly api: Api,
+    private readonly api: ReadOnlyApi,
     private readonly lifetime: Lifetime,
     private readonly convoId: string,
     private readonly seq: number,
@@ -130,18 +132,32 @@ export class Reader {
   /** Returns undefined if the server no longer has the message. An invitation has no entry. */
   async #askServer(actors: StoppedActors) {
     const { api, convoId, seq } = this
-    let convo = await this.#getConvo(convoId)
+    const ahead = await this.#readAhead(actors)
+    let convo = ahead?.convo ?? (await this.#getConvo(convoId))
     if (convo && !convo.accepted && (await this.#inheritsConsent(convo, actors))) {
       await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
       convo = await this.#getConvo(convoId)
     }
     if (!convo?.accepted) return convo && this.wanted === 'messageOrInvitation' ? { convo } : undefined
     if (seq === 0) return undefined
-    const page = await api
-      .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
-      .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
+    const page = ahead?.messages.some(entry => entry.seq === seq)
+      ? ahead
+      : await api
+          .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
+          .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
     const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
     return entry && { convo, entry }
+  }
+
+  /** Usually, the page with which the device would continue has the message, and is the only request. */
+  async #readAhead(actors: StoppedActors) {
+    const { current } = (await actors.load(this.convoId)).state
+    if (!isEstablished(current, this.options.did) || this.seq === 0) return undefined
+    const page = await this.api
+      .readAhead(pageInput(this.convoId, beforeAnchor(current)))
+      .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
+    // Its conversation has no members, which are needed after a new invitation or a change of its kind.
+    return page?.convo?.accepted && page.convo.protected === current.guarded ? page : undefined
   }
 
   async #getConvo(convoId: string): Promise<ConvoView | undefined> {

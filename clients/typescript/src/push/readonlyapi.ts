@@ -2,6 +2,7 @@ import { Api } from '../api/api.js'
 import type { Input, Method, Output } from '../api/http.js'
 import type { Origin } from '../api/pace.js'
 import { CatbirdError } from '../base/errors.js'
+import type { KeptSession } from './keptsession.js'
 
 const ALLOWED: Method[] = [
   'getBookmark',
@@ -10,18 +11,31 @@ const ALLOWED: Method[] = [
   'getLinks',
   'getMessages',
   'getNotices',
+  'getOutdated',
   'getPublicState',
   'getWelcome',
   'acceptConvo',
-  'deleteSession',
   'getPushKey',
   'putPushSubscription',
 ]
 
 /** Leaves everything on the server as the app expects to find it. The app registers its subscription at each connect. */
 export class ReadOnlyApi extends Api {
-  /** Whether a call may have started a session. */
-  isUsed = false
+  kept?: KeptSession
+  #begun?: Promise<void>
+  #ahead?: { input: string; page: Output<'getMessages'> }
+
+  /** Fetches a page with its conversation. The next getMessages with this input returns it again. */
+  async readAhead(input: Input<'getMessages'>): Promise<Output<'getMessages'>> {
+    const page = await this.call('getMessages', { ...input, withConvo: true })
+    this.#ahead = { input: JSON.stringify(input), page }
+    return page
+  }
+
+  /** An account has a limited number of sessions, so one that is not kept must not displace those of its devices. */
+  async finish(): Promise<void> {
+    if (this.session.latest && !(await this.kept?.save())) await super.call('deleteSession', {}, 1)
+  }
 
   override async call<M extends Method>(
     method: M,
@@ -32,7 +46,12 @@ export class ReadOnlyApi extends Api {
     // The welcome must stay available, because the keys that it has yielded here are not stored.
     if (method === 'confirmWelcome') return { confirmed: true } satisfies Output<'confirmWelcome'>
     if (!ALLOWED.includes(method)) throw new CatbirdError('Unexpected', `a notification must not call ${method}`)
-    this.isUsed = true
+    if (method === 'getMessages' && this.#ahead?.input === JSON.stringify(input)) {
+      const { page } = this.#ahead
+      this.#ahead = undefined
+      return page
+    }
+    await (this.#begun ??= this.kept?.begin())
     return super.call(method, input, attempts, origin)
   }
 }

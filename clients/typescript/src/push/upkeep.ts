@@ -12,10 +12,13 @@ import type { Push } from './payload.js'
 import { StoreView } from './view.js'
 import { DEFAULT_TIMEOUT_MS, openContext, visit } from './visit.js'
 
+/** Proxies limit the length of a URL. */
+const MAX_PER_REQUEST = 50
+
 type Shown = Pick<Push, 'convoId' | 'seq'> & Partial<Pick<Push, 'kind'>>
 
 function asDevice<T>(options: Options, timeoutMs: number, work: (device: WorkerContext) => Promise<T>): Promise<T> {
-  return visit(options, timeoutMs, async ({ api, lifetime, store }) => {
+  return visit(options, { timeoutMs }, async ({ api, lifetime, store }) => {
     const { storeKey } = options
     const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
     const view = new StoreView(store)
@@ -35,16 +38,36 @@ export async function findOutdated<T extends Shown>(
   { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
 ): Promise<T[]> {
   return asDevice(checkOptions(options), timeoutMs, async ({ api }) => {
-    const outdated = await Promise.all(shown.map(one => isOutdated(api, one)))
-    return shown.filter((_, i) => outdated[i])
+    const [requests, others] = [
+      shown.filter(one => one.kind === 'request'),
+      shown.filter(one => one.kind !== 'request'),
+    ]
+    const outdated = (await Promise.all([findAnswered(api, requests), findSettled(api, others)])).flat()
+    return shown.filter(one => outdated.includes(one))
   })
 }
 
-async function isOutdated(api: Api, { convoId, seq, kind }: Shown): Promise<boolean> {
-  if (kind === 'request') {
-    const { links } = await api.call('getLinks', {})
-    return !links.some(link => link.convoId === convoId && link.requests.length > 0)
+async function findAnswered(api: Api, shown: Shown[]): Promise<Shown[]> {
+  if (shown.length === 0) return []
+  const { links } = await api.call('getLinks', {})
+  return shown.filter(({ convoId }) => !links.some(link => link.convoId === convoId && link.requests.length > 0))
+}
+
+async function findSettled(api: Api, shown: Shown[]): Promise<Shown[]> {
+  const nameOf = ({ convoId, seq }: Shown) => `${String(seq)}:${convoId}`
+  const settled: boolean[] = []
+  for (let start = 0; start < shown.length; start += MAX_PER_REQUEST) {
+    const some = shown.slice(start, start + MAX_PER_REQUEST)
+    const found = await api.call('getOutdated', { notifications: some.map(nameOf) }).catch(ignore('MethodNotFound'))
+    settled.push(
+      ...(await Promise.all(some.map(async one => found?.outdated.includes(nameOf(one)) ?? isSettled(api, one)))),
+    )
   }
+  return shown.filter((_, i) => settled[i])
+}
+
+/** For a server of release 0.5. */
+async function isSettled(api: Api, { convoId, seq }: Shown): Promise<boolean> {
   const { conversations } = await api.call('getConvos', { convoId, members: false })
   const convo = conversations.find(({ id }) => id === convoId)
   if (!convo || convo.muted) return true

@@ -6,6 +6,8 @@ import { CatbirdError, toError } from '../base/errors.js'
 import { createContext } from '../device/open.js'
 import type { Options } from '../model/types.js'
 import type { OpenStore, Records } from '../store/store.js'
+import { KeptSession } from './keptsession.js'
+import { PushStore } from './pushstore.js'
 import { ReadOnlyApi } from './readonlyapi.js'
 
 export const DEFAULT_TIMEOUT_MS = 20_000
@@ -13,33 +15,35 @@ const MAX_TIMEOUT_MS = 600_000
 const CLEANUP_MS = 1000
 
 interface Visit {
-  api: Api
+  api: ReadOnlyApi
   lifetime: Lifetime
   store: Pick<OpenStore, 'get'>
 }
 
-/** Runs `work` for at most `timeoutMs`, and then closes the store and ends the session. */
-export async function visit<T>(options: Options, timeoutMs: number, work: (visit: Visit) => Promise<T>): Promise<T> {
+/** Runs `work` for at most `timeoutMs`, and then closes the store and keeps or ends the session. */
+export async function visit<T>(
+  options: Options,
+  { timeoutMs, pushes = 0 }: { timeoutMs: number; pushes?: number },
+  work: (visit: Visit) => Promise<T>,
+): Promise<T> {
   if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS))
     throw new CatbirdError('InvalidRequest', `timeoutMs must be between 1 and ${String(MAX_TIMEOUT_MS)}`)
 
   const lifetime = new Lifetime()
   const api = new ReadOnlyApi(options, lifetime)
+  const pushStore = PushStore.of(options)
+  api.kept = pushStore && new KeptSession(pushStore, api.session, pushes)
   const opening = openForReading(options)
-  const cleanup: Promise<unknown>[] = []
   try {
     const working = opening.then(store => work({ api, lifetime, store }))
-    const result = await within(timeoutMs, working, () => {
+    return await within(timeoutMs, working, () => {
       throw new CatbirdError('TimedOut', `no result after ${String(timeoutMs)} ms`, { temporary: true })
     })
-    // An account has a limited number of sessions, and these must not displace those of its devices.
-    if (api.isUsed) cleanup.push(api.call('deleteSession', {}, 1))
-    return result
   } catch (error) {
     lifetime.end(toError(error))
     throw toError(error)
   } finally {
-    cleanup.push(opening.then(store => store.close()))
+    const cleanup = [api.finish(), opening.then(store => store.close())]
     await within<unknown>(CLEANUP_MS, Promise.allSettled(cleanup), () => undefined)
     lifetime.end(new CatbirdError('Closed', 'the notification was read'))
   }

@@ -9,7 +9,7 @@ import { noteGaps, noteEarlier, whileMember } from '../messages/gaps.js'
 import { reviewHoles } from '../messages/heard.js'
 import { patchPosition } from '../state/patch.js'
 import * as queue from '../state/queue.js'
-import type { Mark } from '../state/snapshot.js'
+import type { Mark, Snapshot } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone, withTombstones } from '../state/tombstones.js'
@@ -26,6 +26,18 @@ const ABANDONED_MS = 7 * 86_400_000
 const DELETION_PATIENCE_MS = 5000
 /** The same while the log has more pages. */
 const BACKLOG_PATIENCE_MS = 60_000
+
+/** Returns the input of getMessages with which a Log reads a page. */
+export const pageInput = (convoId: string, sinceSeq: number, limit = 100) => ({
+  convoId,
+  sinceSeq,
+  limit,
+  markRead: false,
+  deleted: true,
+})
+
+/** Returns the sinceSeq of a page that repeats the device's last entry, and so shows whether the log still has it. */
+export const beforeAnchor = ({ seq, anchor }: Snapshot) => (seq === 0 ? 0 : (anchor?.seq ?? seq) - 1)
 
 /**
  * Reads the server's log into a conversation, in order and exactly once.
@@ -206,12 +218,10 @@ export class Log {
       const confirmed = this.#confirmed && anchor !== undefined
       this.#suspect = false
       if (!confirmed) this.#confirmedAt = -1
-      const page = await this.#page(confirmed || seq === 0 ? seq : (anchor?.seq ?? seq) - 1, limit).catch(
-        (error: unknown) => {
-          this.#suspect ||= !confirmed
-          throw error
-        },
-      )
+      const page = await this.#page(confirmed ? seq : beforeAnchor(state.current), limit).catch((error: unknown) => {
+        this.#suspect ||= !confirmed
+        throw error
+      })
       if (confirmed && interruptions !== context.api.interruptions) continue
       if (page.lastSeq === 0 && anchor && context.api.session.now() - Date.parse(anchor.createdAt) > ABANDONED_MS)
         return page
@@ -300,8 +310,8 @@ export class Log {
   }
 
   /** An account that was never a member, as far as the server knows, has an empty log. */
-  async #page(sinceSeq: number, limit = 100): Promise<Page> {
-    const input = { convoId: this.state.id, sinceSeq, limit, markRead: false, deleted: true }
+  async #page(sinceSeq: number, limit?: number): Promise<Page> {
+    const input = pageInput(this.state.id, sinceSeq, limit)
     const page = await this.context.api.call('getMessages', input).catch(ignore('NotMember', 'ConvoNotFound'))
     return page ? withTombstones(page) : { messages: [], lastSeq: 0 }
   }

@@ -260,7 +260,9 @@ export class Timelines {
       Object.assign(progress, { joinedAt: memberSince, rejoinedAt })
       history.touch(false)
     }
-    if (progress.reading.unsent) this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
+    // The app may have closed before it stored that the mark had arrived.
+    if (progress.reading.unsent && view.unreadCount > 0)
+      this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
     if (this.#opened.has(history)) this.#checkMembers(history)
     history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
     this.follower.wake(history)

@@ -1,0 +1,86 @@
+import { Deferred, within } from '../base/async.js'
+import { sha256, toUtf8 } from '../base/bytes.js'
+import type { Input, Method, Output } from './http.js'
+
+/** No event reports another device's blocks and backups, so the answers must not get old. */
+const VALID_MS = 10_000
+/** How long a list that the app requests at its start waits for the first connect. */
+const CONNECT_PATIENCE_MS = 5000
+const PAGE_SIZE = 100
+
+/** The procedures and events that change none of the answers. */
+const UNRELATED_CALLS: Method[] = ['commit', 'putBookmark', 'putNotice', 'sendEphemeral', 'sendMessage', 'updateRead']
+const UNRELATED_EVENTS = ['bookmark', 'changed', 'ephemeral', 'heartbeat', 'message', 'read']
+
+type State = Output<'getDeviceState'>
+type Bundled = keyof State & Method
+
+const canonical = (input: object) => JSON.stringify(input, Object.keys(input).sort())
+
+/**
+ * Answers the queries that follow a connect from one getDeviceState. That request starts after the subscription, so an
+ * event follows each later change, and ends the answers. So does a change that this device makes.
+ */
+export class Bundle {
+  /** The input of each query for which the state has the output. */
+  readonly #inputs: { [M in Bundled]: Input<M> }
+  readonly #firstEvent = new Deferred()
+  #current?: { state: Promise<State | undefined>; since: number }
+
+  constructor(
+    { did, deviceId, cipherSuite }: { did: string; deviceId: string; cipherSuite: string },
+    private readonly fetch: () => Promise<State>,
+  ) {
+    this.#inputs = {
+      getBackups: {},
+      getBlocks: { limit: PAGE_SIZE },
+      getDevices: {},
+      getHistoryRequests: {},
+      getKeyPackages: { dids: [did], cipherSuite },
+      getLinks: {},
+      getPushKey: {},
+      getWelcomes: { deviceId, former: true, limit: PAGE_SIZE },
+      listKeyPackages: { deviceId },
+    }
+  }
+
+  /** Must be called before anything else reacts to the event. */
+  noteEvent(kind: string): void {
+    // After a failure, as at a server of release 0.5, each query is sent by itself.
+    if (kind === 'ready') this.#current = { state: this.fetch().catch(() => undefined), since: Date.now() }
+    else if (!UNRELATED_EVENTS.includes(kind)) this.#current = undefined
+    this.#firstEvent.resolve()
+  }
+
+  /** Must be called after each attempt of a procedure. */
+  noteChange(method: Method): void {
+    if (!UNRELATED_CALLS.includes(method)) this.#current = undefined
+  }
+
+  /** Returns undefined if the query must be sent. */
+  async answer<M extends Method>(method: M, input: Input<M>): Promise<Output<M> | undefined> {
+    if (!(method in this.#inputs) || canonical(input) !== canonical(this.#inputs[method as Bundled])) return undefined
+    if (method === 'getDevices' || method === 'getHistoryRequests') await this.#awaitConnect()
+    return (await this.#state())?.[method as Bundled] as Output<M> | undefined
+  }
+
+  /** Reports whether the server is known to have this push subscription. */
+  async hasPush({ endpoint, p256dh, auth, serverKey, url = '' }: Omit<Input<'putPushSubscription'>, 'deviceId'>) {
+    const keys = [p256dh, auth, serverKey].map(key => key.replaceAll('=', ''))
+    return (await sha256(toUtf8([endpoint, ...keys, url].join('\n')))) === (await this.#state())?.pushDigest
+  }
+
+  #awaitConnect(): Promise<void> {
+    return within(CONNECT_PATIENCE_MS, this.#firstEvent.promise, () => {
+      this.#firstEvent.resolve()
+    })
+  }
+
+  async #state(): Promise<State | undefined> {
+    // Only the wall clock runs while the device sleeps.
+    if (this.#current && Math.abs(Date.now() - this.#current.since) > VALID_MS) this.#current = undefined
+    const current = this.#current
+    const state = await current?.state
+    return current === this.#current ? state : undefined
+  }
+}

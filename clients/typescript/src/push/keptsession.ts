@@ -1,0 +1,61 @@
+import type { Resumable, Session } from '../api/session.js'
+import { BoundedMap } from '../base/boundedmap.js'
+import { Serial } from '../base/serial.js'
+import type { PushStore } from './pushstore.js'
+
+const RECORD = 'session'
+/** An access token is valid for an hour. */
+const MAX_AGE_MS = 55 * 60_000
+/** Google delays the pushes of a device that has not started a session for more than this many. */
+const MAX_PUSHES = 10
+const MAX_DEVICES = 1000
+
+type Stored = Resumable & { pushes: number }
+
+/** By device, so that concurrent calls start one session. */
+const turns = new BoundedMap<string, Serial>(MAX_DEVICES)
+
+function isUsable({ reading, pushes }: Stored): boolean {
+  const age = Date.now() - reading.wall
+  return age >= 0 && age < MAX_AGE_MS && pushes < MAX_PUSHES
+}
+
+/** Lets the background calls of a device share one session, also across processes. */
+export class KeptSession {
+  /** The access token that the store has. */
+  #stored?: string
+
+  /** `pushes` is the number of pushes that this call answers. */
+  constructor(
+    private readonly store: PushStore,
+    private readonly session: Session,
+    private readonly pushes: number,
+  ) {}
+
+  /** Resumes the stored session, or starts and stores one. It never rejects: the next request reports the failure. */
+  begin(): Promise<void> {
+    const { pushes, session, store } = this
+    const turn = turns.get(store.owner) ?? new Serial()
+    turns.set(store.owner, turn)
+    return turn.run(async () => {
+      const stored = await store.get<Stored>(RECORD)
+      if (stored && isUsable(stored)) {
+        session.resume(stored)
+        this.#stored = stored.accessToken
+        if (pushes > 0) await store.set(RECORD, { ...stored, pushes: stored.pushes + pushes } satisfies Stored)
+      } else {
+        await session.accessToken().catch(() => undefined)
+        await this.save()
+      }
+    })
+  }
+
+  /** Stores the session if it is new, and reports whether the store has it. */
+  async save(): Promise<boolean> {
+    const { latest } = this.session
+    if (!latest || latest.accessToken === this.#stored) return true
+    if (!(await this.store.set(RECORD, { ...latest, pushes: this.pushes } satisfies Stored))) return false
+    this.#stored = latest.accessToken
+    return true
+  }
+}
