@@ -44,6 +44,7 @@ type account struct {
 	device     *mlstest.Client
 	lastResort *mlstest.KeyPackage
 	app        atomic.Pointer[app] // only if most accounts are away; nil while it is closed
+	worker     worker
 
 	mu       sync.Mutex
 	received map[string]int64  // the newest seq, by conversation

@@ -44,7 +44,8 @@ type Engine struct {
 	events       *eventLog
 	convos       []*convo
 	chat         *chat // nil without Config.Chat
-	backlog      int   // backlogGoal, or less in tests
+	pushes       pushGate
+	backlog      int // backlogGoal, or less in tests
 
 	started  atomic.Bool
 	phase    atomic.Value // Phase
@@ -274,11 +275,13 @@ func (e *Engine) Load(ctx context.Context) {
 	start := time.Now()
 	e.recorder.begin(start)
 	stopAudit := e.audit(ctx)
+	e.pushes.set(e.isEveryday())
 	p := newPacer(start, e.cfg.Duration, e.cfg.Rate, e.stop)
 	started := p.run(ctx, e.cfg.Clients, func(ctx context.Context, n int64, due time.Time) { e.operate(ctx, e.earlier+n, due) })
 	e.earlier += started
 	e.early = p.stopped(ctx)
 	e.recorder.addSkipped(p.skipped(time.Now(), started))
+	e.pushes.set(false)
 	e.recorder.end()
 	stopAudit()
 }

@@ -28,38 +28,55 @@ type app struct {
 	work    sync.WaitGroup // what events have caused
 }
 
-// startApp makes the requests with which the TypeScript client starts, and fetches what the account has missed.
-func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app, error) {
-	cfg, first := e.clientConfig, rng.IntN(len(e.cfg.BaseURLs))
+// newSession returns a caller whose first request creates a session, at the node with this number.
+func (e *Engine) newSession(a *account, node int) (*catbird.Caller, error) {
+	cfg, first := e.clientConfig, node%len(e.cfg.BaseURLs)
 	cfg.BaseURLs = slices.Concat(cfg.BaseURLs[first:], cfg.BaseURLs[:first])
 	client, err := catbird.New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	p := &app{account: a, as: client.As(a.as.DID())}
-	for range 2 { // after the new session, and before the subscription
-		if _, err := p.as.GetDeviceDetails(ctx); err != nil {
-			return nil, err
-		}
+	return client.As(a.as.DID()), nil
+}
+
+// startApp makes the requests with which the chat app starts, and fetches what the account has missed.
+func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app, error) {
+	as, err := e.newSession(a, rng.Int())
+	if err != nil {
+		return nil, err
+	}
+	p := &app{account: a, as: as}
+	if _, err := as.GetDeviceDetails(ctx); err != nil {
+		return nil, err
 	}
 	if err := e.connectApp(ctx, p); err != nil {
 		return nil, err
 	}
 	var requests errgroup.Group
 	requests.SetLimit(appConcurrency)
-	for range 3 {
-		requests.Go(func() error { return errorOf(p.as.GetDeviceDetails(ctx)) })
-	}
-	for range 2 {
-		requests.Go(func() error { return errorOf(p.as.GetHistoryRequests(ctx)) })
-	}
-	requests.Go(func() error { return errorOf(p.as.ListKeyPackages(ctx)) })
 	requests.Go(func() error { return e.catchUp(ctx, p) })
+	if e.chat.presence.release05 {
+		readLists05(ctx, as, &requests)
+	} else {
+		requests.Go(func() error { return errorOf(as.GetDeviceState(ctx)) })
+	}
 	if err := requests.Wait(); err != nil {
 		p.close()
 		return nil, err
 	}
 	return p, nil
+}
+
+// readLists05 starts the requests that the app of release 0.5 makes in the place of getDeviceState.
+func readLists05(ctx context.Context, as *catbird.Caller, requests *errgroup.Group) {
+	for range 4 {
+		requests.Go(func() error { return errorOf(as.GetDeviceDetails(ctx)) })
+	}
+	for range 2 {
+		requests.Go(func() error { return errorOf(as.GetHistoryRequests(ctx)) })
+	}
+	requests.Go(func() error { return errorOf(as.ListKeyPackages(ctx)) })
+	requests.Go(func() error { return errorOf(as.GetAllWelcomes(ctx, pageSize, "")) })
 }
 
 func errorOf[T any](_ T, err error) error { return err }
@@ -106,7 +123,6 @@ func (e *Engine) catchUp(ctx context.Context, p *app) error {
 	}
 	var requests errgroup.Group
 	requests.SetLimit(appConcurrency)
-	requests.Go(func() error { return errorOf(p.as.GetAllWelcomes(ctx, pageSize, "")) })
 	for _, view := range listed.Conversations {
 		if c, since := e.chat.presence.convos[view.ID], p.account.position(view.ID); c != nil && view.Accepted && view.LastSeq > since {
 			requests.Go(func() error { return e.fetchMissed(ctx, p, c, since, view.MembersTag) })

@@ -27,12 +27,17 @@ const (
 	SendEphemeral Op = "sendEphemeral"
 	// OpenApp is all requests of an app that starts, and fetches what it has missed.
 	OpenApp Op = "openApp"
+	// AnswerPush is all requests of a phone that shows a notification. Only [Engine.Push] starts it.
+	AnswerPush Op = "answerPush"
 )
 
-// Ops returns all operations in the order of the reports.
+// Ops returns the operations of a mix in the order of the reports.
 func Ops() []Op {
 	return []Op{SendMessage, Commit, AddMembers, LeaveConvo, GetEpoch, GetMessages, GetCommits, GetConvos, UpdateRead, SendEphemeral, OpenApp}
 }
+
+// measuredOps returns all operations.
+func measuredOps() []Op { return append(Ops(), AnswerPush) }
 
 const maxWeight = 1_000_000
 
@@ -115,5 +120,5 @@ func (m Mix) pick(rng *rand.Rand) Op {
 
 // reportedOps returns the operations of the mix, plus any that ran in place of another.
 func (m Mix) reportedOps(measured map[Op]*measurement) []Op {
-	return slices.DeleteFunc(Ops(), func(op Op) bool { return m[op] == 0 && measured[op].total.h.TotalCount() == 0 })
+	return slices.DeleteFunc(measuredOps(), func(op Op) bool { return m[op] == 0 && measured[op].total.h.TotalCount() == 0 })
 }

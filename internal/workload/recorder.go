@@ -154,7 +154,7 @@ func newRecorder(cfg *Config) *recorder {
 		interval: intervalFor(cfg.Duration), recent: newLatencies(intervalDigits), all: newMeasurement(), byOp: map[Op]*measurement{},
 		errors: errorCounts{}, attempts: errorCounts{}, nodes: map[string]*NodeCount{}, deliveries: newLatencies(totalDigits),
 	}
-	for _, op := range Ops() {
+	for _, op := range measuredOps() {
 		r.byOp[op] = newMeasurement()
 	}
 	return r

@@ -1,6 +1,7 @@
-import { browserName, Catbird, indexedDBStore, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
+import { browserName, Catbird, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
 import type { DevServer } from '../../typescript/test/support/dev.js'
 import type { Account } from '../src/account.js'
+import { deviceOptions } from '../src/signin/stores.js'
 import { demoProfiles, DISPLAY_NAMES } from './profiles.js'
 
 export const USERS = ['alice', 'bob', 'carol']
@@ -23,10 +24,9 @@ export function demoAccount(server: DevServer, run: string, user: string, device
     // Each browser has its own keys, so it needs its own device ids.
     const deviceId = localStorage.getItem(`${storeName}/id`) ?? `${device}-${crypto.randomUUID().slice(0, 4)}`
     localStorage.setItem(`${storeName}/id`, deviceId)
-    const store = indexedDBStore(storeName)
     const deviceName = plain ? undefined : browserName()
     const token = () => server.token(did)
-    return { service: server.url, did, deviceId, deviceName, token, staySignedIn: true, store, identity }
+    return { service: server.url, did, deviceId, deviceName, token, identity, ...deviceOptions(storeName) }
   }
   const chooseAccount = () => {
     location.replace('?user=')

@@ -1,6 +1,7 @@
 // The service worker of the demo.
-import { indexedDBStore, trustOnFirstUse } from '@catbird/client'
+import { trustOnFirstUse } from '@catbird/client'
 import { DevServer } from '../../typescript/test/support/dev.js'
+import { deviceOptions } from '../src/signin/stores.js'
 import { takeOver } from '../src/worker/lifecycle.js'
 import { serveNotifications } from '../src/worker/notify.js'
 import { serveOffline } from '../src/worker/offline.js'
@@ -16,7 +17,7 @@ serveNotifications(({ did, deviceId, storeName }) =>
     did,
     deviceId,
     token: () => server.token(did),
-    store: indexedDBStore(storeName),
+    ...deviceOptions(storeName),
     identity: { ...trustOnFirstUse(), handleOf: account => Promise.resolve(account.split(':').at(-1)) },
   }),
 )

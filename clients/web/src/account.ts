@@ -3,6 +3,7 @@ import { forgetDrafts } from './chat/draft.js'
 import { setBadge } from './notifications/badge.js'
 import { removeRecipient } from './notifications/subscription.js'
 import type { Pending } from './signin/confirm.js'
+import { pushStoreName } from './signin/stores.js'
 
 /** A signed-in account, from OAuth or from the demo. */
 export interface Account {
@@ -30,9 +31,10 @@ export async function eraseLocalData({ did, storeName }: Account): Promise<void>
   setBadge(0)
   await forgetDrafts(did).catch(console.warn)
   for (const key of Object.keys(localStorage)) if (key.startsWith(`${storeName}/`)) localStorage.removeItem(key)
-  await indexedDBStore(storeName)
-    .wipe?.()
-    .catch(() => deleteDatabase(storeName))
+  for (const name of [storeName, pushStoreName(storeName)])
+    await indexedDBStore(name)
+      .wipe?.()
+      .catch(() => deleteDatabase(name))
 }
 
 /** Also works if the database cannot be opened. */

@@ -11,13 +11,14 @@ import {
   TokenRevokedError,
   type BrowserOAuthClientOptions,
 } from '@atproto/oauth-client-browser'
-import { CatbirdError, indexedDBStore } from '@catbird/client'
+import { CatbirdError } from '@catbird/client'
 import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
 import type { Account } from '../account.js'
 import { describe, PDS_TOO_OLD } from '../errors.js'
 import { fetchObject, type Config, type Source } from './config.js'
 import type { Pending } from './confirm.js'
 import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
+import { deviceOptions } from './stores.js'
 
 const ACCOUNT_KEY = 'catbird/account'
 const METADATA_FILE = 'oauth-client-metadata.json'
@@ -218,7 +219,7 @@ export class OAuth {
   accountOf(did: string): Account {
     const agent = this.agent(did)
     const storeName = `catbird/${this.config.serviceDid}/${did}`
-    const options = { ...this.config, staySignedIn: true, store: indexedDBStore(storeName) }
+    const options = { ...this.config, ...deviceOptions(storeName) }
     return {
       did,
       storeName,

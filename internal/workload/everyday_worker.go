@@ -1,0 +1,171 @@
+package workload
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/internal/ctxwait"
+)
+
+const (
+	// pushesPerSession is how many pushes the TypeScript client answers with one session.
+	pushesPerSession = 10
+	// maxPushDelay is how long a push service takes to wake a phone.
+	maxPushDelay = time.Second
+)
+
+// worker is the service worker of an account's app. It answers one push at a time.
+type worker struct {
+	mu      sync.Mutex
+	waiting []catbird.Notification // at most one for each conversation, as at a push service
+	running bool
+
+	// Only the running worker uses these.
+	as     *catbird.Caller
+	pushes int
+	shown  []catbird.Notification
+}
+
+// Push delivers a notification of the server's webhook to an account of the everyday load, which answers it in the
+// background. It does nothing outside [Engine.Load], and is safe for concurrent use.
+func (e *Engine) Push(did string, n catbird.Notification) {
+	e.pushes.mu.Lock()
+	defer e.pushes.mu.Unlock()
+	if !e.pushes.open || e.chat.accounts[did] == nil {
+		return
+	}
+	a := e.chat.accounts[did]
+	w := &a.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waiting = append(withoutConvo(w.waiting, n.ConvoID), n)
+	if !w.running {
+		w.running = true
+		e.pushes.workers.Go(func() { e.runWorker(e.chat.lasting, a) })
+	}
+}
+
+// pushGate limits workers to the time of a load.
+type pushGate struct {
+	mu      sync.Mutex
+	open    bool
+	workers sync.WaitGroup
+}
+
+func (g *pushGate) set(open bool) {
+	g.mu.Lock()
+	g.open = open
+	g.mu.Unlock()
+	if !open {
+		g.workers.Wait()
+	}
+}
+
+func withoutConvo(all []catbird.Notification, id string) []catbird.Notification {
+	return slices.DeleteFunc(all, func(n catbird.Notification) bool { return n.ConvoID == id })
+}
+
+// next takes the oldest waiting push. If there is none, the worker must stop.
+func (w *worker) next() (n catbird.Notification, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.running = len(w.waiting) > 0; w.running {
+		n, w.waiting = w.waiting[0], w.waiting[1:]
+	}
+	return n, w.running
+}
+
+func (e *Engine) runWorker(ctx context.Context, a *account) {
+	ctxwait.Sleep(ctx, rand.N(maxPushDelay))
+	w, answer := &a.worker, e.answerPush
+	if e.chat.presence.release05 {
+		answer = e.answerPush05
+	}
+	for n, ok := w.next(); ok; n, ok = w.next() {
+		// The app closes the notifications of what it has read.
+		w.shown = slices.DeleteFunc(withoutConvo(w.shown, n.ConvoID), func(s catbird.Notification) bool { return s.Seq <= a.position(s.ConvoID) })
+		now := time.Now()
+		o := Operation{Op: AnswerPush, Convo: n.ConvoID, DID: a.as.DID(), Seq: n.Seq, Due: now, Sent: now}
+		limited, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
+		o.Err = answer(limited, a, n)
+		cancel()
+		w.shown = append(w.shown, n)
+		e.finish(&o)
+	}
+}
+
+// answerPush reads what the conversation has received since the app last ran, and checks the other notifications.
+func (e *Engine) answerPush(ctx context.Context, a *account, n catbird.Notification) (err error) {
+	w := &a.worker
+	if w.as == nil {
+		w.as, w.pushes = a.as, 1+rand.IntN(pushesPerSession) // as if the load had run for a long time
+	}
+	if w.pushes%pushesPerSession == 0 {
+		if w.as, err = e.newSession(a, rand.Int()); err != nil {
+			return err
+		}
+	}
+	w.pushes++
+	if err := a.peek(ctx, w.as, n.ConvoID); err != nil || len(w.shown) == 0 {
+		return err
+	}
+	outdated, err := w.as.GetOutdated(ctx, w.shown[:min(len(w.shown), pageSize)])
+	w.shown = slices.DeleteFunc(w.shown, func(s catbird.Notification) bool { return slices.Contains(outdated, s) })
+	return err
+}
+
+// peek reads the log from the last entry that the app has.
+func (a *account) peek(ctx context.Context, as *catbird.Caller, convo string) error {
+	since := max(0, a.position(convo)-1)
+	return ignoreUnreadable(as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true}))
+}
+
+// ignoreUnreadable drops the error of an account that has left, or has yet to accept.
+func ignoreUnreadable(_ catbird.Messages, err error) error {
+	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted {
+		return nil
+	}
+	return err
+}
+
+// answerPush05 makes the requests of release 0.5, which signs in once for the push, and once for the other notifications.
+func (e *Engine) answerPush05(ctx context.Context, a *account, n catbird.Notification) error {
+	visit := func(shown []catbird.Notification, then func(*catbird.Caller) error) error {
+		as, err := e.newSession(a, rand.Int())
+		if err != nil || len(shown) == 0 {
+			return err
+		}
+		if _, err := as.GetDeviceDetails(ctx); err != nil {
+			return err
+		}
+		var checks errgroup.Group
+		for _, s := range shown {
+			checks.Go(func() error { return findMessage(ctx, as, s) })
+		}
+		if err := checks.Wait(); err != nil {
+			return err
+		}
+		if err := then(as); err != nil {
+			return err
+		}
+		return as.DeleteSession(ctx)
+	}
+	if err := visit([]catbird.Notification{n}, func(as *catbird.Caller) error { return a.peek(ctx, as, n.ConvoID) }); err != nil {
+		return err
+	}
+	return visit(a.worker.shown, func(*catbird.Caller) error { return nil })
+}
+
+func findMessage(ctx context.Context, as *catbird.Caller, n catbird.Notification) error {
+	if _, found, err := as.GetConvo(ctx, n.ConvoID); !found {
+		return err
+	}
+	return ignoreUnreadable(as.GetMessages(ctx, catbird.GetMessages{ConvoID: n.ConvoID, Limit: 1, SinceSeq: new(max(0, n.Seq-1)), KeepUnread: true}))
+}
