@@ -123,7 +123,7 @@ func (e *Engine) answerPush(ctx context.Context, a *account, n catbird.Notificat
 
 // peek reads the log from the last entry that the app has.
 func (a *account) peek(ctx context.Context, as *catbird.Caller, convo string) error {
-	since := max(0, a.position(convo)-1)
+	since := max(1, a.position(convo)-1) // real conversations are older than a run, so few devices are at their start
 	return ignoreUnreadable(as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true}))
 }
 

@@ -92,7 +92,7 @@ func (s *Store) newViewRow(members bool, more ...any) *viewRow {
 	return r
 }
 
-func (r *viewRow) scan(rows pgx.Rows) (persistence.ConvoView, error) {
+func (r *viewRow) scan(rows pgx.Row) (persistence.ConvoView, error) {
 	if err := rows.Scan(r.columns...); err != nil {
 		return persistence.ConvoView{}, err
 	}
@@ -275,7 +275,7 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 		return persistence.ConvosPage{}, err
 	}
 	if q.Convo != "" {
-		views, err := s.convosByID(ctx, st, q, []string{q.Convo})
+		views, err := s.oneConvo(ctx, st, q)
 		return persistence.ConvosPage{Convos: views}, err
 	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))

@@ -23,6 +23,7 @@ type statements struct {
 	deviceDetails      string
 	insertConversation string
 	convo              string
+	usualConvo         string
 	convosByID         convosTexts
 	firstConvos        convosTexts
 	convoOrder         string
@@ -53,6 +54,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		insertWelcomes:     sch.insertWelcomesSQL(legacy),
 		insertConversation: sch.insertConversationSQL(legacy),
 		convo:              sch.convoSQL(),
+		usualConvo:         sch.usualConvoSQL(),
 		convosByID:         newConvosTexts(sch.convosByIDSQL),
 		retireWelcomes:     sch.retireWelcomesSQL(),
 		confirmWelcomes:    sch.confirmWelcomesSQL(),

@@ -3,9 +3,11 @@ package postgres
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -35,30 +37,53 @@ func (s *Store) DeviceSummary(ctx context.Context, did, device string) (persiste
 	return found[0], nil
 }
 
-// currentNotificationsSQL returns the positions, from 1, of the notifications that are not outdated.
-var currentNotificationsSQL = fill(`
-SELECT u.n FROM unnest($2::text[], $3::bigint[]) WITH ORDINALITY u (convo, seq, n)
-CROSS JOIN LATERAL (SELECT FROM members m JOIN conversations c ON c.id = u.convo
-	WHERE m.convo_id = u.convo AND m.member_did = $1 AND m.left_at IS NULL AND {visible} AND NOT {muted}
-		AND ({invited} OR u.seq >= coalesce(m.catbird_joined_seq, 0) AND {unread} > 0
-			AND (SELECT true FROM messages g WHERE g.convo_id = u.convo AND g.catbird_v IS NOT NULL AND g.seq = u.seq AND {not_expired} LIMIT 1))
-	OFFSET 0) found`,
-	"visible", memberVisible("$1"), "muted", memberMuted, "invited", memberInvited, "unread", shownUnread,
-	"not_expired", strings.ReplaceAll(notExpired, "m.", "g."))
+// isCurrent is true if the notification u of m, a row of members in c, is not outdated.
+var isCurrent = fill(`(NOT {muted} AND ({invited} OR u.seq::bigint >= coalesce(m.catbird_joined_seq, 0) AND {unread} > 0 AND (
+	SELECT true FROM messages g WHERE g.convo_id = u.convo AND g.catbird_v IS NOT NULL AND g.seq = u.seq::bigint AND {not_expired} LIMIT 1))) IS TRUE`,
+	"muted", memberMuted, "invited", memberInvited, "unread", shownUnread, "not_expired", strings.ReplaceAll(notExpired, "m.", "g."))
+
+// notificationsSQL returns the position, from 1, and {current} of each notification of an active member. A read has one
+// element in each array (see readJointly), so its conversations and seqs are separated by spaces.
+const notificationsSQL = `
+SELECT r.n, u.n, found.* FROM unnest($1::text[], $2::text[], $3::text[]) WITH ORDINALITY r (did, convos, seqs, n)
+CROSS JOIN LATERAL unnest(string_to_array(r.convos, ' '), string_to_array(r.seqs, ' ')) WITH ORDINALITY u (convo, seq, n)
+CROSS JOIN LATERAL (SELECT {current} FROM members m JOIN conversations c ON c.id = u.convo
+	WHERE m.convo_id = u.convo AND m.member_did = r.did AND m.left_at IS NULL OFFSET 0) found`
+
+var (
+	usualNotificationsSQL = fill(notificationsSQL, "current", `CASE WHEN `+usualMember+` THEN `+ifUsual(isCurrent)+` END`)
+	allNotificationsSQL   = fill(notificationsSQL, "current", memberVisible("r.did")+` AND `+isCurrent)
+)
+
+type notificationRow struct {
+	position int
+	current  pgtype.Bool
+}
+
+func scanNotificationRow(row pgx.CollectableRow) (n notificationRow, err error) {
+	err = row.Scan(&n.position, &n.current)
+	return n, err
+}
 
 // Outdated reports which notifications a device should close.
 func (s *Store) Outdated(ctx context.Context, caller string, shown []persistence.Shown) ([]bool, error) {
-	convos, seqs := make([]string, len(shown)), make([]int64, len(shown))
+	convos, seqs := make([]string, len(shown)), make([]string, len(shown))
 	for i, n := range shown {
-		convos[i], seqs[i] = n.Convo, n.Seq
+		convos[i], seqs[i] = n.Convo, strconv.FormatInt(n.Seq, 10)
 	}
-	current, err := readShared(ctx, s, "check notifications", pgx.RowTo[int], currentNotificationsSQL, caller, convos, seqs)
+	read := func(sql string) ([]notificationRow, error) {
+		return readJointly(ctx, s, "check notifications", scanNotificationRow, sql, caller, strings.Join(convos, " "), strings.Join(seqs, " "))
+	}
+	rows, err := read(usualNotificationsSQL)
+	if slices.ContainsFunc(rows, func(n notificationRow) bool { return !n.current.Valid }) {
+		rows, err = read(allNotificationsSQL)
+	}
 	if err != nil {
 		return nil, err
 	}
 	outdated := slices.Repeat([]bool{true}, len(shown))
-	for _, position := range current {
-		outdated[position-1] = false
+	for _, n := range rows {
+		outdated[n.position-1] = !n.current.Bool
 	}
 	return outdated, nil
 }

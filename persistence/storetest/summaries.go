@@ -84,4 +84,22 @@ func notificationsBecomeOutdated(_ *testing.T, f *fixture) {
 	got, err := f.Store.Outdated(f.ctx, bob, shown)
 	f.ok(err, "check the notifications")
 	equal(f, fmt.Sprint(got), fmt.Sprint(want), "outdated")
+	for i, n := range shown { // a store may read the usual ones in another way
+		got, err = f.Store.Outdated(f.ctx, bob, shown[i:i+1])
+		f.ok(err, "check one notification")
+		equal(f, got[0], want[i], fmt.Sprint("notification ", i, " is outdated"))
+		f.expectSameWithoutMembers(n.Convo, bob)
+	}
+}
+
+func (f *fixture) expectSameWithoutMembers(convo, caller string) {
+	f.t.Helper()
+	full, err := f.Store.Convos(f.ctx, persistence.ConvosQuery{Caller: caller, Convo: convo})
+	f.ok(err, "read a conversation")
+	short, err := f.Store.Convos(f.ctx, persistence.ConvosQuery{Caller: caller, Convo: convo, NoMembers: true})
+	f.ok(err, "read it without members")
+	for i := range full.Convos {
+		full.Convos[i].Members, full.Convos[i].RosterState = nil, ""
+	}
+	equal(f, fmt.Sprintf("%+v", short), fmt.Sprintf("%+v", full), "the conversation without members")
 }
