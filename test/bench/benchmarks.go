@@ -17,11 +17,17 @@ type benchmark struct {
 }
 
 var benchmarks = []benchmark{
-	{"chat-one", "", chatOn(1, atMost(.35), atMost(.6))},
-	{"chat-three", "", chatOn(3, atMost(.5), atMost(.75))},
+	{"capacity-one", "", (*suite).capacityOne},
+	{"capacity-sqlite", "", capacityOf(layout{nodes: 1, embedded: true}, atMost(1), atMost(.3))},
+	{"capacity-three", "", capacityOf(layout{nodes: 3, delay: databaseDelay}, atMost(1.1), atMost(.5))},
+	{"overload", "", (*suite).overload},
+	{"rollout", "", (*suite).rolloutSteps},
+	{"chat-one", "", chatOn(1)},
+	{"chat-three", "", chatOn(3)},
 	{"chat-online", "", (*suite).chatOnline},
 	{"send-many", "P1", (*suite).sendToMany},
 	{"send-one", "P2", (*suite).sendToOne},
+	{"send-latency", "", onCluster((*suite).sendLatency, "a")},
 	{"append", "P3", (*suite).appendThroughActors},
 	{"epoch-local", "P4", (*suite).epochInProcess},
 	{"epoch-http", "P5", (*suite).epochOverHTTP},

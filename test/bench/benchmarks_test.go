@@ -12,7 +12,7 @@ func TestSelectBenchmarks(t *testing.T) {
 	for args, want := range map[string][]string{
 		"ring send-one": {"ring", "send-one"},
 		"P1 P19":        {"send-many", "cluster-events"},
-		"send":          {"send-many", "send-one"},
+		"send":          {"send-many", "send-one", "send-latency"},
 		"growth":        {"growth-members", "growth-conversations", "growth-messages", "growth-chat"},
 		"chat":          {"chat-one", "chat-three", "chat-online"},
 	} {

@@ -19,6 +19,10 @@ type chatSample struct {
 	Failed                      int
 	Error                       string
 	cost                        chatCost // per message
+
+	Operations, Openings, Pushes    float64 // Operations includes the failed ones
+	SendP95, OpeningP95, RefusalP99 float64
+	Refused                         int // those of Failed that got Overloaded with Retry-After
 }
 
 // chatCost is an amount of work. CPU times are in microseconds.

@@ -4,25 +4,31 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
 	"catbird/internal/workload"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
+	"catbird/test/network"
 )
 
 const (
@@ -30,31 +36,86 @@ const (
 	chatMembers       = 10
 )
 
+var nodeNames = []string{"a", "b", "c"}
+
+// layout describes the servers of a chatCluster.
+type layout struct {
+	nodes    int
+	settings []string
+	embedded bool          // the node uses SQLite
+	delay    time.Duration // added to each round trip to PostgreSQL
+}
+
 // chatCluster is a cluster with its own PostgreSQL, Redis, bucket and push webhook, and its clients.
 type chatCluster struct {
-	bed     *testbed
-	db      *pgx.Conn
-	engine  *workload.Engine
-	closers []func() // of the bucket and the webhook
+	bed      *testbed
+	env      []string // of each node
+	db       *pgx.Conn
+	engine   *workload.Engine
+	phones   atomic.Pointer[workload.Engine] // the same, for the webhook
+	balanced *http.Client                    // if set, it reaches the nodes by their names
+	closers  []func()                        // of everything around the nodes
 
-	mu     sync.Mutex
-	sample chatSample // of the current round
-	delays []float64
+	mu                                sync.Mutex
+	sample                            chatSample // of the current round
+	delays, sends, openings, refusals []float64
+}
+
+// deliverPushes is the webhook.
+func (c *chatCluster) deliverPushes(w http.ResponseWriter, r *http.Request) {
+	var body struct {
+		Notifications []struct {
+			DID string
+			catbird.Notification
+		}
+	}
+	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	} else if phones := c.phones.Load(); phones != nil {
+		for _, n := range body.Notifications {
+			phones.Push(n.DID, n.Notification)
+		}
+	}
+}
+
+// databaseSettings returns the settings that replace the direct connection to PostgreSQL.
+func (c *chatCluster) databaseSettings(ctx context.Context, dir string, l layout) ([]string, error) {
+	if l.embedded {
+		data, err := os.MkdirTemp(dir, "data-") // removed with the binaries
+		return []string{"DATABASE_URL=", "REDIS_URL=", "DATA_DIR=" + data}, err
+	}
+	u, err := url.Parse(c.bed.postgres.URL())
+	if err != nil || l.delay == 0 {
+		return nil, err
+	}
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	proxy := network.OpenProxy(listener, u.Host)
+	proxy.DelayRequests(l.delay)
+	c.closers, u.Host = append(c.closers, proxy.Close), proxy.Addr()
+	return []string{"DATABASE_URL=" + u.String()}, nil
 }
 
 // start starts the servers, with the binary in dir. The caller must call close, also after an error.
-func (c *chatCluster) start(ctx context.Context, dir string, nodes int) (err error) {
+func (c *chatCluster) start(ctx context.Context, dir string, l layout) (err error) {
 	bucket, stopBucket := fakes3.Listen()
-	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // the node retries
-	}))
+	webhook := httptest.NewServer(http.HandlerFunc(c.deliverPushes))
 	c.closers = append(c.closers, stopBucket, webhook.Close)
-	c.bed, err = startTestbedWith(ctx, filepath.Join(dir, "catbird-server"), []string{
+	if c.bed, err = startTestbed(ctx, filepath.Join(dir, "catbird-server")); err != nil {
+		return err
+	}
+	database, err := c.databaseSettings(ctx, dir, l)
+	if err != nil {
+		return err
+	}
+	c.env = slices.Concat([]string{
 		"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=bench", "S3_SECRET_ACCESS_KEY=bench",
 		"PUSH_WEBHOOK_URL=" + webhook.URL, "PUSH_WEBHOOK_SECRET=" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
 		"RATE_LIMIT_RPS=50", "CONVERSATION_QUOTA=10000", // the defaults
-	}, []string{"a", "b", "c"}[:nodes]...)
-	if err != nil {
+	}, database, l.settings)
+	if err := c.bed.startNodes(ctx, c.env, nodeNames[:l.nodes]); err != nil {
 		return err
 	}
 	if c.db, err = pgx.Connect(ctx, c.bed.postgres.URL()); err != nil {
@@ -69,6 +130,13 @@ func (c *chatCluster) prepare(ctx context.Context, cfg workload.Config) (err err
 		cfg.BaseURLs = append(cfg.BaseURLs, "http://"+n.ClientAddr())
 	}
 	cfg.Token, cfg.HTTP = catbird.HS256([]byte(harness.Secret), ""), &http.Client{Transport: workload.NewTransport()}
+	if c.balanced != nil {
+		cfg.HTTP = c.balanced
+		for i := range cfg.BaseURLs {
+			cfg.BaseURLs[i] = "http://" + nodeNames[i]
+		}
+	}
+	cfg.ObserveAttempt = c.observeAttempt
 	cfg.Chat, cfg.Members, cfg.Duration, cfg.Observe, cfg.ObserveDelivery = true, chatMembers, chatTail, c.observe, c.observeDelivery
 	if c.engine, err = workload.New(cfg); err != nil {
 		return err
@@ -76,6 +144,7 @@ func (c *chatCluster) prepare(ctx context.Context, cfg workload.Config) (err err
 	if err := c.engine.Prepare(ctx); err != nil {
 		return err
 	}
+	c.phones.Store(c.engine)
 	for _, sql := range []string{"CREATE EXTENSION pg_stat_statements", "VACUUM ANALYZE", "CHECKPOINT"} { // or the first round would pay for the setup
 		if _, err := c.db.Exec(ctx, sql); err != nil {
 			return fmt.Errorf("%s: %w", sql, err)
@@ -87,11 +156,30 @@ func (c *chatCluster) prepare(ctx context.Context, cfg workload.Config) (err err
 func (c *chatCluster) observe(o workload.Operation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o.Failed() {
+	c.sample.Operations++
+	var refusal *catbird.Error
+	switch {
+	case errors.As(o.Err, &refusal) && catbird.NameOf(refusal) == conversation.Overloaded && refusal.RetryAfter > 0:
+		c.sample.Failed++
+		c.sample.Refused++
+	case o.Failed():
 		c.sample.Failed++
 		c.sample.Error = cmp.Or(c.sample.Error, o.Err.Error())
-	} else if o.Op == workload.SendMessage && o.Err == nil {
-		c.sample.Messages++
+	case o.Err != nil: // a conflict
+	case o.Op == workload.SendMessage:
+		c.sends = append(c.sends, millis(o.Latency()))
+	case o.Op == workload.OpenApp && o.DID != "": // otherwise no account was away
+		c.openings = append(c.openings, millis(o.Latency()))
+	case o.Op == workload.AnswerPush:
+		c.sample.Pushes++
+	}
+}
+
+func (c *chatCluster) observeAttempt(o catbird.Observation) {
+	if o.Status == http.StatusServiceUnavailable {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.refusals = append(c.refusals, millis(o.Duration))
 	}
 }
 
@@ -114,7 +202,9 @@ func (c *chatCluster) takeSample(elapsed time.Duration) chatSample {
 	defer c.mu.Unlock()
 	out := c.sample
 	out.Seconds, out.P50, out.P99 = elapsed.Seconds(), median(c.delays), quantile(c.delays, .99)
-	c.sample, c.delays = chatSample{}, nil
+	out.Messages, out.Openings = float64(len(c.sends)), float64(len(c.openings))
+	out.SendP95, out.OpeningP95, out.RefusalP99 = quantile(c.sends, .95), quantile(c.openings, .95), quantile(c.refusals, .99)
+	c.sample, c.delays, c.sends, c.openings, c.refusals = chatSample{}, nil, nil, nil, nil
 	return out
 }
 
@@ -170,8 +260,8 @@ func (c *chatCluster) sumMetric(name string) (sum float64, err error) {
 }
 
 // redisCPU returns the microseconds of CPU time of a server.
-func redisCPU(ctx context.Context, url string) (float64, error) {
-	options, err := redis.ParseURL(url)
+func redisCPU(ctx context.Context, address string) (float64, error) {
+	options, err := redis.ParseURL(address)
 	if err != nil {
 		return 0, err
 	}

@@ -23,6 +23,8 @@ const (
 	everydayWindow = 25 * time.Second
 	// heartbeatPeriod is the time over which idle subscriptions are opened, so that their heartbeats are spread.
 	heartbeatPeriod = 10 * time.Second
+	// everydayClients is high enough that a slow server does not lower the load.
+	everydayClients = 4096
 	// idlePerAccount is below the limit of a node.
 	idlePerAccount = 30
 
@@ -36,41 +38,27 @@ type everyday struct {
 	chatCluster
 	chatSide
 	dir                   string // of the server
-	nodes                 int
+	layout                layout
+	attempts              int // of a request; 0: the default
 	conversations, stored int // stored: messages in other conversations
 
 	idle    []*catbird.Events
 	readers sync.WaitGroup
 }
 
-// chatOn returns a benchmark that compares this many nodes with those of the last release. The bounds are
-// for the ratios of CPU time.
-func chatOn(nodes int, database, servers bound) func(*suite, context.Context) ([]result, error) {
+// chatOn returns a benchmark that measures what a message costs on this many nodes, with actors and without.
+func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		base, baseDir, err := s.baseline(ctx)
-		if err != nil {
-			return nil, err
+		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}, conversations: chatConversations}
+		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout, conversations: chatConversations}
+		if s.Base == "" {
+			other.name, other.dir, other.layout.settings = "actors off", s.dir, []string{actorsOff}
 		}
-		ours := &everyday{chatSide: chatSide{name: "now"}, dir: s.dir, nodes: nodes, conversations: chatConversations}
-		old := &everyday{chatSide: chatSide{name: base}, dir: baseDir, nodes: nodes, conversations: chatConversations}
-		results, err := s.runEveryday(ctx, ours, old)
-		if err != nil {
-			return nil, err
-		}
-		postgres := ours.mustKeep(database, &old.chatSide, "PostgreSQL's µs per message", databaseCPU)
-		node := ours.mustKeep(servers, &old.chatSide, "the nodes' µs per message", nodeCPU)
-		return append(results, postgres.aim(atMost(.15), postgres.Ratio), node.aim(atMost(.3), node.Ratio), addedDelay(&ours.chatSide, &old.chatSide)), nil
+		results, err := s.runEveryday(ctx, on, other)
+		return append(results,
+			on.against(&other.chatSide, "PostgreSQL's µs per message", databaseCPU), on.against(&other.chatSide, "the nodes' µs per message", nodeCPU),
+		), err
 	}
-}
-
-func addedDelay(ours, old *chatSide) result {
-	r := ours.against(old, "ms added to the median delay", medianDelay)
-	added, rounds := ours.median(medianDelay)-old.median(medianDelay), ours.values(medianDelay)
-	for i, before := range old.values(medianDelay) {
-		rounds[i] -= before
-	}
-	r.Ratio, r.Notes = 0, fmt.Sprintf("%+.1f ms", added)
-	return r.require(atMost(40), added, rounds...).aim(atMost(0), added)
 }
 
 // growChat compares the cost of a message in a large and a small installation.
@@ -78,8 +66,8 @@ func (s *suite) growChat(ctx context.Context) ([]result, error) {
 	if err := checkFreeSpace(largeMessages * storedBytes); err != nil {
 		return nil, err
 	}
-	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, nodes: 1, conversations: largeConversations, stored: largeMessages}
-	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, nodes: 1, conversations: chatConversations}
+	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, conversations: largeConversations, stored: largeMessages}
+	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}, conversations: chatConversations}
 	results, err := s.runEveryday(ctx, large, small)
 	if err != nil {
 		return nil, err
@@ -120,9 +108,9 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	return append(results, sizes...), errors.Join(err, sides[0].verify(ctx))
 }
 
-// start prepares the cluster for rate messages a second. The caller must call close, also after an error.
+// start prepares the cluster, with the idle subscriptions of rate messages a second. The caller must call close, also after an error.
 func (e *everyday) start(ctx context.Context, rate float64) error {
-	if err := e.chatCluster.start(ctx, e.dir, e.nodes); err != nil {
+	if err := e.chatCluster.start(ctx, e.dir, e.layout); err != nil {
 		return err
 	}
 	if e.stored > 0 {
@@ -131,7 +119,7 @@ func (e *everyday) start(ctx context.Context, rate float64) error {
 		}
 	}
 	dids := workload.EverydayAccounts(e.conversations, chatMembers)
-	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: workload.DefaultOpenClients}); err != nil {
+	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: everydayClients, Attempts: e.attempts}); err != nil {
 		return err
 	}
 	return e.openIdle(ctx, workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn)
@@ -156,14 +144,19 @@ func (e *everyday) openIdle(ctx context.Context, n int) error {
 	return nil
 }
 
-// measure adds a round. The load begins chatTail before the measurement, so that the work that follows
-// a message is under way. It prints the most expensive statements.
-func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
+// operationsFor returns how many operations of the everyday load include this many messages.
+func operationsFor(messages float64) float64 {
 	mix, weights := workload.EverydayMix(), 0
 	for _, weight := range mix {
 		weights += weight
 	}
-	e.engine.Adjust(chatTail+d+time.Second, rate*float64(weights)/float64(mix[workload.SendMessage]))
+	return messages * float64(weights) / float64(mix[workload.SendMessage])
+}
+
+// measure adds a round. The load begins chatTail before the measurement, so that the work that follows
+// a message is under way. It prints the most expensive statements.
+func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
+	e.engine.Adjust(chatTail+d+time.Second, operationsFor(rate))
 	var load sync.WaitGroup
 	load.Go(func() { e.engine.Load(ctx) })
 	defer load.Wait()

@@ -39,7 +39,7 @@ func (s *suite) chatOnline(ctx context.Context) (results []result, err error) {
 	for i, dir := range []string{s.dir, s.dir, baseDir, baseDir} {
 		defer func() { err = errors.Join(err, clusters[i].close()) }()
 		setup.Go(func() error {
-			if err := clusters[i].start(ctx, dir, 1+i%2*2); err != nil {
+			if err := clusters[i].start(ctx, dir, layout{nodes: 1 + i%2*2}); err != nil {
 				return err
 			}
 			return clusters[i].prepare(ctx, workload.Config{

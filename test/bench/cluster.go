@@ -79,8 +79,9 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 		}
 	}
 	one, three, direct, old := sides[0], sides[1], sides[2], sides[3]
+	kept := compare("three nodes with Catbird-Owner / three of "+base, keptShare, direct.samples, old.samples)
 	return []result{
-		compare("three nodes with Catbird-Owner / three of "+base, keptShare, direct.samples, old.samples),
+		kept.aim(atLeast(1.5), kept.Ratio),
 		compare("three nodes / one", 0, three.samples, one.samples),
 		compareWithGoal("three nodes with Catbird-Owner / one", .8, direct.samples, one.samples),
 		compareDatabaseCPU("PostgreSQL's CPU per message, three nodes / one", 1.5, three, one),

@@ -14,6 +14,7 @@ type side func(ctx context.Context, d time.Duration) (sample, error)
 // sample is the result of one run of a side.
 type sample struct {
 	rate, p99 float64 // per second, milliseconds
+	p95       float64 // only of JetStream
 	errors    int
 	firstErr  string
 }

@@ -14,7 +14,10 @@ import (
 )
 
 // jetStream runs the binary that is built from test/bench/jetstream.
-type jetStream struct{ binary string }
+type jetStream struct {
+	binary string
+	rate   float64 // messages a second; 0: as fast as possible
+}
 
 // buildModule builds test/bench/NAME, which is a separate module, and returns the binary's path.
 func (s *suite) buildModule(ctx context.Context, name string) (binary string, err error) {
@@ -123,15 +126,15 @@ func (js jetStream) run(ctx context.Context, d time.Duration) (out sample, err e
 	if err := server.start(ctx, js.binary); err != nil {
 		return out, err
 	}
-	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", server.URL, "-duration", d.String())
+	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", server.URL, "-duration", d.String(), "-rate", fmt.Sprint(js.rate))
 	if err != nil {
 		return out, err
 	}
 	var result struct {
-		PerSecond, P99 float64
-		Failed         int
-		Error          string
+		PerSecond, P95, P99 float64
+		Failed              int
+		Error               string
 	}
 	err = json.Unmarshal(text, &result)
-	return sample{rate: result.PerSecond, p99: result.P99, errors: result.Failed, firstErr: result.Error}, err
+	return sample{rate: result.PerSecond, p95: result.P95, p99: result.P99, errors: result.Failed, firstErr: result.Error}, err
 }

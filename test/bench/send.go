@@ -17,7 +17,7 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	const name = "sendMessage, 1,000 conversations of 10"
 	load := sendLoad{conversations: 1000, members: 10}
 	if s.Base != "" {
-		return s.compareWithBase(ctx, name, .9, load)
+		return s.compareWithBase(ctx, name, keptShare, load)
 	}
 	base, baseDir, err := s.baseline(ctx)
 	if err != nil {
@@ -29,7 +29,7 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	}
 	sides, err := s.alternate(ctx,
 		s.loadSide(load),
-		jetStream{js}.run,
+		jetStream{binary: js}.run,
 		s.loadSide(sendLoad{conversations: 1000, members: 10, settings: []string{actorsOff}}),
 		s.loadSide(sendLoad{conversations: 20, members: 500}),
 		s.loadSide(sendLoad{conversations: 200, members: 500}),
@@ -37,8 +37,9 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
+	kept := compare(name+", now / "+base, keptShare, sides[0], sides[5])
 	return []result{
-		compare(name+", now / "+base, .9, sides[0], sides[5]),
+		kept.aim(atLeast(1.5), kept.Ratio),
 		compareWithGoal("the same / NATS JetStream", 1.5, sides[0], sides[1]),
 		compare("the same, actors on / off", 0, sides[0], sides[2]),
 		compare("20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),

@@ -64,8 +64,8 @@ func (s *suite) close() error {
 }
 
 const (
-	// lastRelease is the commit of release 0.4.
-	lastRelease = "0905592b"
+	// lastRelease is the commit of release 0.5.
+	lastRelease = "a819d140"
 	// keptShare is how much of its speed a figure must keep that has not reached its goal.
 	keptShare = .85
 )

@@ -44,11 +44,6 @@ func onCluster(measure func(*suite, context.Context, *testbed) ([]result, error)
 // startTestbed starts one node for each name and waits until they agree on the ring. The caller
 // must close the testbed.
 func startTestbed(ctx context.Context, binary string, names ...string) (*testbed, error) {
-	return startTestbedWith(ctx, binary, nil, names...)
-}
-
-// startTestbedWith is startTestbed with further settings.
-func startTestbedWith(ctx context.Context, binary string, settings []string, names ...string) (*testbed, error) {
 	postgres, err := servers.StartPostgresWith("shared_preload_libraries=pg_stat_statements") // for idle-traffic
 	if err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
@@ -65,18 +60,28 @@ func startTestbedWith(ctx context.Context, binary string, settings []string, nam
 		"ACTOR_MAX=200000", "RATE_LIMIT_RPS=0", "CONVERSATION_QUOTA=0",
 	}})
 	c.api, err = catbird.New(catbird.Config{BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Token: reusableToken})
-	for i := 0; i < len(names) && err == nil; i++ {
-		_, err = c.Start(ctx, harness.NodeConfig{Name: names[i], Env: settings})
-	}
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, harness.DefaultTimeout)
-		defer cancel()
-		err = c.AwaitAgreement(ctx)
+		err = c.startNodes(ctx, nil, names)
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
+}
+
+// startNodes starts nodes, and waits until they agree on the ring if there are several.
+func (c *testbed) startNodes(ctx context.Context, settings, names []string) error {
+	for _, name := range names {
+		if _, err := c.Start(ctx, harness.NodeConfig{Name: name, Env: settings}); err != nil {
+			return err
+		}
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, harness.DefaultTimeout)
+	defer cancel()
+	return c.AwaitAgreement(ctx)
 }
 
 func (c *testbed) close() error {

@@ -47,6 +47,7 @@ func run(args []string) error {
 		flags.IntVar(&l.subjects, "subjects", 1000, "subjects to publish to")
 		flags.IntVar(&l.clients, "clients", 64, "number of concurrent publishers")
 		flags.IntVar(&l.size, "size", 1024, "message size in bytes")
+		flags.Float64Var(&l.rate, "rate", 0, "messages a second, evenly spaced; 0: as fast as possible")
 		flags.DurationVar(&l.duration, "duration", 5*time.Second, "how long to publish")
 		_ = flags.Parse(args[1:])
 		return l.run(ctx)
@@ -89,6 +90,7 @@ type load struct {
 	url                     string
 	subjects, clients, size int
 	duration                time.Duration
+	rate                    float64
 }
 
 // subject receives the messages of one conversation.
@@ -101,6 +103,7 @@ type subject struct {
 // result is printed as JSON.
 type result struct {
 	PerSecond float64 `json:"perSecond"`
+	P95       float64 `json:"p95"` // milliseconds
 	P99       float64 `json:"p99"` // milliseconds
 	OK        int     `json:"ok"`
 	Failed    int     `json:"failed"`
@@ -132,13 +135,13 @@ func (l load) run(ctx context.Context) error {
 		wg        sync.WaitGroup
 	)
 	start := time.Now()
-	for range l.clients {
+	for client := range l.clients {
 		wg.Go(func() {
 			var mine []time.Duration
 			var failed int
 			var first error
 			body := make([]byte, l.size)
-			for time.Since(start) < l.duration && ctx.Err() == nil {
+			for n := client; l.awaitTurn(start, n) && ctx.Err() == nil; n += l.clients {
 				took, err := subjects[rand.IntN(len(subjects))].publish(ctx, js, body)
 				if err == nil {
 					mine = append(mine, took)
@@ -160,9 +163,18 @@ func (l load) run(ctx context.Context) error {
 	out.OK = len(latencies)
 	out.PerSecond = float64(out.OK) / time.Since(start).Seconds()
 	if slices.Sort(latencies); out.OK > 0 {
+		out.P95 = float64(latencies[out.OK*95/100]) / float64(time.Millisecond)
 		out.P99 = float64(latencies[out.OK*99/100]) / float64(time.Millisecond)
 	}
 	return json.NewEncoder(os.Stdout).Encode(out)
+}
+
+// awaitTurn waits until message n is due, and reports whether the load still lasts.
+func (l load) awaitTurn(start time.Time, n int) bool {
+	if l.rate > 0 {
+		<-time.After(min(l.duration, time.Duration(float64(n)/l.rate*float64(time.Second))) - time.Since(start))
+	}
+	return time.Since(start) < l.duration
 }
 
 // publish appends a message if the subject has not changed. The returned latency does not include waiting

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"runtime/debug"
+	"time"
+)
+
+const (
+	// The search for a capacity multiplies the rate by rateStep until the side is saturated, and then halves the last
+	// step this many times.
+	rateStep   = 1.4
+	bisections = 3
+	maxSteps   = 16
+	// databaseDelay is the round trip to a database in another zone.
+	databaseDelay = 2 * time.Millisecond
+)
+
+// capacityOne compares one node with actors, without them, and the last release both ways.
+func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
+	base, baseDir, err := s.baseline(ctx)
+	if err != nil {
+		return nil, err
+	}
+	on, off := s.onAndOff(layout{nodes: 1})
+	old, oldOff := newCurve(base, baseDir, on.layout), newCurve(base+", actors off", baseDir, off.layout)
+	return s.withCurves(ctx, []*curve{on, off, old, oldOff}, func() ([]result, error) {
+		results, err := s.compareLatency(ctx, on, off, atMost(1), atMost(.3))
+		capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
+		direct := ratioOf("throughput at saturation", off, oldOff, (*curve).peak)
+		if err == nil && s.Plot != "" {
+			err = writePlot(s.Plot, on, off)
+		}
+		return append(results,
+			capacity.require(atLeast(1.2), capacity.Ratio).aim(atLeast(3), capacity.Ratio),
+			peak.require(atLeast(1.4), peak.Ratio).aim(atLeast(3), peak.Ratio),
+			direct.require(atLeast(1), direct.Ratio),
+		), err
+	})
+}
+
+// capacityOf returns a benchmark that compares actors on and off. The bounds are for the ratio of a send's P95.
+func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([]result, error) {
+	return func(s *suite, ctx context.Context) ([]result, error) {
+		on, off := s.onAndOff(l)
+		return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) {
+			results, err := s.compareLatency(ctx, on, off, required, goal)
+			return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
+		})
+	}
+}
+
+func (s *suite) onAndOff(l layout) (on, off *curve) {
+	on = newCurve("actors on", s.dir, l)
+	l.settings = []string{actorsOff}
+	return on, newCurve("actors off", s.dir, l)
+}
+
+// withCurves starts the sides, measures them in turn at rising rates, calls then, and verifies what they have stored.
+func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]result, error)) (results []result, err error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
+	for _, c := range sides {
+		defer func() { err = errors.Join(err, c.close()) }()
+		if err := c.start(ctx, 0); err != nil {
+			return nil, err
+		}
+	}
+	for range maxSteps {
+		for _, c := range sides {
+			if rate := c.nextRate(s.Rate / 4); rate > 0 {
+				c.points = append(c.points, c.measureAt(ctx, rate, s.For))
+			}
+		}
+	}
+	results, err = then()
+	for _, c := range sides {
+		err = errors.Join(err, c.verify(ctx))
+	}
+	return results, err
+}
+
+// compareLatency compares the P95 of a send at a third, two thirds and all of the capacity without actors.
+func (s *suite) compareLatency(ctx context.Context, on, off *curve, required, goal bound) (results []result, err error) {
+	if off.capacity() == 0 {
+		return nil, errors.New("without actors, even the lowest load misses the limits; use an idle machine or a lower --rate")
+	}
+	for thirds := 1.0; thirds <= 3; thirds++ {
+		rate := off.capacity() * thirds / 3
+		var ours, theirs []float64
+		failed := 0
+		for range min(s.Rounds, maxClusterRounds) {
+			p := on.measureAt(ctx, rate, s.For)
+			ours, theirs, failed = append(ours, p.SendP95), append(theirs, off.measureAt(ctx, rate, s.For).SendP95), failed+p.Failed
+		}
+		r := result{
+			Name: fmt.Sprintf("P95 of a send at %.0f/s, actors on / off", rate), Ratio: median(ours) / median(theirs), Met: failed == 0,
+			Catbird: fmt.Sprintf("%.1f ms", median(ours)), Baseline: fmt.Sprintf("%.1f ms", median(theirs)), Notes: fmt.Sprint("errors ", failed),
+		}
+		results = append(results, r.require(required, r.Ratio, ratios(ours, theirs)...).aim(goal, r.Ratio))
+	}
+	return results, context.Cause(ctx)
+}
+
+func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result {
+	a, b := of(ours), of(baseline)
+	return result{
+		Name: what + ", " + ours.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f/s", a), Baseline: fmt.Sprintf("%.0f/s", b),
+		Ratio: a / b, Target: "none", Met: true,
+	}
+}
+
+// overload offers one node twice what it can complete.
+func (s *suite) overload(ctx context.Context) ([]result, error) {
+	c := newCurve("one node", s.dir, layout{nodes: 1})
+	c.bisected = bisections // only the peak matters
+	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
+		peak := c.peak()
+		p := c.measureAt(ctx, 2*peak, max(s.For, everydayWindow))
+		memory, err := c.sumMetric("process_resident_memory_bytes")
+		share := func(what string, completed, peak float64) result {
+			r := result{
+				Name: what + " at twice saturation / at the peak", Catbird: fmt.Sprintf("%.0f/s", completed), Baseline: fmt.Sprintf("%.0f/s", peak),
+				Ratio: completed / peak, Met: true,
+			}
+			return r.require(atLeast(.7), r.Ratio)
+		}
+		refusals := result{
+			Name: "P99 of a refusal, in ms", Catbird: fmt.Sprint(math.Round(p.RefusalP99)), Met: p.Failed == p.Refused,
+			Notes: fmt.Sprintf("%d refused, %d other errors %s; P95 of a send %.0f ms; %.0f MiB", p.Refused, p.Failed-p.Refused, p.Error, p.SendP95, memory/(1<<20)),
+		}
+		return []result{
+			share("sends", perSecond(p.chatSample), peak), share("openings", p.Openings/p.Seconds, peak/messagesPerOpening()),
+			refusals.require(atMost(1000), p.RefusalP99),
+		}, err
+	})
+}

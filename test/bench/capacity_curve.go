@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"sync"
+	"time"
+
+	"catbird/internal/ctxwait"
+	"catbird/internal/workload"
+)
+
+const (
+	// A load is within the capacity below these limits. Times are in milliseconds.
+	maxSendP95    = 50
+	maxOpeningP95 = 500
+	maxErrorShare = 1e-4
+	// A side is saturated if it completes less than this share of the load.
+	saturatedBelow = .85
+	// pointWindow is the shortest measurement. It is the time between two notifications of an account.
+	pointWindow = 10 * time.Second
+)
+
+// point is the result of the everyday load at rate messages a second.
+type point struct {
+	rate float64
+	chatSample
+}
+
+func messagesPerOpening() float64 {
+	mix := workload.EverydayMix()
+	return float64(mix[workload.SendMessage]) / float64(mix[workload.OpenApp])
+}
+
+// completed returns the messages a second for which both the sends and the openings have succeeded.
+func (p *point) completed() float64 {
+	return min(p.Messages, p.Openings*messagesPerOpening()) / p.Seconds
+}
+
+func (p *point) isWithinLimits() bool {
+	return p.Messages > 0 && p.Openings > 0 && p.SendP95 < maxSendP95 && p.OpeningP95 < maxOpeningP95 && float64(p.Failed) < maxErrorShare*p.Operations
+}
+
+// curve is a cluster under the everyday load, and its results at several rates. Its clients make one attempt, so
+// every refusal shows.
+type curve struct {
+	everyday
+	points    []point
+	saturated bool
+	bisected  int
+}
+
+func newCurve(name, dir string, l layout) *curve {
+	return &curve{everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: chatConversations, attempts: 1}}
+}
+
+// capacity returns the highest rate that was within the limits, or 0.
+func (c *curve) capacity() (rate float64) {
+	for i := range c.points {
+		if p := &c.points[i]; p.isWithinLimits() {
+			rate = max(rate, p.rate)
+		}
+	}
+	return rate
+}
+
+// peak returns the throughput at saturation.
+func (c *curve) peak() (rate float64) {
+	for i := range c.points {
+		rate = max(rate, c.points[i].completed())
+	}
+	return rate
+}
+
+// nextRate returns the rate to measure next, or 0 if the peak and the capacity are known.
+func (c *curve) nextRate(first float64) float64 {
+	if len(c.points) == 0 {
+		return first
+	}
+	last := &c.points[len(c.points)-1]
+	// The number of openings is random, so a shortfall alone proves nothing.
+	isStrained := last.Failed > 0 || last.Openings == 0 || last.OpeningP95 >= maxOpeningP95
+	if c.saturated = c.saturated || isStrained && last.completed() < saturatedBelow*last.rate; !c.saturated {
+		return last.rate * rateStep
+	}
+	if c.bisected == bisections {
+		return 0
+	}
+	c.bisected++
+	return c.capacity() * math.Pow(rateStep, math.Pow(.5, float64(c.bisected)))
+}
+
+// measureAt runs the load, and prints the result. The measurement begins once notifications are under way.
+func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) point {
+	d = max(d, pointWindow)
+	c.engine.Adjust(chatTail+d, operationsFor(rate))
+	var load sync.WaitGroup
+	load.Go(func() { c.engine.Load(ctx) })
+	defer load.Wait()
+	ctxwait.Sleep(ctx, chatTail)
+	c.takeSample(0)
+	start := time.Now()
+	ctxwait.Sleep(ctx, d)
+	p := point{rate, c.takeSample(time.Since(start))}
+	fmt.Fprintf(os.Stderr, "  %s at %.0f/s: %.0f sends (P95 %.1f ms), %.0f openings (P95 %.0f ms), %.0f pushes; %d failed, of which %d refused %s\n",
+		c.name, rate, p.Messages/p.Seconds, p.SendP95, p.Openings/p.Seconds, p.OpeningP95, p.Pushes/p.Seconds, p.Failed, p.Refused, p.Error)
+	return p
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/internal/ctxwait"
+	"catbird/test/harness"
+)
+
+// rollout is three nodes under the everyday load that take the steps of docs/migration.md.
+type rollout struct {
+	everyday
+	meter      meter
+	restarting atomic.Value // the name of the node that gets no new connections
+}
+
+// rolloutSteps checks the success criteria of docs/migration.md at each step, from the nodes' own metrics.
+func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
+	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: []string{actorsOff}}, conversations: chatConversations}}
+	transport := catbird.NewTransport()
+	transport.Proxy, transport.DialContext = nil, r.dial
+	r.balanced = &http.Client{Transport: transport}
+	defer func() { err = errors.Join(err, r.close()) }()
+	if err := r.start(ctx, 0); err != nil {
+		return nil, err
+	}
+	r.engine.Adjust(time.Hour, operationsFor(s.Rate))
+	var load sync.WaitGroup
+	load.Go(func() { r.engine.Load(ctx) })
+	results, err = r.run(ctx, max(s.For, everydayWindow))
+	r.engine.Stop()
+	load.Wait()
+	return results, errors.Join(err, r.verify(ctx))
+}
+
+func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
+	ctxwait.Sleep(ctx, chatTail)
+	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
+		return nil, err
+	}
+	var p95 []float64
+	for _, step := range []struct {
+		name    string
+		percent int
+		restart bool
+	}{{"actors off", 0, false}, {"10 %", 10, false}, {"50 %", 50, false}, {"100 %", 100, false}, {"rolling restart", 100, true}, {"rollback", 0, false}} {
+		for _, n := range r.bed.Nodes() {
+			if step.restart {
+				err = r.restart(ctx, n)
+			} else {
+				_, err = r.bed.Admin(n.Name).SetFlags(ctx, new(step.percent > 0), &step.percent)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", step.name, err)
+			}
+		}
+		ctxwait.Sleep(ctx, window)
+		row, took, err := r.check(ctx, step.name, step.percent > 0)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", step.name, err)
+		}
+		results, p95 = append(results, row), append(p95, took)
+	}
+	ratio := 2 * p95[3] / (p95[0] + p95[5])
+	return append(results, result{Name: "P95 at 100 % / actors off, before and after", Ratio: ratio, Met: true}.require(atMost(1), ratio)), nil
+}
+
+// check applies the criteria to the time since its last call.
+func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row result, p95 float64, err error) {
+	got, meterErr := r.meter.take(ctx, r.bed.Nodes())
+	actors, actorsErr := r.sumMetric("actor_registry_active_actors")
+	integrity, err := r.bed.Admin(nodeNames[0]).Integrity(ctx, "")
+	clients := r.takeSample(0)
+	p95 = got.p95()
+	return result{
+		Name: step + ", P95 in ms", Catbird: fmt.Sprintf("%.1f", p95), Target: fmt.Sprint("< ", maxSendP95),
+		Met: p95 < maxSendP95 && integrity.DuplicateEpochs.Count == 0 && hasActors == (actors > 0) &&
+			max(got.errors, float64(clients.Failed)) < maxErrorShare*got.requests,
+		Notes: fmt.Sprintf("%d duplicate epochs, %.0f errors in %.0f requests, %.0f actors; clients: P95 of a send %.1f ms, %d errors %s",
+			integrity.DuplicateEpochs.Count, got.errors, got.requests, actors, clients.SendP95, clients.Failed, clients.Error),
+	}, p95, errors.Join(err, meterErr, actorsErr)
+}
+
+// restart replaces a node with one that has actors on. It reads the metrics of the old one for as long as that responds.
+func (r *rollout) restart(ctx context.Context, n *harness.Node) error {
+	r.restarting.Store(n.Name)
+	defer r.restarting.Store("")
+	var reader sync.WaitGroup
+	reader.Go(func() {
+		for r.meter.read(ctx, n) == nil {
+			ctxwait.Sleep(ctx, 200*time.Millisecond)
+		}
+	})
+	_, err := r.bed.Stop(ctx, n.Name)
+	if reader.Wait(); err != nil {
+		return err
+	}
+	_, err = r.bed.Start(ctx, harness.NodeConfig{Name: n.Name, Env: slices.Concat(r.env, []string{"ENABLE_ACTOR_SYSTEM=true"})})
+	return err
+}
+
+// dial connects to a node by its name. Like a load balancer, it takes the next one while that node restarts.
+func (r *rollout) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	name, _, _ := net.SplitHostPort(address) // the dialer reports an invalid address
+	if i := slices.Index(nodeNames, name); i >= 0 {
+		if r.restarting.Load() == name {
+			name = nodeNames[(i+1)%len(nodeNames)]
+		}
+		n, err := r.bed.Node(name)
+		if err != nil {
+			return nil, err
+		}
+		address = n.ClientAddr()
+	}
+	return (&net.Dialer{}).DialContext(ctx, network, address)
+}
