@@ -7,6 +7,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/router/auth"
 	"catbird/router/xrpc"
 )
 
@@ -151,6 +152,10 @@ const memberSize = 256
 // getConvos returns a page of the caller's active conversations.
 func (rt *Router) getConvos(r *request, in *getConvosInput) (getConvosOutput, error) {
 	q, err := in.query(r)
+	// Every notification starts with this query. Its device has no subscription through which this node would learn of a removal.
+	if err == nil && q.Convo != "" && auth.IsAccessToken(r.token) {
+		err = rt.recheckToken(r)
+	}
 	if err != nil {
 		return getConvosOutput{}, err
 	}

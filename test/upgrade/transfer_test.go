@@ -107,6 +107,7 @@ func allReads(t *testing.T) (reads []exchange) {
 	t.Helper()
 	queries := []string{"getConvos", "getConvos?accepted=true", "getConvos?accepted=false", "getDevices", "getBlocks", "exportAccount?limit=1"}
 	queries = append(queries, "getPushKey", "getHistoryRequests", "getLinks", "getBackups", "getBackups?backupId="+backupID, "getDirect?did="+erin, "getReachable?dids="+erin+"&dids="+bob)
+	queries = append(queries, "getDeviceState?deviceId=phone", "getOutdated?notifications=1:aa01&notifications=0:aa02")
 	devices := []string{"", "deviceId=phone", "deviceId=tablet", "deviceId=stolen"}
 	for _, device := range devices {
 		queries = append(queries, "getDevices?"+device, "listKeyPackages?"+device, "getWelcomes?"+device, "getWelcomes?former=true&"+device)
