@@ -1,6 +1,6 @@
 import { browserName, Catbird, trustOnFirstUse, type Identity, type Options } from '@catbird/client'
 import type { DevServer } from '../../typescript/test/support/dev.js'
-import type { Account } from '../src/account.js'
+import type { Account } from '../src/session/account.js'
 import { deviceOptions } from '../src/signin/stores.js'
 import { demoProfiles, DISPLAY_NAMES } from './profiles.js'
 

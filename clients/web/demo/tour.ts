@@ -1,5 +1,5 @@
 import type { Catbird, Conversation } from '@catbird/client'
-import { LIST, navigate, routeOf } from '../src/route.js'
+import { LIST, navigate, routeOf } from '../src/platform/route.js'
 import { toast } from '../src/ui/index.js'
 import { didOf } from './accounts.js'
 

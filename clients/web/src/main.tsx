@@ -1,14 +1,14 @@
 import { render } from 'preact'
-import { setFileLimit } from './chat/filelimit.js'
 import { Client } from './Client.js'
-import { describe } from './errors.js'
-import { registerWorker } from './install/register.js'
+import { setFileLimit } from './drafts/filelimit.js'
 import { agreeToAsk } from './join/Join.js'
-import { preparePage } from './page.js'
+import { preparePage } from './platform/page.js'
+import { registerWorker } from './platform/register.js'
 import { loadConfig } from './signin/config.js'
 import { OAuth } from './signin/oauth.js'
-import { Screen, Waiting } from './signin/Screen.js'
 import { SignIn } from './signin/SignIn.js'
+import { describe } from './text/errors.js'
+import { Screen, Waiting } from './ui/Screen.js'
 
 async function start() {
   // A policy in the page cannot forbid frames, and a static host may send no headers.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MessageEntry, TimelineEntry } from '@catbird/client'
-import { linesOf, statementsOf, type PeopleEntry } from '../src/chat/lines.js'
+import { linesOf, statementsOf, type PeopleEntry } from '../src/timeline/lines.js'
 
 const day = (n: number) => new Date(Date.UTC(2030, 0, n)).toISOString()
 const change = (kind: 'joined' | 'left', did: string, by?: string): PeopleEntry => ({

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Locator, Page } from 'playwright-core'
-import { lookOf } from '../src/people/lookalike.js'
+import { lookOf } from '../src/text/lookalike.js'
 import { heading, list, openSettings, press, problem, row } from './actions.js'
 import { box, button, choose, createGroup, dialog, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { freeze } from '../../typescript/test/support/tabs.js'
-import { Field } from '../src/chat/field.js'
+import { Field } from '../src/drafts/field.js'
 import { box, button, choose, createGroup, log, message, say, show } from './chat-support.js'
 import { Demo } from './support.js'
 

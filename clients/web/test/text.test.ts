@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { toSpans } from '../src/chat/links.js'
-import { excerpt } from '../src/chat/text.js'
+import { toSpans } from '../src/text/links.js'
+import { excerpt } from '../src/text/text.js'
 
 test('only http and https URLs become links, and they show where they lead', () => {
   for (const [text, ...expected] of [

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CatbirdError, type ConversationInfo } from '@catbird/client'
-import { describe } from '../src/errors.js'
-import { deviceName } from '../src/format.js'
+import { describe } from '../src/text/errors.js'
+import { deviceName } from '../src/text/format.js'
 import { wordAlert } from '../src/notifications/alert.js'
-import { noteDevices } from '../src/people/devicenames.js'
-import type { Session } from '../src/session.js'
-import { titleOf } from '../src/titles.js'
+import { noteDevices } from '../src/text/devicenames.js'
+import type { Session } from '../src/session/session.js'
+import { titleOf } from '../src/session/titles.js'
 
 const did = 'did:plc:ewvi7nxzyoun6zhxrhs64oiz'
 const content = { name: 'Climbing', direct: false, invitation: false, text: '', files: 0, unread: 1 }

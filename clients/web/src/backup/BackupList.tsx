@@ -1,8 +1,7 @@
 import type { BackupInfo } from '@catbird/client/backup'
-import { formatSize } from '../chat/format.js'
-import { useDevices } from '../devices.js'
-import { dayOrTime, deviceName } from '../format.js'
-import { useSession } from '../session.js'
+import { useDevices } from '../session/devices.js'
+import { useSession } from '../session/session.js'
+import { dayOrTime, deviceName, formatSize } from '../text/format.js'
 
 interface Props {
   backups?: BackupInfo[]

@@ -2,13 +2,13 @@
 import { newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
 import { listBackups, replaceBackup, restoreBackups, startBackup } from '@catbird/client/backup'
 import { useState } from 'preact/hooks'
-import { Progress } from '../history/Progress.js'
-import { useAction, useLoaded } from '../hooks.js'
-import { setPreference } from '../preferences.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { setPreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { Form, Problem } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
+import { Progress } from '../ui/Progress.js'
 import { BackupList } from './BackupList.js'
 
 interface FieldProps {

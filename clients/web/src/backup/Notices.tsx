@@ -1,11 +1,11 @@
 import { listBackups, type BackupStatus } from '@catbird/client/backup'
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { useLoaded } from '../hooks.js'
-import { Notice } from '../inbox/Notice.js'
-import { setPreference, usePreference } from '../preferences.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { setPreference, usePreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { Banner } from '../ui/Banner.js'
+import { useLoaded } from '../ui/hooks.js'
 import { EnterCode, NewCode } from './Code.js'
 import { Manage } from './Manage.js'
 import { describeLeftOut, describeProblem, useBackupOnLeaving, useStatus } from './status.js'
@@ -27,7 +27,7 @@ interface Props {
 function OneTimeNotice({ label, dialog, children }: Props) {
   const { account, show } = useShell()
   return (
-    <Notice
+    <Banner
       icon="download"
       action={[
         label,
@@ -40,7 +40,7 @@ function OneTimeNotice({ label, dialog, children }: Props) {
       }}
     >
       {children}
-    </Notice>
+    </Banner>
   )
 }
 
@@ -60,7 +60,7 @@ export function Urgent() {
     )
   if (status === 'off' || !status?.error || dismissed) return null
   return (
-    <Notice
+    <Banner
       icon="warning"
       action={[
         'Open',
@@ -73,7 +73,7 @@ export function Urgent() {
       }}
     >
       Your backup is not complete. {describeProblem(status.error)} {describeLeftOut(status, session)}
-    </Notice>
+    </Banner>
   )
 }
 

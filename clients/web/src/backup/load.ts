@@ -1,6 +1,6 @@
-// The rest of this folder is downloaded only after a sign-in, so nothing else may import from it.
-import { useEvents, useLoaded } from '../hooks.js'
-import { useSession } from '../session.js'
+// What backup.ts exports is downloaded only after a sign-in, so no other folder may import its files.
+import { useSession } from '../session/session.js'
+import { useEvents, useLoaded } from '../ui/hooks.js'
 
 const loadBackup = () => import('./backup.js')
 

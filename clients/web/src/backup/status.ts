@@ -1,12 +1,11 @@
 import type { CatbirdError } from '@catbird/client'
 import { backUp, watchBackup, type BackupStatus } from '@catbird/client/backup'
 import { useEffect, useState } from 'preact/hooks'
-import { formatList } from '../chat/format.js'
-import { isolate } from '../chat/text.js'
-import { describe, isServerFull } from '../errors.js'
-import { dayOrTime } from '../format.js'
-import { useSession, type Session } from '../session.js'
-import { shortTitleOf } from '../titles.js'
+import { useSession, type Session } from '../session/session.js'
+import { shortTitleOf } from '../session/titles.js'
+import { describe, isServerFull } from '../text/errors.js'
+import { dayOrTime, formatList } from '../text/format.js'
+import { isolate } from '../text/text.js'
 
 /** How long a sign-out waits for the backup. */
 const PATIENCE_MS = 30_000

@@ -1,9 +1,9 @@
 import type { Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { useOffline } from '../inbox/offline.js'
-import { useInfo, useSession } from '../session.js'
-import { count, formatList } from './format.js'
-import { isolate, plain } from './text.js'
+import { useOffline } from '../session/offline.js'
+import { useInfo, useSession } from '../session/session.js'
+import { count, formatList } from '../text/format.js'
+import { isolate, plain } from '../text/text.js'
 
 /** Clients repeat their signal every two seconds, and send none when the typing stops. */
 const TYPING_MS = 5000

@@ -1,33 +1,16 @@
 // The bars that explain why the user cannot write.
 import type { Conversation } from '@catbird/client'
-import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
-import { useEvents } from '../hooks.js'
-import { navigate, routeOf } from '../route.js'
-import { useInfo, useRefresh, useSession } from '../session.js'
-import { openDirect } from './block.js'
-import { draftOf } from './draft.js'
-import { joinLines } from './field.js'
-import { useAction } from './hooks.js'
-import { Name } from './Name.js'
-import { isDeserted } from './rights.js'
-
-export function Bar({
-  label,
-  text,
-  children,
-}: {
-  label: string
-  text: ComponentChildren
-  children?: ComponentChildren
-}) {
-  return (
-    <section class="chat-bar" aria-label={label}>
-      <div>{text}</div>
-      {children && <div class="chat-bar-actions">{children}</div>}
-    </section>
-  )
-}
+import { draftOf } from '../drafts/draft.js'
+import { joinLines } from '../drafts/field.js'
+import { Name } from '../people/Name.js'
+import { useRefresh } from '../platform/refresh.js'
+import { navigate, routeOf } from '../platform/route.js'
+import { openDirect } from '../session/block.js'
+import { isDeserted } from '../session/rights.js'
+import { useInfo, useSession } from '../session/session.js'
+import { Bar } from '../ui/Bar.js'
+import { useEvents, useToastAction } from '../ui/hooks.js'
 
 /** Takes the composer's place in a conversation whose members are only the server's word. */
 export function UnprotectedBar() {
@@ -44,7 +27,7 @@ export function UnprotectedBar() {
 export function ClosedBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const info = useInfo(chat)
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   const button = (label: string, next: () => Promise<Conversation | undefined>) => (
     <button
       class="primary"
@@ -118,7 +101,7 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
 /** Takes the composer's place in a direct conversation that the other account has left. */
 export function AloneBar({ did }: { did: string }) {
   const { me } = useSession()
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   useEvents(me, 'change')
   const hasNew = me.inbox().some(({ info }) => info.directWith === did && !isDeserted(info))
   const invite = async () => {

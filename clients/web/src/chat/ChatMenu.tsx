@@ -1,9 +1,9 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { useInfo } from '../session.js'
+import { isMember } from '../session/rights.js'
+import { useInfo } from '../session/session.js'
 import { Icon, toast } from '../ui/index.js'
-import { Menu, MenuItem } from './Menu.js'
-import { isMember } from './rights.js'
+import { Menu, MenuItem } from '../ui/Menu.js'
 
 /** The button in a conversation's header that mutes and archives it. */
 export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived: () => void }) {

@@ -1,17 +1,17 @@
 // The bars that say who does not get a message, or may have missed some.
 import type { Conversation } from '@catbird/client'
-import { useInfo, useSession } from '../session.js'
-import { Bar } from './Bars.js'
-import { count, formatList } from './format.js'
-import { useAction } from './hooks.js'
-import { Name } from './Name.js'
+import { Name } from '../people/Name.js'
+import { useInfo, useSession } from '../session/session.js'
+import { count, formatList } from '../text/format.js'
+import { Bar } from '../ui/Bar.js'
+import { useToastAction } from '../ui/hooks.js'
 
 const MAX_NAMED = 3
 
 export function DeliveryBar({ chat }: { chat: Conversation }) {
   const { nameOf } = useSession()
   const { unreachable, toSendAgain, directWith } = useInfo(chat)
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   if (unreachable) {
     const more = unreachable.length - MAX_NAMED
     const names = [...unreachable.slice(0, MAX_NAMED).map(nameOf), ...(more > 0 ? [count(more, 'other')] : [])]

@@ -1,15 +1,14 @@
 // The bars that ask the user who belongs in a conversation. Each names the people, and says what the choices do.
 import type { Conversation, Policy, Unconfirmed } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
-import { useLoaded } from '../hooks.js'
-import { useInfo, useSession } from '../session.js'
-import { titleOf } from '../titles.js'
+import { Name } from '../people/Name.js'
+import { may } from '../session/rights.js'
+import { useInfo, useSession } from '../session/session.js'
+import { titleOf } from '../session/titles.js'
+import { formatList } from '../text/format.js'
+import { Bar } from '../ui/Bar.js'
+import { useLoaded, useToastAction } from '../ui/hooks.js'
 import { confirm } from '../ui/index.js'
-import { Bar } from './Bars.js'
-import { formatList } from './format.js'
-import { useAction } from './hooks.js'
-import { Name } from './Name.js'
-import { may } from './rights.js'
 
 const PERMISSIONS: Record<keyof Policy, string> = {
   add: 'add people',
@@ -20,7 +19,7 @@ const PERMISSIONS: Record<keyof Policy, string> = {
 type Choice = [label: string, action: () => Promise<unknown>, style?: 'primary' | 'danger']
 
 function Question({ label, choices, children }: { label: string; choices: Choice[]; children: ComponentChildren }) {
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   return (
     <Bar label={label} text={children}>
       {choices.map(([name, action, style]) => (

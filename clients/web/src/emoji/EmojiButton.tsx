@@ -1,6 +1,6 @@
 import type { RefObject } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { useShell } from '../shell.js'
+import { useShell } from '../session/shell.js'
 import { Icon } from '../ui/index.js'
 import { EmojiPicker } from './EmojiPicker.js'
 

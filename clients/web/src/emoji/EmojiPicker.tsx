@@ -1,9 +1,9 @@
 import './emoji.css'
 import { useState } from 'preact/hooks'
-import { useLoaded } from '../hooks.js'
-import { setPreference, usePreference } from '../preferences.js'
-import { useShell } from '../shell.js'
+import { setPreference, usePreference } from '../session/preferences.js'
+import { useShell } from '../session/shell.js'
 import { Problem } from '../ui/Form.js'
+import { useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
 import { findEmoji, loadEmoji, type Emoji } from './data.js'
 

@@ -2,22 +2,22 @@ import type { DeviceInfo } from '@catbird/client'
 import { ownHistoryRequest, watchHistoryRequests, type HistoryRequest } from '@catbird/client/archive'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { CreateBackup } from '../backup/FileBackup.js'
 import { useBackupComponents } from '../backup/load.js'
-import { devicesChanged, useDevices, type OwnDevices } from '../devices.js'
-import { deviceName } from '../format.js'
-import { CreateBackup } from '../history/Backup.js'
-import { ReceiveHistory, SendHistory } from '../history/Transfer.js'
-import { useEvents, useLoaded } from '../hooks.js'
+import { ReceiveHistory, SendHistory } from '../backup/Transfer.js'
+import { NewDevice } from '../devices/NewDevice.js'
 import { Update } from '../install/Update.js'
 import { NotificationOffer } from '../notifications/Notifications.js'
-import { setPreference, usePreference } from '../preferences.js'
-import { navigate, SETTINGS } from '../route.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { navigate, SETTINGS } from '../platform/route.js'
+import { devicesChanged, useDevices, type OwnDevices } from '../session/devices.js'
+import { useOffline } from '../session/offline.js'
+import { setPreference, usePreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { deviceName } from '../text/format.js'
+import { Banner } from '../ui/Banner.js'
+import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
-import { NewDevice } from './NewDevice.js'
-import { Notice } from './Notice.js'
-import { useOffline } from './offline.js'
 
 const DAY_MS = 86_400_000
 
@@ -34,7 +34,7 @@ export function Notices({ children }: { children?: ComponentChildren }) {
   return (
     <div class="notices" role="status">
       {children}
-      {useOffline() && <Notice icon="clock">You are offline. Messages are sent when the connection is back.</Notice>}
+      {useOffline() && <Banner icon="clock">You are offline. Messages are sent when the connection is back.</Banner>}
       <HistoryRequests others={devices?.others} />
       <NewDevice devices={devices?.all} />
       <LostDevices lost={devices?.lost} />
@@ -63,7 +63,7 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
         .filter(request => others.some(({ deviceId }) => deviceId === request.deviceId))
         .sort((a, b) => b.createdAt.localeCompare(a.createdAt))
         .map(request => (
-          <Notice
+          <Banner
             key={request.id}
             icon="device"
             action={[
@@ -77,7 +77,7 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
             }}
           >
             <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
-          </Notice>
+          </Banner>
         ))}
     </>
   )
@@ -95,7 +95,7 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
     : isOffered && 'You can copy your earlier messages from a device that has them.'
   if (!offer || offered === 'dismissed') return null
   return (
-    <Notice
+    <Banner
       icon="download"
       action={[
         'Get history',
@@ -108,7 +108,7 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
       }}
     >
       {offer}
-    </Notice>
+    </Banner>
   )
 }
 
@@ -124,9 +124,9 @@ function OldDevice({ devices }: { devices?: OwnDevices }) {
     navigate(SETTINGS)
   }
   return (
-    <Notice icon="device" action={['Devices', open]} onDismiss={dismiss}>
+    <Banner icon="device" action={['Devices', open]} onDismiss={dismiss}>
       Your other device is still signed in. If it is lost, remove it.
-    </Notice>
+    </Banner>
   )
 }
 
@@ -138,10 +138,10 @@ function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
     for (const { deviceId } of lost) if (!(await perform('removeDevice', deviceId, { retire: true }))) return
   }
   return (
-    <Notice icon="warning" action={['Remove', () => void remove().catch(toast).finally(devicesChanged)]}>
+    <Banner icon="warning" action={['Remove', () => void remove().catch(toast).finally(devicesChanged)]}>
       This browser no longer has the data of your earlier sign-in. Remove that sign-in, so that others can send again
       what you have missed.
-    </Notice>
+    </Banner>
   )
 }
 
@@ -156,7 +156,7 @@ function Eviction() {
   const isRefused = persistent === false || error !== undefined
   if (!backup || !me.conversations().some(({ info }) => info.lastMessage)) return null
   const toFile = isRefused && !suggested && (
-    <Notice
+    <Banner
       icon="warning"
       action={[
         'Back up',
@@ -169,7 +169,7 @@ function Eviction() {
       }}
     >
       This browser may erase your messages to free space. Keep a backup.
-    </Notice>
+    </Banner>
   )
   return <backup.Offer>{toFile}</backup.Offer>
 }

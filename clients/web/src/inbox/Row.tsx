@@ -1,31 +1,17 @@
 import type { ConversationInfo } from '@catbird/client'
-import type { ComponentChildren } from 'preact'
-import { isBeingSent } from '../chat/draft.js'
-import { isInvitation } from '../chat/rights.js'
-import { excerpt, plain } from '../chat/text.js'
-import { askToJoin, countFiles, shortTime } from '../format.js'
+import { isBeingSent } from '../drafts/draft.js'
 import { useRequestsFor } from '../join/requests.js'
 import { ChatFace } from '../people/Person.js'
-import { navigate, routeOf } from '../route.js'
-import { useSession, type Session } from '../session.js'
-import { titleOf } from '../titles.js'
+import { routeOf } from '../platform/route.js'
+import { isInvitation } from '../session/rights.js'
+import { useSession, type Session } from '../session/session.js'
+import { titleOf } from '../session/titles.js'
+import { askToJoin, countFiles, shortTime } from '../text/format.js'
+import { excerpt, plain } from '../text/text.js'
 import { Icon } from '../ui/index.js'
+import { Link } from '../ui/Link.js'
 
 const MAX_BADGE = 99
-
-/** A link to a pane. `route` is the current one. */
-export function Link({ to, route, children }: { to: string; route: string; children: ComponentChildren }) {
-  const onClick = (event: MouseEvent) => {
-    if (event.ctrlKey || event.metaKey || event.shiftKey) return
-    event.preventDefault()
-    navigate(to)
-  }
-  return (
-    <a class="inbox-link" href={to} aria-current={to === route ? 'page' : undefined} onClick={onClick}>
-      {children}
-    </a>
-  )
-}
 
 function statusOf(info: ConversationInfo, { nameOf }: Session): string {
   if (isInvitation(info)) {

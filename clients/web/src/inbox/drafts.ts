@@ -1,7 +1,7 @@
 import { useLayoutEffect } from 'preact/hooks'
-import { listDrafts, watchDrafts } from '../chat/draft.js'
-import { useLoaded } from '../hooks.js'
-import { routeOf } from '../route.js'
+import { listDrafts, watchDrafts } from '../drafts/draft.js'
+import { routeOf } from '../platform/route.js'
+import { useLoaded } from '../ui/hooks.js'
 
 /** Returns the drafts that the list marks, by conversation. That of the open one is in view, and changes with each key. */
 export function useDrafts(did: string, route: string): Map<string, string> {

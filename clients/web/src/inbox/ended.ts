@@ -1,15 +1,9 @@
-// Which conversations the list shows as ended.
 import type { Catbird, Conversation } from '@catbird/client'
 import { useLayoutEffect } from 'preact/hooks'
-import type { Account } from '../account.js'
-import { forgetDraft } from '../chat/draft.js'
-import { isInvitation } from '../chat/rights.js'
-
-const keyOf = (account: Account, id: string) => `${account.storeName}/accepted/${id}`
-
-/** Tells a conversation that has ended from an invitation that has. */
-export const wasAccepted = (account: Account, { id, info }: Conversation): boolean =>
-  (localStorage.getItem(keyOf(account, id)) ?? (info.lastMessage && 'yes')) === 'yes'
+import { forgetDraft } from '../drafts/draft.js'
+import type { Account } from '../session/account.js'
+import { acceptedKey, wasAccepted } from '../session/ended.js'
+import { isInvitation } from '../session/rights.js'
 
 /**
  * Returns the conversations that the inbox leaves out: those that the account has left or was removed
@@ -19,13 +13,13 @@ export const wasAccepted = (account: Account, { id, info }: Conversation): boole
 export function useEnded(me: Catbird, account: Account, inbox: Conversation[]): Conversation[] {
   useLayoutEffect(() => {
     const note = ({ id, info }: Conversation) => {
-      const noted = localStorage.getItem(keyOf(account, id))
-      if (info.accepted && noted !== 'yes') localStorage.setItem(keyOf(account, id), 'yes')
-      else if (isInvitation(info) && !noted) localStorage.setItem(keyOf(account, id), 'no')
+      const noted = localStorage.getItem(acceptedKey(account, id))
+      if (info.accepted && noted !== 'yes') localStorage.setItem(acceptedKey(account, id), 'yes')
+      else if (isInvitation(info) && !noted) localStorage.setItem(acceptedKey(account, id), 'no')
     }
     me.conversations().forEach(note)
     const forget = (chat: Conversation) => {
-      localStorage.removeItem(keyOf(account, chat.id))
+      localStorage.removeItem(acceptedKey(account, chat.id))
       forgetDraft(chat, me.did)
     }
     const stops = [me.on('conversation', note), me.on('change', note), me.on('forgotten', forget)]

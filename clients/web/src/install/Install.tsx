@@ -1,6 +1,6 @@
 import './install.css'
-import { useRefresh } from '../session.js'
-import { useShell } from '../shell.js'
+import { useRefresh } from '../platform/refresh.js'
+import { useShell } from '../session/shell.js'
 import { Dialog, toast } from '../ui/index.js'
 
 let offer: { prompt(): Promise<unknown> } | undefined

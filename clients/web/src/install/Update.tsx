@@ -1,9 +1,9 @@
 import { useLayoutEffect } from 'preact/hooks'
-import { hasFragileDraft } from '../chat/draft.js'
-import { Notice } from '../inbox/Notice.js'
-import { useRefresh } from '../session.js'
+import { hasFragileDraft } from '../drafts/draft.js'
+import { useRefresh } from '../platform/refresh.js'
+import { isOutdated, OUTDATED } from '../platform/register.js'
+import { Banner } from '../ui/Banner.js'
 import { confirm } from '../ui/index.js'
-import { isOutdated, OUTDATED } from './register.js'
 
 const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, video')].some(media => !media.paused)
 
@@ -37,8 +37,8 @@ export function Update() {
     }
   }, [])
   return isOutdated() ? (
-    <Notice icon="download" action={['Update', () => void reload()]}>
+    <Banner icon="download" action={['Update', () => void reload()]}>
       A new version of Catbird is ready.
-    </Notice>
+    </Banner>
   ) : null
 }

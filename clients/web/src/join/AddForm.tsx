@@ -1,9 +1,9 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { useAction } from '../chat/hooks.js'
 import { AccountsInput } from '../people/AccountsInput.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { useToastAction } from '../ui/hooks.js'
 import { inviteTyped } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
 
@@ -12,7 +12,7 @@ export function AddForm({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const { show } = useShell()
   const [accounts, setAccounts] = useState<string[]>([])
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   const add = async () => {
     const added: string[] = []
     const { foundAny, missing, reasons } = await inviteTyped(me, accounts, dids => {

@@ -1,7 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { useSession } from '../session.js'
-import { titleOf } from '../titles.js'
+import { useSession } from '../session/session.js'
+import { titleOf } from '../session/titles.js'
 import { Dialog } from '../ui/index.js'
 
 /** Names the groups whose links have ended with a device that the user has just removed. */

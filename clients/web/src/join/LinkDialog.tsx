@@ -1,9 +1,9 @@
 import './join.css'
 import type { Conversation } from '@catbird/client'
-import { useAction, useLoaded } from '../hooks.js'
 import { NotifyOfRequests } from '../notifications/Notifications.js'
-import { useShell } from '../shell.js'
+import { useShell } from '../session/shell.js'
 import { Problem } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 
 const day = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'long' })
@@ -28,7 +28,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
   const { hide } = useShell()
   const action = useAction()
   const { value: link, error } = useLoaded(() => chat.link(location.origin + location.pathname), [chat])
-  const { value: qr } = useLoaded(() => import('./Qr.js'), [])
+  const { value: qr } = useLoaded(() => import('../ui/Qr.js'), [])
   const canShare = 'share' in navigator
   const turnOff = async () => {
     const text = 'Nobody can ask with it any more, and the requests that wait are deleted. You can make a new link.'

@@ -1,11 +1,10 @@
 import './join.css'
 import type { Conversation } from '@catbird/client'
-import { Bar } from '../chat/Bars.js'
-import { formatList } from '../chat/format.js'
-import { useAction } from '../chat/hooks.js'
-import { Name } from '../chat/Name.js'
-import { askToJoin } from '../format.js'
-import { useInfo, useSession } from '../session.js'
+import { Name } from '../people/Name.js'
+import { useInfo, useSession } from '../session/session.js'
+import { askToJoin, formatList } from '../text/format.js'
+import { Bar } from '../ui/Bar.js'
+import { useToastAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { useRequests, useRequestsFor } from './requests.js'
 
@@ -14,7 +13,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const { nameOf } = useSession()
   const requests = useRequestsFor(useInfo(chat))
   const { reload } = useRequests()
-  const [busy, run] = useAction()
+  const [busy, run] = useToastAction()
   if (requests.length === 0) return null
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {

@@ -1,8 +1,8 @@
 import { inviteEach, type Catbird } from '@catbird/client'
-import { formatList } from '../chat/format.js'
-import { isolate } from '../chat/text.js'
-import { codeOf } from '../errors.js'
-import { NOT_FOUND } from '../resolve.js'
+import { NOT_FOUND } from '../session/resolve.js'
+import { codeOf } from '../text/errors.js'
+import { formatList } from '../text/format.js'
+import { isolate } from '../text/text.js'
 
 const MAX_TYPED = 99
 

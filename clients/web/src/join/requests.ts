@@ -1,7 +1,7 @@
 import type { Catbird, JoinRequest, OwnJoinRequest } from '@catbird/client'
 import { createContext } from 'preact'
 import { useContext, useEffect, useMemo } from 'preact/hooks'
-import { useLoaded } from '../hooks.js'
+import { useLoaded } from '../ui/hooks.js'
 
 export interface Requests {
   /** Who asks to join the user's groups. */

@@ -1,11 +1,11 @@
 import { useEffect } from 'preact/hooks'
-import type { Account } from '../account.js'
-import { useEvents, useLoaded } from '../hooks.js'
-import { Notice } from '../inbox/Notice.js'
 import { HomeScreen, InstallItem, needsHomeScreen } from '../install/Install.js'
-import { preference, setPreference, usePreference } from '../preferences.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import type { Account } from '../session/account.js'
+import { preference, setPreference, usePreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { Banner } from '../ui/Banner.js'
+import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { check, PROBLEMS } from './check.js'
 import { addRecipient, canNotify, removeRecipient } from './subscription.js'
@@ -71,15 +71,15 @@ export function NotificationOffer() {
       if (preference(account, 'pushProblem') === 'stopped') toast('That did not work. Try again later.')
     }
     return (
-      <Notice icon="warning" action={['Turn on', () => void retry().catch(toast)]} instead={['Turn off', dismiss]}>
+      <Banner icon="warning" action={['Turn on', () => void retry().catch(toast)]} instead={['Turn off', dismiss]}>
         Your notifications have stopped.
-      </Notice>
+      </Banner>
     )
   }
   if (choice || me.conversations().length === 0) return null
   if (needsHomeScreen())
     return (
-      <Notice
+      <Banner
         icon="bell"
         action={[
           'Show how',
@@ -90,13 +90,13 @@ export function NotificationOffer() {
         onDismiss={dismiss}
       >
         To get notifications, add Catbird to your Home Screen.
-      </Notice>
+      </Banner>
     )
   if (!worker || Notification.permission === 'denied') return null
   return (
-    <Notice icon="bell" action={['Turn on', () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
+    <Banner icon="bell" action={['Turn on', () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
       Get a notification when somebody writes.
-    </Notice>
+    </Banner>
   )
 }
 

@@ -1,9 +1,9 @@
 import type { PushOutcome } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { describe } from '../errors.js'
-import { setPreference } from '../preferences.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { setPreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { describe } from '../text/errors.js'
 import { check } from './check.js'
 
 const TEST_RESULTS: Record<PushOutcome, string> = {

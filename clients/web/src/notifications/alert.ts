@@ -1,7 +1,7 @@
 // Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
 import type { FileKind, Person } from '@catbird/client'
-import { excerpt, isolate, plain } from '../chat/text.js'
-import { countFiles, countOf } from '../format.js'
+import { countFiles, countOf } from '../text/format.js'
+import { excerpt, isolate, plain } from '../text/text.js'
 import { display } from './display.js'
 import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipients.js'
 

@@ -1,8 +1,8 @@
 // Finds out whether this device gets notifications while the app is closed.
 import { CatbirdError, type Catbird } from '@catbird/client'
-import type { Account } from '../account.js'
-import { codeOf } from '../errors.js'
-import { setPreference } from '../preferences.js'
+import type { Account } from '../session/account.js'
+import { setPreference } from '../session/preferences.js'
+import { codeOf } from '../text/errors.js'
 import { subscribe } from './subscription.js'
 
 export const PROBLEMS = {

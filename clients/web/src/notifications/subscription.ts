@@ -1,6 +1,6 @@
 // Turns the notifications of this device on and off.
 import { subscribeInBrowser, type Catbird, type PushSubscriptionData } from '@catbird/client'
-import { routeOf } from '../route.js'
+import { routeOf } from '../platform/route.js'
 import { closeAlerts } from './alert.js'
 import { changeRecipients, recipients, type Recipient } from './recipients.js'
 

@@ -1,7 +1,7 @@
 // Alerts from an open page, which is faster than a push and also works without one.
 import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
-import { isAttended } from '../attention.js'
-import { isInvitation } from '../chat/rights.js'
+import { isAttended } from '../platform/attention.js'
+import { isInvitation } from '../session/rights.js'
 import { closeAlerts, forgetAlerts, showAlert, wordAlert } from './alert.js'
 import type { Recipient } from './recipients.js'
 

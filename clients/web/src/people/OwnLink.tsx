@@ -1,6 +1,6 @@
 import { chatLink } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { useSession } from '../session.js'
+import { useSession } from '../session/session.js'
 import { toast } from '../ui/index.js'
 
 /** An item of a card, with the link that starts a chat with the user. */

@@ -1,7 +1,7 @@
 import './people.css'
 import type { ConversationInfo } from '@catbird/client'
-import { useSession } from '../session.js'
-import { titleOf } from '../titles.js'
+import { useSession } from '../session/session.js'
+import { titleOf } from '../session/titles.js'
 import { Avatar } from '../ui/index.js'
 
 /** The picture of an account, or else its initial. */

@@ -1,6 +1,6 @@
 import './people.css'
-import { hasWords } from '../search/words.js'
-import { useSession } from '../session.js'
+import { useSession } from '../session/session.js'
+import { hasWords } from '../text/words.js'
 import { Face, Who } from './Person.js'
 
 const MAX_SHOWN = 5

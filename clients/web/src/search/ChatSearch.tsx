@@ -1,8 +1,8 @@
 import type { Conversation } from '@catbird/client'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { MAX_QUERY_LENGTH } from '../text/words.js'
 import { Icon } from '../ui/index.js'
 import { Results } from './Results.js'
-import { MAX_QUERY_LENGTH } from './words.js'
 
 /** Searches one conversation, above its messages. */
 export function ChatSearch({ chat, onClose }: { chat: Conversation; onClose: () => void }) {

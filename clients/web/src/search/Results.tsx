@@ -1,14 +1,16 @@
+import './search.css'
 import type { Conversation } from '@catbird/client'
 import { useEffect, useMemo } from 'preact/hooks'
-import { Name } from '../chat/Name.js'
-import { describe } from '../errors.js'
-import { countOf, shortTime } from '../format.js'
+import { Name } from '../people/Name.js'
 import { ChatName, Who } from '../people/Person.js'
-import { routeOf } from '../route.js'
-import { useRefresh, useSession } from '../session.js'
+import { useRefresh } from '../platform/refresh.js'
+import { routeOf } from '../platform/route.js'
+import { showResult } from '../session/jump.js'
+import { useSession } from '../session/session.js'
+import { describe } from '../text/errors.js'
+import { countOf, shortTime } from '../text/format.js'
+import { Marked } from '../ui/Marked.js'
 import { Finder, MAX_RESULTS, type Result } from './finder.js'
-import { showResult } from './jump.js'
-import { Marked } from './Marked.js'
 
 /** A search starts when the user has stopped typing for this long. */
 const DELAY_MS = 150

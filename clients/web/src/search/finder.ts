@@ -1,7 +1,7 @@
 // The results of one search, as far as the user has asked for them.
 import type { Catbird, Conversation, MessageEntry, SearchResult } from '@catbird/client'
-import { plain } from '../chat/text.js'
-import { around, matchesIn } from './Marked.js'
+import { plain } from '../text/text.js'
+import { around, matchesIn } from '../ui/Marked.js'
 
 const PAGE = 30
 export const MAX_RESULTS = 300

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
-import { useAction, useLoaded } from '../hooks.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
 import { Avatar, Dialog } from '../ui/index.js'
 
 const PAGE = 50

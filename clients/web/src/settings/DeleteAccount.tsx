@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { useAction } from '../hooks.js'
 import { Form, VerbatimField } from '../ui/Form.js'
+import { useAction } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
 
 export function DeleteAccount({ onDelete, onClose }: { onDelete: () => Promise<unknown>; onClose: () => void }) {

@@ -1,11 +1,11 @@
 import { accountInLink, readJoinLink, repositoryIdentity } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { useAction } from '../hooks.js'
 import { HomeScreenHint } from '../install/Install.js'
 import { Introduction } from '../join/Join.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
+import { useAction } from '../ui/hooks.js'
+import { Screen } from '../ui/Screen.js'
 import type { OAuth } from './oauth.js'
-import { Screen } from './Screen.js'
 
 /** Asks for a handle. `problem` says why the last sign-in has failed. */
 export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {

@@ -1,7 +1,7 @@
-import { codeOf } from '../errors.js'
-import { Notice } from '../inbox/Notice.js'
-import { useSession } from '../session.js'
-import { useShell } from '../shell.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { codeOf } from '../text/errors.js'
+import { Banner } from '../ui/Banner.js'
 import { toast } from '../ui/index.js'
 import { titleOf } from './Failure.js'
 
@@ -11,13 +11,13 @@ export function Trouble({ error, onExplain }: { error: unknown; onExplain: () =>
   const { account } = useShell()
   if (codeOf(error) !== 'SignedOut')
     return (
-      <Notice icon="warning" urgent action={['Details', onExplain]}>
+      <Banner icon="warning" urgent action={['Details', onExplain]}>
         {titleOf(error)}. You can still read your messages.
-      </Notice>
+      </Banner>
     )
   return (
-    <Notice icon="warning" urgent={me.signedOut} action={['Sign in', () => void account.signInAgain().catch(toast)]}>
+    <Banner icon="warning" urgent={me.signedOut} action={['Sign in', () => void account.signInAgain().catch(toast)]}>
       Confirm that it is you, {me.signedOut ? 'to send and receive messages again' : 'to update your list of devices'}.
-    </Notice>
+    </Banner>
   )
 }

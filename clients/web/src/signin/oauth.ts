@@ -13,10 +13,10 @@ import {
 } from '@atproto/oauth-client-browser'
 import { CatbirdError } from '@catbird/client'
 import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
-import type { Account } from '../account.js'
-import { describe, PDS_TOO_OLD } from '../errors.js'
+import type { Account } from '../session/account.js'
+import type { Pending } from '../session/confirm.js'
+import { describe, PDS_TOO_OLD } from '../text/errors.js'
 import { fetchObject, type Config, type Source } from './config.js'
-import type { Pending } from './confirm.js'
 import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
 import { deviceOptions } from './stores.js'
 

@@ -1,5 +1,5 @@
 import { CatbirdError, type Catbird } from '@catbird/client'
-import { watchReturns } from '../page.js'
+import { watchReturns } from '../platform/page.js'
 import { toast } from '../ui/index.js'
 import { REFUSALS } from './Failure.js'
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import type { Action } from '../hooks.js'
+import type { Action } from './hooks.js'
 
 /** Shows an error, if there is one. */
 export function Problem({ text }: { text?: string }) {

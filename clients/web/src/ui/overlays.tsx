@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { describe } from '../errors.js'
-import { useRefresh } from '../session.js'
+import { useRefresh } from '../platform/refresh.js'
+import { describe } from '../text/errors.js'
 import { Dialog } from './Dialog.js'
 
 const TOAST_MS = 6000

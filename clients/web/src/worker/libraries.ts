@@ -1,5 +1,5 @@
 // Runs before the rest of the service worker, and loads the libraries that it shares with the page.
-import { trust } from '../install/trust.js'
+import { trust } from '../platform/trust.js'
 
 /** Set by the build. The name has a hash of the content, so the file always belongs to this version. */
 declare const LIBRARIES: string

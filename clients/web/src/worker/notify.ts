@@ -1,12 +1,12 @@
 // Shows a notification for each push, and opens its conversation on a click.
 import { parsePush, readPerson, readPush, type Push } from '@catbird/client/push'
-import { plain } from '../chat/text.js'
-import { askToJoin } from '../format.js'
 import { closeAlerts, countNew, showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
 import { setBadge } from '../notifications/badge.js'
 import { display } from '../notifications/display.js'
 import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
-import { LIST, routeOf } from '../route.js'
+import { LIST, routeOf } from '../platform/route.js'
+import { askToJoin } from '../text/format.js'
+import { plain } from '../text/text.js'
 import { worker } from './scope.js'
 import { resubscribe, tidy, type OptionsOf } from './upkeep.js'
 

@@ -1,0 +1,71 @@
+import { exportHistory, importHistory, newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
+import { useRef, useState } from 'preact/hooks'
+import { IncludeFiles } from '../media/FileSpace.js'
+import { saveFile } from '../platform/save.js'
+import { setPreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { countOf } from '../text/format.js'
+import { Form, VerbatimField } from '../ui/Form.js'
+import { useAction } from '../ui/hooks.js'
+import { Dialog, toast } from '../ui/index.js'
+import { Progress } from '../ui/Progress.js'
+
+export function CreateBackup() {
+  const { me } = useSession()
+  const { account, hide } = useShell()
+  const action = useAction()
+  const [code] = useState(newRecoveryCode)
+  const [files, setFiles] = useState(true)
+  const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
+  async function save(signal: AbortSignal) {
+    const archive = exportHistory(me, code, { files, signal, onProgress })
+    const headers = { 'content-type': 'application/octet-stream' }
+    saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
+    setPreference(account, 'backupSuggested', 'done')
+    toast('The backup is in your downloads.')
+    hide()
+  }
+  return (
+    <Dialog title="Back up your messages" onClose={hide}>
+      <Form action={action} label="Download backup" onSubmit={save}>
+        <p>This file gets a recovery code of its own. Nobody can open it without that code, not even you.</p>
+        <p class="secret long">{code}</p>
+        <label class="check">
+          <input type="checkbox" required autofocus />I have saved the code in a safe place
+        </label>
+        <IncludeFiles checked={files} onChange={setFiles} />
+        {action.busy && <Progress progress={progress} />}
+      </Form>
+    </Dialog>
+  )
+}
+
+export function RestoreBackup() {
+  const { me } = useSession()
+  const { account, hide } = useShell()
+  const action = useAction()
+  const input = useRef<HTMLInputElement>(null)
+  const [code, setCode] = useState('')
+  const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
+  async function restore(signal: AbortSignal) {
+    const file = input.current?.files?.[0]
+    if (!file) throw new Error('Choose a backup file.')
+    const { messages } = await importHistory(me, file, code, { signal, onProgress })
+    setPreference(account, 'historyOffered', 'dismissed')
+    toast(`Restored ${countOf(messages, 'message')}.`)
+    hide()
+  }
+  return (
+    <Dialog title="Restore a backup" onClose={hide}>
+      <Form action={action} label="Restore" onSubmit={restore}>
+        <label class="field">
+          Backup file
+          <input ref={input} type="file" required autofocus />
+        </label>
+        <VerbatimField label="Recovery code" value={code} onChange={setCode} />
+        {action.busy && <Progress progress={progress} />}
+      </Form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,157 @@
+import {
+  ownHistoryRequest,
+  requestHistory,
+  type HistoryOptions,
+  type HistoryProgress,
+  type HistoryRequest,
+} from '@catbird/client/archive'
+import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { recognizeDevice } from '../devices/NewDevice.js'
+import { IncludeFiles } from '../media/FileSpace.js'
+import { devicesChanged, loadDevices, useDevices } from '../session/devices.js'
+import { setPreference } from '../session/preferences.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { countOf, deviceName } from '../text/format.js'
+import { Problem } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
+import { Dialog, toast } from '../ui/index.js'
+import { Progress } from '../ui/Progress.js'
+
+interface Props {
+  title: string
+  /** What the user must do before the code appears. */
+  instruction: string
+  /** Waits for the code. It returns nothing if the user has already compared it. */
+  code: (signal: AbortSignal) => Promise<{ code: string; deviceId: string } | undefined>
+  /** Returns the text that reports success. */
+  transfer: (options: HistoryOptions) => Promise<string>
+  end: () => Promise<void>
+  /** What the user can choose beside the code. */
+  choices?: VNode
+}
+
+/** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
+function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
+  const { account, hide } = useShell()
+  const action = useAction()
+  const [confirmed, setConfirmed] = useState(false)
+  const [progress, setProgress] = useState<HistoryProgress | undefined>(undefined)
+  const shown = useLoaded(async signal => (await code(signal)) ?? 'compared', [])
+  const start = () => {
+    if (typeof shown.value === 'object') recognizeDevice(account, shown.value.deviceId)
+    setConfirmed(true)
+    action.run(async signal => {
+      toast(await transfer({ signal, onProgress: setProgress }))
+      hide()
+    })
+  }
+  const cancel = () => {
+    hide()
+    end().catch(toast)
+  }
+  useEffect(() => {
+    if (shown.value === 'compared') start()
+  }, [shown.value])
+  const comparison = !confirmed && typeof shown.value === 'object' && shown.value
+  const problem = shown.error ?? action.error
+  return (
+    <Dialog title={title} onClose={hide}>
+      <div class="stack" aria-live="polite">
+        {!shown.value && !problem && (
+          <p class="waiting">
+            <span class="spinner" />
+            {instruction}
+          </p>
+        )}
+        {comparison && (
+          <>
+            <p>
+              Does <strong>{deviceName(comparison.deviceId)}</strong> show the same code? Continue only if that device
+              is yours, and in front of you.
+            </p>
+            <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
+            {choices}
+          </>
+        )}
+        {action.busy && <Progress progress={progress} />}
+      </div>
+      <Problem text={problem} />
+      <div class="dialog-actions">
+        <button onClick={cancel}>{comparison ? 'They differ' : 'Cancel the transfer'}</button>
+        {comparison && (
+          <button class="primary" onClick={start}>
+            The codes match
+          </button>
+        )}
+        {problem && (
+          <button class="primary" onClick={confirmed ? start : shown.reload}>
+            Try again
+          </button>
+        )}
+      </div>
+    </Dialog>
+  )
+}
+
+/** The side of the new device. */
+export function ReceiveHistory() {
+  const { me } = useSession()
+  const { account, hide } = useShell()
+  const listed = useDevices().value?.others
+  const { value, error } = useLoaded(async () => {
+    const { others } = await loadDevices(me, account)
+    // A confirmed transfer needs no other device once its archive is uploaded.
+    if (others.length > 0 || (await ownHistoryRequest(me))?.confirmed)
+      return { request: await requestHistory(me), others }
+    devicesChanged()
+    throw new Error('Your account has no other device. Restore a backup instead.')
+  }, [me, listed?.length === 0])
+  const title = 'Get your history'
+  if (error)
+    return (
+      <Dialog title={title} onClose={hide}>
+        <Problem text={error} />
+      </Dialog>
+    )
+  if (!value) return null
+  const { request, others } = value
+  const names = (listed?.length ? listed : others).map(({ deviceId }) => deviceName(deviceId)).join(' or ')
+  return (
+    <Transfer
+      title={title}
+      instruction={`Open Catbird on ${names}, and answer the request there. If you no longer have it, remove it in the settings.`}
+      code={async signal => (request.confirmed ? undefined : request.code({ signal }))}
+      transfer={async options => {
+        setPreference(account, 'historyOffered', 'started')
+        const { messages } = await request.confirm(options)
+        setPreference(account, 'historyOffered', 'dismissed')
+        return `Received ${countOf(messages, 'message')}.`
+      }}
+      end={async () => {
+        await request.cancel()
+        setPreference(account, 'historyOffered', 'dismissed')
+      }}
+    />
+  )
+}
+
+/** The side of the device that has the messages. */
+export function SendHistory({ request }: { request: HistoryRequest }) {
+  const { deviceId, status } = request
+  const [files, setFiles] = useState(true)
+  return (
+    <Transfer
+      title="Send your history"
+      instruction={`Keep the request open on ${deviceName(deviceId)}.`}
+      code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
+      transfer={async options => {
+        await request.approve({ ...options, files })
+        return 'Your history was sent.'
+      }}
+      end={() => request.reject()}
+      choices={<IncludeFiles checked={files} onChange={setFiles} />}
+    />
+  )
+}

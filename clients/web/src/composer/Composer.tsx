@@ -1,0 +1,211 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import { draftOf, type Draft } from '../drafts/draft.js'
+import { EmojiButton } from '../emoji/EmojiButton.js'
+import { Name } from '../people/Name.js'
+import { useRefresh } from '../platform/refresh.js'
+import { useSession } from '../session/session.js'
+import { formatTimer } from '../text/format.js'
+import { excerpt, plain } from '../text/text.js'
+import type { Viewport } from '../timeline/viewport.js'
+import { isTouch } from '../ui/hooks.js'
+import { Icon } from '../ui/index.js'
+import { AttachedFile } from './AttachedFile.js'
+import { TimerButton } from './Timer.js'
+
+/** Safari ends a composition before it reports the key that has confirmed it, and marks that key only with this code. */
+const COMPOSING_KEY = 229
+/** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
+const QUOTE_CHECK_MS = 1000
+
+const isComposing = (event: KeyboardEvent) => event.isComposing || Reflect.get(event, 'keyCode') === COMPOSING_KEY
+
+export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
+  const draft = draftOf(chat, useSession().me)
+  const refresh = useRefresh()
+  const input = useRef<HTMLTextAreaElement>(null)
+  const chooser = useRef<HTMLInputElement>(null)
+  const { text, editing, replyTo, shownFiles: attached } = draft
+  const { timer } = chat.info
+  const note = noteOn(draft)
+  useLayoutEffect(() => draft.subscribe(refresh), [draft])
+  useQuoteUpdates(draft)
+  useLayoutEffect(() => {
+    if (editing ?? replyTo ?? !isTouch()) input.current?.focus()
+  }, [editing, replyTo?.id])
+
+  const submit = () => {
+    if (draft.submit() && !editing) {
+      viewport.toNewest()
+      if (chat.info.unread > 0) chat.markRead().catch(() => undefined) // The client repeats it when it reconnects.
+    }
+    input.current?.focus()
+  }
+  const editLast = () => {
+    const last = viewport.timeline?.entries.findLast(
+      (entry): entry is MessageEntry =>
+        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '',
+    )
+    if (last && !viewport.timeline?.hasNewer) draft.edit(last)
+  }
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (isComposing(event)) return
+    // An on-screen keyboard has no Shift+Enter, so its Enter starts a new line.
+    if (event.key === 'Enter' && !event.shiftKey && (!isTouch() || event.ctrlKey || event.metaKey)) submit()
+    else if (event.key === 'Escape' && (editing ?? replyTo)) draft.cancel()
+    else if (event.key === 'ArrowUp' && draft.isEmpty && !editing && !replyTo) editLast()
+    else return
+    event.preventDefault()
+  }
+  const onPaste = (event: ClipboardEvent) => {
+    const files = [...(event.clipboardData?.files ?? [])]
+    // Office programs add a picture of the copied text.
+    const isRichText = event.clipboardData?.types.includes('text/html') && event.clipboardData.getData('text/plain')
+    if (files.length === 0 || isRichText || editing) return
+    event.preventDefault()
+    draft.attach(files)
+  }
+  return (
+    <form
+      class="composer"
+      onClick={({ target }) => {
+        // These buttons remove themselves, which would lose the focus.
+        if (!isTouch() && (target as Element).closest(':is(.uploads, .composer-context) button')) input.current?.focus()
+      }}
+      onSubmit={event => {
+        event.preventDefault()
+        submit()
+      }}
+    >
+      <Context draft={draft} />
+      {draft.fileProblem && (
+        <p class="upload-note danger" role="alert">
+          {draft.fileProblem}
+        </p>
+      )}
+      {note && !editing && !draft.fileProblem && (
+        <p class="upload-note" role="status">
+          {note}
+        </p>
+      )}
+      {attached.length > 0 && !editing && (
+        <ul class="uploads" aria-label="Attachments" tabIndex={draft.files.length === 0 ? 0 : undefined}>
+          {attached.map(file => (
+            <AttachedFile key={file} draft={draft} attached={file} />
+          ))}
+        </ul>
+      )}
+      {draft.sending && attached.some(file => file.isSending) && (
+        <small class="composer-sending ellipsis" dir="auto">
+          {plain(excerpt(draft.sending, 4))}
+        </small>
+      )}
+      <div class="composer-line">
+        <input
+          ref={chooser}
+          type="file"
+          multiple
+          hidden
+          onChange={({ currentTarget }) => {
+            draft.attach([...(currentTarget.files ?? [])])
+            currentTarget.value = ''
+            input.current?.focus()
+          }}
+        />
+        <button
+          type="button"
+          class="icon-button"
+          aria-label="Attach files"
+          title="Attach files"
+          disabled={editing !== undefined}
+          onClick={() => chooser.current?.click()}
+        >
+          <Icon name="attach" />
+        </button>
+        <div class="composer-text" data-text={text.slice(0, 2000)}>
+          <textarea
+            ref={input}
+            rows={1}
+            dir="auto"
+            aria-label="Message"
+            placeholder={timer && !editing ? `Kept for ${formatTimer(timer)}` : 'Write a message'}
+            value={text}
+            onInput={({ currentTarget }) => {
+              draft.write(currentTarget.value)
+              if (currentTarget.value && !editing) chat.typing()
+            }}
+            onKeyDown={onKeyDown}
+            onPaste={onPaste}
+          />
+        </div>
+        <EmojiButton field={input} />
+        <TimerButton chat={chat} disabled={editing !== undefined} />
+        <button
+          class="icon-button primary"
+          aria-label={editing ? 'Save' : 'Send'}
+          aria-disabled={draft.isEmpty || draft.fileProblem !== undefined}
+          onMouseDown={event => {
+            event.preventDefault()
+          }} // An on-screen keyboard stays open.
+        >
+          <Icon name={editing ? 'check' : 'send'} />
+        </button>
+      </div>
+    </form>
+  )
+}
+
+/** Says what the user must do for the files to be sent. */
+function noteOn({ files, shownFiles }: Draft): string {
+  const send = files.some(file => file.isLeftOver) ? 'Not sent yet: press Send. ' : ''
+  const isScaling = shownFiles.some(file => file.progress !== undefined)
+  return send + (isScaling ? 'Keep Catbird open until the video is sent.' : '')
+}
+
+/** Keeps the quoted message current, so that a deleted or expired text does not stay on the screen. */
+function useQuoteUpdates(draft: Draft): void {
+  const id = (draft.editing?.entry ?? draft.replyTo)?.id
+  useLayoutEffect(() => {
+    if (!id) return undefined
+    const update = () => void draft.updateQuote().catch(() => undefined)
+    const timer = setInterval(update, QUOTE_CHECK_MS)
+    update()
+    return () => {
+      clearInterval(timer)
+    }
+  }, [draft, id])
+}
+
+/** The message that is being answered or edited. */
+function Context({ draft }: { draft: Draft }) {
+  const entry = draft.editing?.entry ?? draft.replyTo
+  if (!entry) return null
+  return (
+    <div class="composer-context">
+      <div class="quote">
+        <b class="ellipsis">
+          {draft.editing ? (
+            'Editing'
+          ) : (
+            <>
+              Replying to <Name did={entry.sender} you="yourself" short />
+            </>
+          )}
+        </b>
+        <span class="ellipsis" dir="auto">
+          {plain(excerpt(entry.text, 4)) || <i>Attachment</i>}
+        </span>
+      </div>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={draft.editing ? 'Cancel the edit' : 'Cancel the reply'}
+        onClick={() => {
+          draft.cancel()
+        }}
+      >
+        <Icon name="close" />
+      </button>
+    </div>
+  )
+}

@@ -1,0 +1,140 @@
+import type { Conversation, Permission, Policy } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { FileSpace } from '../media/FileSpace.js'
+import { ChatFace, Handle } from '../people/Person.js'
+import { isDeserted, isMember, may, mayGovern } from '../session/rights.js'
+import { useInfo, useSession } from '../session/session.js'
+import { shortTitleOf } from '../session/titles.js'
+import { plain } from '../text/text.js'
+import { useToastAction } from '../ui/hooks.js'
+import { confirm, Dialog, Icon, toast } from '../ui/index.js'
+import { Members } from './Members.js'
+import { ProfileDialog } from './ProfileDialog.js'
+
+const POLICIES: [keyof Policy, string][] = [
+  ['add', 'Who can add people'],
+  ['remove', 'Who can remove people'],
+  ['profile', 'Who can edit the group'],
+]
+
+export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft: () => void; onClose: () => void }) {
+  const session = useSession()
+  const info = useInfo(chat)
+  const [editing, setEditing] = useState(false)
+  const [busy, run] = useToastAction()
+  const title = shortTitleOf(info, session)
+  const clear = async () => {
+    const text = 'The messages are erased from this device. Other devices and members keep theirs.'
+    if (!(await confirm({ title: 'Clear the history?', text, action: 'Clear' }))) return
+    await chat.clearHistory()
+    onClose()
+  }
+  const hasEnded = !isMember(info) || isDeserted(info)
+  const forget = async () => {
+    const text = 'Its messages and files are erased from this device. Other devices and members keep theirs.'
+    if (!(await confirm({ title: 'Delete this conversation?', text, action: 'Delete' }))) return
+    if (chat.info.status !== 'removed') await chat.leave()
+    await chat.forget()
+    onLeft()
+  }
+  const leave = async () => {
+    const text =
+      'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.'
+    if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
+    await chat.leave()
+    onLeft()
+  }
+  return (
+    <Dialog title="Details" onClose={onClose} focusField={false}>
+      <div class="details-profile">
+        <ChatFace info={info} />
+        <h3 dir="auto">{title}</h3>
+        <Handle did={info.directWith} />
+        {info.description && (
+          <p class="muted" dir="auto">
+            {plain(info.description)}
+          </p>
+        )}
+        {may(info, session.me.did, 'profile') && (
+          <button
+            onClick={() => {
+              setEditing(true)
+            }}
+          >
+            <Icon name="edit" /> Edit group
+          </button>
+        )}
+      </div>
+      <Members chat={chat} />
+      {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}
+      {!info.protected && info.accepted && isMember(info) && (
+        <small>
+          Messages are end-to-end encrypted, but the server can see this conversation’s name and decides who its members
+          are. That ends when all members use a current app.
+        </small>
+      )}
+      <div class="details-section">
+        <div class="details-row details-files">
+          <FileSpace of={chat} />
+        </div>
+      </div>
+      <div class="details-section details-actions">
+        <button
+          aria-disabled={busy}
+          onClick={() => {
+            run(hasEnded ? forget : clear)
+          }}
+        >
+          {hasEnded ? 'Delete chat' : 'Clear history'}
+        </button>
+        {isMember(info) && info.accepted && (
+          <button
+            class="danger"
+            aria-disabled={busy}
+            onClick={() => {
+              run(leave)
+            }}
+          >
+            Leave
+          </button>
+        )}
+      </div>
+      {editing && (
+        <ProfileDialog
+          chat={chat}
+          onClose={() => {
+            setEditing(false)
+          }}
+        />
+      )}
+    </Dialog>
+  )
+}
+
+function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) {
+  const { me } = useSession()
+  const [unsaved, setUnsaved] = useState<Partial<Policy>>({})
+  const change = async (name: keyof Policy, value: Permission) => {
+    setUnsaved(before => ({ ...before, [name]: value }))
+    await chat.setPolicy({ [name]: value }).catch(toast)
+    setUnsaved(before => (before[name] === value ? { ...before, [name]: undefined } : before))
+  }
+  return (
+    <section class="details-section" aria-label="Permissions">
+      <h3>Permissions</h3>
+      {POLICIES.map(([name, label]) => (
+        <label key={name} class="details-row">
+          {label}
+          <select
+            value={unsaved[name] ?? policy[name]}
+            disabled={!mayGovern(chat.info, me.did)}
+            onChange={event => void change(name, event.currentTarget.value as Permission)}
+          >
+            <option value="members">Everybody</option>
+            <option value="admins">Admins</option>
+          </select>
+        </label>
+      ))}
+    </section>
+  )
+}

@@ -1,0 +1,198 @@
+import type { Conversation } from '@catbird/client'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { AddForm } from '../join/AddForm.js'
+import { Face, Who } from '../people/Person.js'
+import { SafetyDialog } from '../people/SafetyDialog.js'
+import { navigate, routeOf } from '../platform/route.js'
+import { openDirect } from '../session/block.js'
+import { canWrite, isAbandoned, isMember, may, mayGovern } from '../session/rights.js'
+import { useInfo, useSession } from '../session/session.js'
+import { count } from '../text/format.js'
+import { confirm, Icon, toast } from '../ui/index.js'
+import { Menu, MenuItem } from '../ui/Menu.js'
+
+/** Each name that is shown costs a lookup, and a group can have thousands of members. */
+const PAGE = 30
+/** No event says that somebody has accepted, so the open list asks this often. */
+const INVITEES_MS = 30_000
+
+export function Members({ chat }: { chat: Conversation }) {
+  const { me, nameOf } = useSession()
+  const info = useInfo(chat)
+  const [shown, setShown] = useState(PAGE)
+  const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
+  const [compared, setCompared] = useState<string>()
+  const [blocked, setBlocked] = useState<string[]>([])
+  const [invitees, setInvitees] = useState<string[]>([])
+  const heading = useRef<HTMLHeadingElement>(null) // It takes the focus from a row that is removed.
+  useEffect(() => {
+    me.blocks().then(setBlocked, () => undefined) // Offline, the menu offers to block, which does no harm.
+  }, [me])
+  useEffect(() => {
+    const load = () => void chat.invitees().then(setInvitees, () => undefined)
+    load()
+    const timer = setInterval(load, INVITEES_MS)
+    return () => {
+      clearInterval(timer)
+    }
+  }, [chat, info.members])
+
+  const rank = (did: string) => (did === me.did ? 0 : info.admins.includes(did) ? 1 : 2)
+  const members = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])].sort(
+    (a, b) => rank(a) - rank(b),
+  )
+  const badgesOf = (did: string) =>
+    Object.entries({
+      You: did === me.did,
+      Admin: info.admins.includes(did),
+      Invited: did !== me.did && invitees.includes(did),
+      Unconfirmed: info.unconfirmed?.members.includes(did),
+      Blocked: blocked.includes(did),
+      Left: !info.members.includes(did),
+    }).flatMap(([badge, applies]) => (applies ? [badge] : []))
+  const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
+  return (
+    <section class="details-section" aria-label="Members">
+      <h3 ref={heading} tabIndex={-1}>
+        {isMember(info) ? count(info.members.length, 'member') : 'Members when it ended'}
+      </h3>
+      <ul class="members">
+        {members.slice(0, shown).map(did => (
+          <li key={did}>
+            <Face did={did} />
+            <Who did={did} stacked />
+            {badgesOf(did).map(badge => (
+              <small key={badge} class="member-badge">
+                {badge}
+              </small>
+            ))}
+            {hasMenu(did) && (
+              <button
+                class="icon-button"
+                aria-label={`Actions for ${nameOf(did)}`}
+                aria-haspopup="menu"
+                onClick={event => {
+                  setMenu({ did, anchor: event.currentTarget })
+                }}
+              >
+                <Icon name="more" />
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {members.length > shown && (
+        <button
+          onClick={() => {
+            setShown(shown * 4)
+          }}
+        >
+          Show more members
+        </button>
+      )}
+      {may(info, me.did, 'add') && <AddForm chat={chat} />}
+      {menu && (
+        <Menu
+          label={`Actions for ${nameOf(menu.did)}`}
+          anchor={menu.anchor}
+          onClose={() => {
+            setMenu(undefined)
+          }}
+        >
+          <MemberItems
+            chat={chat}
+            did={menu.did}
+            blocked={blocked}
+            onBlocked={setBlocked}
+            onCompare={setCompared}
+            onRemove={() => heading.current?.focus()}
+          />
+        </Menu>
+      )}
+      {compared && (
+        <SafetyDialog
+          chat={chat}
+          did={compared}
+          onClose={() => {
+            setCompared(undefined)
+          }}
+        />
+      )}
+    </section>
+  )
+}
+
+interface ItemsProps {
+  chat: Conversation
+  did: string
+  blocked: string[]
+  onBlocked: (blocked: string[]) => void
+  onCompare: (did: string) => void
+  onRemove: () => void
+}
+
+function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
+  const { me, nameOf } = useSession()
+  const { info } = chat
+  const [isOther, isAdmin, isBlocked] = [did !== me.did, info.admins.includes(did), blocked.includes(did)]
+  const start = (action: () => Promise<void>) => () => void action().catch(toast)
+  const message = async () => {
+    const direct = await openDirect(me, did)
+    if (direct) navigate(routeOf(direct.id))
+  }
+  const mayRemove = may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did))
+  const remove = async () => {
+    const text = mayRemove
+      ? 'They keep the messages that they have, but receive no new ones.'
+      : 'This works only if no admin has been here for a year. An active member then becomes the admin.'
+    if (!(await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' }))) return
+    onRemove()
+    await chat.remove(did)
+  }
+  const block = async () => {
+    const text = info.direct
+      ? 'You leave this conversation, and they cannot invite you again.'
+      : 'They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.'
+    if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
+    await me.block(did)
+    onBlocked([...blocked, did])
+  }
+  const unblock = async () => {
+    await me.unblock(did)
+    onBlocked(blocked.filter(other => other !== did))
+  }
+  return (
+    <>
+      {isOther && !info.direct && (
+        <MenuItem icon="chat" onClick={start(message)}>
+          Send a message
+        </MenuItem>
+      )}
+      {isOther && canWrite(info) && (
+        <MenuItem
+          icon="lock"
+          onClick={() => {
+            onCompare(did)
+          }}
+        >
+          Safety number
+        </MenuItem>
+      )}
+      {mayGovern(info, me.did) && (
+        <MenuItem icon="group" onClick={start(() => (isAdmin ? chat.dismiss(did) : chat.appoint(did)))}>
+          {isAdmin ? 'Dismiss as admin' : 'Make admin'}
+        </MenuItem>
+      )}
+      {isOther && (mayRemove || (isAdmin && isAbandoned(info))) && (
+        <MenuItem icon="close" danger onClick={start(remove)}>
+          Remove from group
+        </MenuItem>
+      )}
+      {isOther && (
+        <MenuItem icon="block" danger={!isBlocked} onClick={start(isBlocked ? unblock : block)}>
+          {isBlocked ? 'Unblock' : 'Block'}
+        </MenuItem>
+      )}
+    </>
+  )
+}

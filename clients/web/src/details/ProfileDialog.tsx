@@ -1,0 +1,114 @@
+import { prepareGroupPicture, type Conversation, type ProfileChange } from '@catbird/client'
+import { useRef, useState } from 'preact/hooks'
+import { useInfo } from '../session/session.js'
+import { useToastAction } from '../ui/hooks.js'
+import { Avatar, Dialog, toast } from '../ui/index.js'
+
+/** Edits a group's profile. It sends only the changed fields, so that it undoes nobody else's change. */
+export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
+  const chooser = useRef<HTMLInputElement>(null)
+  const [change, setChange] = useState<ProfileChange>({})
+  const [busy, run] = useToastAction()
+  const [agreed, setAgreed] = useState(false)
+  const info = useInfo(chat)
+  const replacesAll = info.profileMissing && agreed
+  const { name, description, picture } = { ...info, ...change }
+  const set = (fields: ProfileChange) => {
+    setChange(before => ({ ...before, ...fields }))
+  }
+  const choose = async (input: HTMLInputElement) => {
+    const [file] = input.files ?? []
+    input.value = ''
+    if (file) set({ picture: await prepareGroupPicture(file) })
+  }
+  const save = async () => {
+    const whole = { name, description, picture: picture ?? null }
+    if (Object.keys(change).length > 0) await chat.setProfile(replacesAll ? whole : change)
+    onClose()
+  }
+  return (
+    <Dialog title="Edit group" onClose={onClose}>
+      <form
+        class="stack"
+        onSubmit={event => {
+          event.preventDefault()
+          run(save)
+        }}
+      >
+        <div class="details-picture">
+          <Avatar name={name} picture={picture ?? undefined} />
+          <input
+            ref={chooser}
+            type="file"
+            accept="image/*"
+            hidden
+            onChange={event => void choose(event.currentTarget).catch(toast)}
+          />
+          <button type="button" onClick={() => chooser.current?.click()}>
+            {picture ? 'Change' : 'Choose picture'}
+          </button>
+          {picture && (
+            <button
+              type="button"
+              onClick={() => {
+                set({ picture: null })
+              }}
+            >
+              Remove
+            </button>
+          )}
+        </div>
+        <label class="field">
+          Name
+          <input
+            dir="auto"
+            maxLength={128}
+            value={name}
+            onInput={event => {
+              set({ name: event.currentTarget.value })
+            }}
+          />
+        </label>
+        <label class="field">
+          Description
+          <textarea
+            dir="auto"
+            rows={3}
+            maxLength={512}
+            value={description}
+            onInput={event => {
+              set({ description: event.currentTarget.value })
+            }}
+          />
+        </label>
+        {info.profileMissing && (
+          <>
+            <p role="alert">
+              This device does not have the group’s current name, description and picture. They arrive when another
+              member is online.
+            </p>
+            <label class="check">
+              <input
+                type="checkbox"
+                required
+                checked={agreed}
+                onChange={() => {
+                  setAgreed(!agreed)
+                }}
+              />
+              Replace all three for everybody
+            </label>
+          </>
+        )}
+        <div class="dialog-actions">
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button class="primary" aria-disabled={busy}>
+            Save
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}

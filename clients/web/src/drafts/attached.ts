@@ -1,0 +1,161 @@
+// A file that waits in the composer.
+import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
+import { isolate } from '../text/text.js'
+import { explainTooLarge, maxFileBytes } from './filelimit.js'
+
+type Kind = 'picture' | 'video' | 'other'
+
+/** Some systems state no type for these. */
+const PICTURE_NAME = /\.(a?png|avif|bmp|gif|hei[cf]|jfif|jpe?g|jxl|tiff?|webp|dng|arw|cr[23]|nef|orf|raf|rw2)$/i
+/** The first bytes of JPEG, PNG, GIF, WebP, HEIC and AVIF. */
+const PICTURE_START = /^(\xff\xd8\xff|\x89PNG|GIF8[79]a|RIFF.{4}WEBP|.{4}ftyp(hei[cx]|mif1|avi[fs]))/s
+const VIDEO_NAME = /\.(3g2|3gp|m4v|mov|mp4|qt)$/i
+const VIDEO_START = /^.{4}ftyp(qt|3g[p2]|mp4|iso|avc1|M4V)/s
+/** The formats whose metadata the client removes. */
+const MP4_START = /^.{4}(ftyp|moov|mdat|wide|free|skip)/s
+const START_BYTES = 12
+/** Scaling a smaller video is not worth the download of its library. */
+const SMALL_VIDEO_BYTES = 4_000_000
+
+async function startOf(file: File): Promise<string> {
+  const start = await file
+    .slice(0, START_BYTES)
+    .arrayBuffer()
+    .catch(() => new ArrayBuffer(0)) // Sending it reports the error.
+  return String.fromCharCode(...new Uint8Array(start))
+}
+
+/** What the first bytes show. A recording can start like a video. */
+function kindByStart({ type }: File, start: string): Kind {
+  if (PICTURE_START.test(start)) return 'picture'
+  return VIDEO_START.test(start) && !type.startsWith('audio/') ? 'video' : 'other'
+}
+
+export function kindOf({ type, name }: File): Kind {
+  if (type === 'image/svg+xml') return 'other'
+  if (type.startsWith('image/') || PICTURE_NAME.test(name)) return 'picture'
+  return type.startsWith('video/') || VIDEO_NAME.test(name) ? 'video' : 'other'
+}
+
+export class Attached {
+  kind: Kind
+  /** Whether the user has sent it, and the client has not stored its message yet. */
+  isSending = false
+  /** Whether it is from before the page was loaded. The user may believe that it was sent. */
+  isLeftOver = false
+  prepared?: PreparedFile
+  /** From 0 to 1, while a video is scaled down or waits for that. */
+  progress?: number
+  #asFile = false
+  #failed = false
+  #preparing = new AbortController()
+  #ready: Promise<void>
+
+  constructor(
+    readonly id: string,
+    readonly file: File,
+    private readonly onChange: () => void,
+  ) {
+    this.kind = kindOf(file)
+    this.#ready = this.#prepare()
+  }
+
+  /** Whether the user has chosen to send a picture or a video unchanged. */
+  get asFile(): boolean {
+    return this.#asFile
+  }
+
+  set asFile(chosen: boolean) {
+    this.#asFile = chosen
+    if (chosen) this.cancel()
+    else if (this.#preparing.signal.aborted && !this.prepared) this.#ready = this.#prepare()
+  }
+
+  /** Whether it would keep its metadata, which the user has not chosen. */
+  get isUnreadable(): boolean {
+    return this.#failed && !this.asFile
+  }
+
+  /** The size of what will be sent, once that is known. */
+  get size(): number | undefined {
+    return this.asFile || this.#failed ? this.file.size : this.prepared?.data.size
+  }
+
+  get isTooLarge(): boolean {
+    return (this.size ?? 0) > maxFileBytes
+  }
+
+  /** Says why it cannot be sent. */
+  get problem(): string | undefined {
+    const { name } = this.file
+    const advice =
+      this.kind === 'video' && !this.asFile
+        ? ' This browser cannot make it small enough. Trim it, and attach it again.'
+        : ''
+    if (this.isTooLarge) return explainTooLarge(name, this.size ?? 0) + advice
+    if (!this.isUnreadable) return undefined
+    return `This browser cannot read ${isolate(name)}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.`
+  }
+
+  /** Stops scaling a video. */
+  cancel(): void {
+    this.#preparing.abort()
+    this.progress = undefined
+  }
+
+  async toSend(): Promise<PreparedFile> {
+    if (!this.asFile) await this.#ready
+    if (this.problem) throw new Error(this.problem)
+    // Without its type, no app shows it as a picture, which would download all of it.
+    if (this.asFile) return { data: this.file, type: 'application/octet-stream' }
+    if (this.prepared) return this.prepared
+    throw new Error('The message was not sent, because you have canceled its video.')
+  }
+
+  async #prepare(): Promise<void> {
+    const { signal } = (this.#preparing = new AbortController())
+    const { file } = this
+    const start = await startOf(file)
+    if (this.kind === 'other') this.kind = kindByStart(file, start)
+    try {
+      if (this.kind === 'other') this.prepared = { data: file }
+      else if (this.kind === 'picture') this.prepared = await preparePicture(file)
+      else {
+        const video = await this.#shrink(signal)
+        if (signal.aborted) return
+        const prepared = await prepareVideo(video)
+        // Cameras put the time into the name.
+        const name = `video.${VIDEO_NAME.exec(video.name)?.[1]?.toLowerCase() ?? 'mp4'}`
+        if (prepared.data !== file) this.prepared = { ...prepared, name }
+        else if (MP4_START.test(start)) this.#failed = true
+        else this.prepared = prepared
+      }
+    } catch {
+      this.#failed = true
+    }
+    if (!signal.aborted) this.progress = undefined
+    this.onChange()
+  }
+
+  /** Returns the file itself if it is small, or cannot be scaled here. It returns at once when it is canceled. */
+  async #shrink(signal: AbortSignal): Promise<File> {
+    const { file } = this
+    if (signal.aborted || file.size <= Math.min(SMALL_VIDEO_BYTES, maxFileBytes)) return file
+    const onProgress = (done: number) => {
+      const rounded = Math.floor(done * 100) / 100
+      if (signal.aborted || rounded === this.progress) return
+      this.progress = rounded
+      this.onChange()
+    }
+    onProgress(0)
+    const smaller = await new Promise<Blob | undefined>((resolve, reject) => {
+      signal.addEventListener('abort', () => {
+        resolve(undefined)
+      })
+      import('./shrink.js')
+        .then(({ shrink }) => shrink(file, { maxBytes: maxFileBytes, signal, onProgress }))
+        .then(resolve, reject)
+    }).catch(console.warn)
+    return smaller ? new File([smaller], 'video.mp4', { type: smaller.type }) : file
+  }
+}

@@ -1,0 +1,12 @@
+// The size of the largest file that the server takes. If config.json does not state it, only the server refuses a file.
+import { formatSize } from '../text/format.js'
+import { isolate } from '../text/text.js'
+
+export let maxFileBytes = Infinity
+
+export function setFileLimit(bytes = Infinity): void {
+  maxFileBytes = bytes
+}
+
+export const explainTooLarge = (name: string, size: number): string =>
+  `${isolate(name)} is too large: it has ${formatSize(size)}, and the limit is ${formatSize(maxFileBytes)}.`

@@ -1,0 +1,65 @@
+import type { Catbird, Conversation, FileUsage } from '@catbird/client'
+import { useEffect } from 'preact/hooks'
+import { useSession } from '../session/session.js'
+import { countOf, formatSize } from '../text/format.js'
+import { useLoaded, useToastAction } from '../ui/hooks.js'
+import { confirm } from '../ui/index.js'
+
+/** Files also arrive in the background, which no event reports. */
+const REFRESH_MS = 5000
+
+const describeUsage = ({ files, bytes }: FileUsage) => `${countOf(files, 'file')}, ${formatSize(bytes)}`
+
+/** The space that the files of a device or a conversation take, and a button that frees it. */
+export function FileSpace({ of }: { of: Catbird | Conversation }) {
+  const { value, error, reload } = useLoaded(() => of.fileUsage(), [of])
+  const [busy, run] = useToastAction()
+  useEffect(() => {
+    const timer = setTimeout(reload, REFRESH_MS)
+    return () => {
+      clearTimeout(timer)
+    }
+  }, [value])
+  const free = async () => {
+    const text =
+      'The messages stay. A file can be downloaded again only while the server has it, which is usually for 30 days.'
+    if (!(await confirm({ title: 'Remove the photos and files from this device?', text, action: 'Remove' }))) return
+    await of.freeFiles()
+    reload()
+  }
+  return (
+    <>
+      <div>
+        <strong>Photos and files</strong>
+        <small>{error ?? (value ? `${describeUsage(value)} on this device` : 'Counting…')}</small>
+      </div>
+      <button
+        aria-disabled={busy}
+        disabled={!value?.files}
+        onClick={() => {
+          run(free)
+        }}
+      >
+        Free space
+      </button>
+    </>
+  )
+}
+
+/** The choice whether an archive includes files. */
+export function IncludeFiles({ checked, onChange }: { checked: boolean; onChange: (checked: boolean) => void }) {
+  const { me } = useSession()
+  const { value } = useLoaded(() => me.fileUsage(), [me])
+  return (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={checked}
+        onChange={({ currentTarget }) => {
+          onChange(currentTarget.checked)
+        }}
+      />
+      Include photos and files{value && ` (${formatSize(value.bytes)})`}
+    </label>
+  )
+}

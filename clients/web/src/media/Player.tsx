@@ -1,0 +1,94 @@
+import type { Attachment, Conversation } from '@catbird/client'
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useObjectUrl } from '../ui/hooks.js'
+import { Icon } from '../ui/index.js'
+import { save, useDownload } from './downloads.js'
+import { Frame, usePreviewUrl } from './Frame.js'
+
+/** The browser's controls need this much. */
+const [MIN_WIDTH, MIN_HEIGHT] = [200, 120]
+
+interface Props {
+  chat: Conversation
+  file: Attachment
+  /** The row that names the file, and saves it. */
+  children: ComponentChildren
+}
+
+/** A video or a sound. It is fetched on a click, and as a whole, because only the whole file can be verified. */
+export function Player({ chat, file, children }: Props) {
+  const [blob, setBlob] = useState<Blob>()
+  const [broken, setBroken] = useState(false)
+  const { status, running, toggle } = useDownload(chat, file, setBlob)
+  const [url, poster] = [useObjectUrl(blob), usePreviewUrl(file.preview)]
+  const element = useRef<HTMLVideoElement & HTMLAudioElement>(null)
+  const isVideo = file.type.startsWith('video/')
+  const name = file.name || (isVideo ? 'video' : 'sound')
+  useLayoutEffect(() => {
+    // The button that had the focus is gone.
+    if (document.activeElement === document.body) element.current?.focus({ preventScroll: true })
+    // Safari refuses that if the click was too long ago. The controls then start it.
+    element.current?.play().catch(() => undefined)
+  }, [url])
+  const media = {
+    ref: element,
+    src: url,
+    controls: true,
+    'aria-label': name,
+    onError: () => {
+      setBroken(true)
+    },
+    onPlay: () => {
+      for (const other of document.querySelectorAll<HTMLMediaElement>('audio, video'))
+        if (other !== element.current) other.pause()
+    },
+  }
+  const content = broken ? (
+    <div class="unplayable">
+      <p role="alert">This browser cannot play the {isVideo ? 'video' : 'file'}.</p>
+      {isVideo && blob && (
+        <button
+          onClick={() => {
+            save(blob, file.name)
+          }}
+        >
+          <Icon name="download" /> Download
+        </button>
+      )}
+    </div>
+  ) : !url ? (
+    <button onClick={toggle}>
+      {poster && isVideo && <img src={poster} alt="" />}
+      <span class="frame-label">
+        <Icon name={running ? 'close' : 'play'} />
+        {status ?? 'Play'}
+        <span class="visually-hidden">{running ? `. Cancel ${name}` : ` ${name}`}</span>
+      </span>
+    </button>
+  ) : isVideo ? (
+    <video
+      {...media}
+      poster={poster}
+      playsInline
+      onLoadedData={({ currentTarget }) => {
+        // A browser that knows only the codec of the sound plays that, and reports no error.
+        if (currentTarget.videoWidth === 0) setBroken(true)
+      }}
+    />
+  ) : (
+    <audio {...media} />
+  )
+  return (
+    <div class="player">
+      {isVideo ? (
+        <Frame of={file} minWidth={MIN_WIDTH} minHeight={MIN_HEIGHT}>
+          {content}
+        </Frame>
+      ) : (
+        <div class="frame sound">{content}</div>
+      )}
+      {children}
+    </div>
+  )
+}

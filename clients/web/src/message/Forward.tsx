@@ -1,0 +1,117 @@
+import './forward.css'
+import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { ChatFace, ChatName } from '../people/Person.js'
+import { canWrite, isDeserted } from '../session/rights.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { titleOf } from '../session/titles.js'
+import { describe } from '../text/errors.js'
+import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
+import { Form } from '../ui/Form.js'
+import { useAction } from '../ui/hooks.js'
+import { Dialog, Icon, toast } from '../ui/index.js'
+
+const MAX_SHOWN = 50
+const NONE_CHOSEN = 'Choose a conversation.'
+
+/** The mark of a forwarded message. */
+export function Forwarded() {
+  return (
+    <small class="forwarded">
+      <Icon name="forward" /> Forwarded
+    </small>
+  )
+}
+
+/** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
+const queueCopy = (from: Conversation, id: string, to: Conversation) =>
+  new Promise<unknown>((resolve, reject) => {
+    from
+      .forward(id, to, {
+        onStored: () => {
+          resolve(undefined)
+        },
+      })
+      .then(resolve, reject)
+  })
+
+/** A conversation may be replaced while the dialog is open. */
+function latest(me: Catbird, chat: Conversation): Conversation {
+  const successor = me.conversations().find(({ id }) => id === chat.info.replacedBy)
+  return successor ? latest(me, successor) : chat
+}
+
+/** Asks to which conversations a message goes. */
+export function ForwardDialog({ from, entry }: { from: Conversation; entry: MessageEntry }) {
+  const session = useSession()
+  const { hide } = useShell()
+  const [query, setQuery] = useState('')
+  const [chosen, setChosen] = useState<Conversation[]>([])
+  const action = useAction()
+  const title = ({ info }: Conversation) => titleOf(info, session)
+  const wanted = query.trim().replace(/^@/, '')
+  // The order is fixed, so that a new message does not move a row under the pointer.
+  const [all] = useState(() => session.me.inbox().filter(({ info }) => canWrite(info) && !isDeserted(info)))
+  const found = all.filter(chat => hasWords(title(chat), wanted)).slice(0, MAX_SHOWN)
+  const drop = (chat: Conversation) => {
+    setChosen(before => before.filter(other => other !== chat))
+  }
+  async function submit(signal: AbortSignal) {
+    const [first] = chosen
+    if (!first) throw new Error(NONE_CHOSEN)
+    for (const chat of chosen) {
+      if (signal.aborted) return
+      const to = latest(session.me, chat)
+      if (!canWrite(to.info)) throw new Error(`Not forwarded to ${title(chat)}. You can no longer write there.`)
+      await queueCopy(from, entry.id, to).catch((cause: unknown) => {
+        throw new Error(`Not forwarded to ${title(chat)}. ${describe(cause)}`, { cause })
+      })
+      drop(chat) // Another attempt leaves it out.
+    }
+    if (!signal.aborted) hide()
+    toast(`Forwarded to ${chosen.length > 1 ? `${String(chosen.length)} conversations` : title(first)}.`)
+  }
+  return (
+    <Dialog title="Forward to" onClose={hide}>
+      <Form
+        action={chosen.length > 0 && action.error === NONE_CHOSEN ? { ...action, error: '' } : action}
+        label="Forward"
+        onSubmit={submit}
+      >
+        {entry.expiresAt && (
+          <p class="muted">This message disappears. A copy stays, unless its conversation has a timer.</p>
+        )}
+        <input
+          type="search"
+          aria-label="Find a conversation"
+          placeholder="Search"
+          maxLength={MAX_QUERY_LENGTH}
+          value={query}
+          onInput={event => {
+            setQuery(event.currentTarget.value)
+          }}
+        />
+        <div class="forward-targets" role="group" aria-label="Recipients">
+          {all
+            .filter(chat => found.includes(chat) || chosen.includes(chat))
+            .map(chat => (
+              <label key={chat.id}>
+                <ChatFace info={chat.info} />
+                <ChatName info={chat.info} />
+                <input
+                  type="checkbox"
+                  checked={chosen.includes(chat)}
+                  onChange={event => {
+                    if (event.currentTarget.checked) setChosen([...chosen, chat])
+                    else drop(chat)
+                  }}
+                />
+              </label>
+            ))}
+          {found.length === 0 && <p class="muted">No conversation was found.</p>}
+        </div>
+      </Form>
+    </Dialog>
+  )
+}

@@ -1,0 +1,279 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useState } from 'preact/hooks'
+import { Files } from '../media/Files.js'
+import type { Slide } from '../media/gallery.js'
+import { Name } from '../people/Name.js'
+import { Face, Who } from '../people/Person.js'
+import { useSession } from '../session/session.js'
+import { isServerFull } from '../text/errors.js'
+import { formatList, formatMoment, formatSize, formatTime } from '../text/format.js'
+import { toSpans } from '../text/links.js'
+import { excerpt, isEmojiOnly, plain } from '../text/text.js'
+import { isTouch } from '../ui/hooks.js'
+import { Icon, toast } from '../ui/index.js'
+import { around, Marked, matchesIn } from '../ui/Marked.js'
+import { Forwarded } from './Forward.js'
+
+const FIRST_LINES = 24
+const MAX_REACTIONS = 24
+const FAILURES: Record<string, string | undefined> = {
+  UnconfirmedMembers: 'Not sent, because you have yet to approve a member.',
+  NotProtected: 'Not sent, because the conversation is not protected.',
+  NotMember: 'Not sent, because you are no longer a member.',
+  ConvoReplaced: 'Not sent, because the conversation has moved.',
+  MessageTooLarge: 'Not sent, because it is too large.',
+  OutcomeUnknown: 'This message may not have been sent. If you retry, it may arrive twice.',
+  QuotaExceeded: 'Not sent, because your space on the server is full. Delete messages with large files.',
+  UploadTooLarge: 'Not sent, because a file is too large.',
+  UploadsDisabled: 'Not sent, because this server accepts no files.',
+  UploadFailed: 'Not sent, because a file could not be uploaded.',
+}
+
+const explainFailure = (error: MessageEntry['error']): string =>
+  isServerFull(error)
+    ? 'Not sent, because the server is full. Tell whoever runs this chat.'
+    : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
+
+const partlyMissed = (names: string[]) => `Sent, but not to a device of ${formatList(names)} that had yet to join.`
+
+/** What a message can request of its timeline. */
+export interface MessageActions {
+  openMenu: (entry: MessageEntry, anchor: Element) => void
+  jumpTo: (id: string) => void
+  enlarge: (slide: Slide) => void
+  /** The message is about to grow. */
+  expand: () => void
+}
+
+interface Props {
+  chat: Conversation
+  entry: MessageEntry
+  /** Whether it starts a group of messages from one sender. */
+  first: boolean
+  /** Whether the sender is shown, which a direct conversation does not need. */
+  named: boolean
+  writable: boolean
+  /** The search that has led to this message. Its words are marked. */
+  query?: string
+  actions: MessageActions
+}
+
+export function toggleReaction(chat: Conversation, did: string, entry: MessageEntry, emoji: string): void {
+  const bare = (text: string) => text.replaceAll('\ufe0f', '')
+  const isSet = entry.reactions.some(other => bare(other.emoji) === bare(emoji) && other.senders.includes(did))
+  ;(isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
+}
+
+export function Message({ chat, entry, first, named, writable, query, actions }: Props) {
+  const { nameOf } = useSession()
+  const { own, sender, replyTo, deleted, unsupported } = entry
+  const showsSender = named && first && !own
+  const openMenu = (event: Event) => {
+    event.preventDefault()
+    const row = (event.currentTarget as Element).closest('article')
+    const anchor = row?.querySelector('.message-more')
+    row?.focus({ preventScroll: true })
+    if (anchor) actions.openMenu(entry, anchor)
+  }
+  const isOnContent = ({ target }: Event) =>
+    !(target as Element).closest('a, button, dialog, audio, video') && !getSelection()?.toString()
+  return (
+    <article
+      class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
+      data-key={entry.key}
+      tabIndex={-1}
+      onKeyDown={event => {
+        if (event.key === 'Enter' && event.target === event.currentTarget) openMenu(event)
+      }}
+      onContextMenu={event => {
+        if (isOnContent(event)) openMenu(event)
+      }}
+    >
+      {showsSender && <Face did={sender} />}
+      <div class="message-line">
+        <div
+          class="bubble"
+          onClick={event => {
+            if (isTouch() && isOnContent(event)) openMenu(event)
+          }}
+        >
+          <div class={showsSender ? 'sender' : 'visually-hidden'}>
+            {showsSender ? <Who did={sender} /> : <Name did={sender} />}
+          </div>
+          {entry.forwarded && <Forwarded />}
+          {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
+          <Files
+            chat={chat}
+            files={entry.files}
+            query={query}
+            onEnlarge={file => {
+              actions.enlarge({ entry, file, index: entry.files.indexOf(file) })
+            }}
+          />
+          <div class="bubble-text">
+            {deleted && <p class="message-text absent">This message was deleted.</p>}
+            {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
+            {entry.text && <Text text={entry.text} query={query} onExpand={actions.expand} />}
+            <Meta entry={entry} />
+          </div>
+        </div>
+        {!(deleted && own) && (
+          <button
+            class="icon-button message-more"
+            tabIndex={-1}
+            aria-label="Message actions"
+            aria-haspopup="menu"
+            onClick={openMenu}
+          >
+            <Icon name="more" />
+          </button>
+        )}
+      </div>
+      {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
+      {entry.progress && <Sending chat={chat} id={entry.id} {...entry.progress} />}
+      {entry.missedBy && (
+        <div class="failure">
+          Not delivered to {formatList(entry.missedBy.map(nameOf))}, who had no device in this conversation.
+        </div>
+      )}
+      {entry.partlyMissedBy && !named && (
+        <div class="failure muted">{partlyMissed(entry.partlyMissedBy.map(nameOf))}</div>
+      )}
+      {entry.status === 'failed' && (
+        <div class="failure" role="alert">
+          <span title={entry.error?.message}>{explainFailure(entry.error)}</span>
+          {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>Retry</button>}
+          <button onClick={() => void chat.discard(entry.id).catch(toast)}>Discard</button>
+        </div>
+      )}
+    </article>
+  )
+}
+
+function Sending({ chat, id, done, total }: { chat: Conversation; id: string; done: number; total: number }) {
+  return (
+    <div class="sending">
+      <small>
+        {formatSize(done)} of {formatSize(total)}
+      </small>
+      <progress aria-label="Upload" value={done} max={total || 1} />
+      <button class="text-button" onClick={() => void chat.delete(id).catch(toast)}>
+        Cancel
+      </button>
+    </div>
+  )
+}
+
+/** A long text is shown in steps, because a message can have megabytes. */
+function Text({ text, query, onExpand }: { text: string; query?: string; onExpand: () => void }) {
+  const [lines, setLines] = useState(FIRST_LINES)
+  const shown = excerpt(text, lines)
+  const hidden = matchesIn(text, query).find(({ end }) => end > shown.length)
+  const expand = () => {
+    onExpand()
+    setLines(lines * 8)
+  }
+  return (
+    <p class={isEmojiOnly(text) ? 'message-text emoji' : 'message-text'} dir="auto">
+      {toSpans(shown).map(({ text, href }) =>
+        href ? (
+          <a href={href} dir="ltr" target="_blank" rel="noopener noreferrer">
+            <Marked text={text} query={query} />
+          </a>
+        ) : (
+          <Marked text={text} query={query} />
+        ),
+      )}
+      {shown.length < text.length && (
+        <>
+          …{hidden && <Marked text={`\n${plain(around(text, hidden))}`} query={query} />}{' '}
+          <button class="text-button" onClick={expand}>
+            Show more
+          </button>
+        </>
+      )}
+    </p>
+  )
+}
+
+function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyTo']>; onClick: (id: string) => void }) {
+  const { id, sender, text } = replyTo
+  const absent = sender ? 'This message is gone.' : 'This message is not on this device.'
+  return (
+    <button
+      class="quote"
+      onClick={() => {
+        onClick(id)
+      }}
+    >
+      <span class="visually-hidden">In reply to</span>
+      {sender && (
+        <b class="ellipsis">
+          <Name did={sender} short />
+        </b>
+      )}
+      <span class="ellipsis" dir="auto">
+        {text === undefined ? <i>{absent}</i> : plain(text) || <i>Attachment</i>}
+      </span>
+    </button>
+  )
+}
+
+function Meta({ entry }: { entry: MessageEntry }) {
+  const { me, nameOf } = useSession()
+  const { at, own, status, expiresAt, missedBy, partlyMissedBy } = entry
+  const readers = entry.readBy.filter(did => did !== me.did)
+  const mark = (label: string, ...icons: ('clock' | 'check' | 'warning')[]) => (
+    <span class="mark" role="img" aria-label={label} title={label}>
+      {icons.map(name => (
+        <Icon name={name} />
+      ))}
+    </span>
+  )
+  return (
+    <small class="meta">
+      {entry.edited && !entry.deleted && <span>edited ·</span>}
+      {expiresAt && mark(`Disappears on ${formatMoment(expiresAt)}`, 'clock')}
+      {status === 'pending' ? (
+        'Sending…'
+      ) : (
+        <time dateTime={at} title={formatMoment(at)}>
+          {formatTime(at)}
+        </time>
+      )}
+      {own &&
+        status === 'sent' &&
+        !entry.deleted &&
+        (readers.length > 0
+          ? mark(`Read by ${formatList(readers.map(nameOf))}`, 'check', 'check')
+          : missedBy
+            ? mark('Not delivered to everybody', 'warning')
+            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(nameOf)) : 'Sent', 'check'))}
+    </small>
+  )
+}
+
+function Reactions({ chat, entry, writable }: Pick<Props, 'chat' | 'entry' | 'writable'>) {
+  const { me, nameOf } = useSession()
+  return (
+    <div class="reactions">
+      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => {
+        const names = formatList(senders.map(did => (did === me.did ? 'you' : nameOf(did))))
+        return (
+          <button
+            key={emoji}
+            aria-label={`${plain(emoji)} ${String(senders.length)} from ${names}`}
+            title={`${plain(emoji)} from ${names}`}
+            aria-pressed={senders.includes(me.did)}
+            disabled={!writable}
+            onClick={() => {
+              toggleReaction(chat, me.did, entry, emoji)
+            }}
+          >
+            <bdi class="ellipsis">{plain(emoji)}</bdi> {senders.length}
+          </button>
+        )
+      })}
+    </div>
+  )
+}

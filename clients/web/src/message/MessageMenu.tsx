@@ -1,0 +1,147 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { draftOf } from '../drafts/draft.js'
+import { EmojiPicker } from '../emoji/EmojiPicker.js'
+import { canWrite, isMember } from '../session/rights.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { formatList, formatMoment } from '../text/format.js'
+import { plain } from '../text/text.js'
+import { confirm, Icon, toast } from '../ui/index.js'
+import { Menu, MenuItem } from '../ui/Menu.js'
+import { ForwardDialog } from './Forward.js'
+import { toggleReaction } from './Message.js'
+import { reactionsOfOthers } from './ReportDialog.js'
+
+const FAVORITES = ['👍', '❤️', '😂', '😮', '😢', '🙏']
+const MAX_REACTIONS = 6
+const MAX_NAMES = 8
+
+interface Props {
+  chat: Conversation
+  entry: MessageEntry
+  anchor: Element
+  onReport: () => void
+  onClose: () => void
+}
+
+export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
+  const { me } = useSession()
+  const { show, hide } = useShell()
+  const draft = draftOf(chat, me)
+  const sent = entry.status === 'sent'
+  const writable = canWrite(chat.info) && entry.status !== 'failed' && !entry.deleted
+  const deletable = writable
+    ? entry.own || chat.info.admins.includes(me.did)
+    : !isMember(chat.info) && entry.own && sent && !entry.deleted
+
+  const react = (emoji: string) => {
+    toggleReaction(chat, me.did, entry, emoji)
+  }
+  const copy = async () => {
+    await navigator.clipboard.writeText(entry.text)
+    toast('Copied.')
+  }
+  const remove = async () => {
+    const text = `${sent ? 'It is deleted for everybody' : 'It is not sent'}. You cannot undo this.`
+    if (await confirm({ title: 'Delete this message?', text, action: 'Delete' })) await chat.delete(entry.id)
+  }
+  return (
+    <Menu label="Message actions" anchor={anchor} onClose={onClose}>
+      {writable && (
+        <div class="menu-emoji" role="group" aria-label="React">
+          {FAVORITES.map(emoji => (
+            <button
+              key={emoji}
+              role="menuitem"
+              class="icon-button"
+              aria-label={`React with ${emoji}`}
+              onClick={() => {
+                react(emoji)
+              }}
+            >
+              {emoji}
+            </button>
+          ))}
+          <button
+            role="menuitem"
+            class="icon-button"
+            aria-label="More reactions"
+            onClick={() => {
+              show(<EmojiPicker onPick={react} onClose={hide} />)
+            }}
+          >
+            <Icon name="plus" />
+          </button>
+        </div>
+      )}
+      {writable && (
+        <MenuItem
+          icon="reply"
+          onClick={() => {
+            draft.reply(entry)
+          }}
+        >
+          Reply
+        </MenuItem>
+      )}
+      {sent && !entry.deleted && !entry.unsupported && (
+        <MenuItem
+          icon="forward"
+          onClick={() => {
+            show(<ForwardDialog from={chat} entry={entry} />)
+          }}
+        >
+          Forward
+        </MenuItem>
+      )}
+      {entry.text && (
+        <MenuItem icon="copy" onClick={() => void copy().catch(toast)}>
+          Copy text
+        </MenuItem>
+      )}
+      {writable && entry.own && !entry.unsupported && (
+        <MenuItem
+          icon="edit"
+          onClick={() => {
+            draft.edit(entry)
+          }}
+        >
+          Edit
+        </MenuItem>
+      )}
+      {sent && (!entry.own || reactionsOfOthers(entry, me.did).length > 0) && (
+        <MenuItem icon="flag" onClick={onReport}>
+          Report
+        </MenuItem>
+      )}
+      {deletable && (
+        <MenuItem icon="trash" danger onClick={() => void remove().catch(toast)}>
+          Delete
+        </MenuItem>
+      )}
+      <Facts entry={entry} />
+    </Menu>
+  )
+}
+
+/** What a mouse shows as tooltips. */
+function Facts({ entry }: { entry: MessageEntry }) {
+  const { me, nameOf } = useSession()
+  const names = (dids: string[]) => {
+    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? 'you' : nameOf(did)))
+    return formatList(dids.length > MAX_NAMES ? [...shown, `${String(dids.length - MAX_NAMES)} more`] : shown)
+  }
+  const readers = entry.readBy.filter(did => did !== me.did)
+  return (
+    <small class="menu-facts">
+      <span>{formatMoment(entry.at)}</span>
+      {entry.expiresAt && <span>Disappears on {formatMoment(entry.expiresAt)}</span>}
+      {entry.own && readers.length > 0 && <span>Read by {names(readers)}</span>}
+      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => (
+        <span key={emoji}>
+          <bdi>{plain(emoji)}</bdi> {names(senders)}
+        </span>
+      ))}
+    </small>
+  )
+}

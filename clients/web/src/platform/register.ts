@@ -1,0 +1,36 @@
+// Starts the service worker, and follows its versions.
+import { navigate } from './route.js'
+import { trust } from './trust.js'
+
+const CHECK_MS = 3_600_000
+export const OUTDATED = 'catbird-outdated'
+
+let outdated = false
+
+/** Reports whether a newer version is installed than the one that runs in this page. */
+export const isOutdated = (): boolean => outdated
+
+/** Without a service worker, the app runs, but does not start offline or notify. */
+export function registerWorker(url = 'sw.js'): void {
+  if (!('serviceWorker' in navigator)) return
+  const workers = navigator.serviceWorker
+  const trusted = trust(url)
+  let hasWorker = workers.controller !== null
+  workers.addEventListener('controllerchange', () => {
+    outdated = hasWorker
+    hasWorker = true
+    dispatchEvent(new Event(OUTDATED))
+  })
+  workers.addEventListener('message', ({ data }: MessageEvent<{ route: string }>) => {
+    navigate(data.route)
+  })
+  const check = async () => {
+    if (document.hidden && hasWorker) return
+    await workers.register(trusted, { updateViaCache: 'none' })
+    await (await workers.getRegistration())?.update()
+  }
+  const checkQuietly = () => void check().catch(() => undefined) // The host may be unreachable.
+  checkQuietly()
+  setInterval(checkQuietly, CHECK_MS)
+  document.addEventListener('visibilitychange', checkQuietly)
+}

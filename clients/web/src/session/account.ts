@@ -1,0 +1,22 @@
+import type { Catbird, Options } from '@catbird/client'
+import type { Pending } from './confirm.js'
+
+/** A signed-in account, from OAuth or from the demo. */
+export interface Account {
+  did: string
+  /** The name of the IndexedDB database, and the prefix of the account's keys in localStorage. */
+  storeName: string
+  /** The address at which the app shows this account. */
+  url: string
+  open: (options: Pick<Options, 'readReceipts' | 'protection' | 'renewPush'>) => Promise<Catbird>
+  /** Returns the options for managing devices and reading notifications, which need no open client. */
+  options: () => Promise<Options>
+  /** Returns the address of the page where the user signs other devices out and changes the password. */
+  securityPage?: () => Promise<string>
+  /** Starts a new session of the same account. If that succeeds, the app continues with `pending`. */
+  signInAgain: (pending?: Pending) => Promise<void>
+  /** Ends the session at the account's own server, with which this browser could become a new device. */
+  endPdsSession?: () => Promise<void>
+  /** Ends the session, and goes to the sign-in page. */
+  endSession: () => Promise<void>
+}

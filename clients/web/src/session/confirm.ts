@@ -1,0 +1,45 @@
+// "Confirm that it is you": what a device's own key cannot do takes a sign-in, and continues after it.
+import type { RemoveDeviceOptions } from '@catbird/client'
+import { codeOf } from '../text/errors.js'
+import { confirm } from '../ui/index.js'
+import type { Account } from './account.js'
+
+/** The arguments of each action. They leave the page as JSON. */
+interface Arguments {
+  removeDevice: [deviceId: string, how: RemoveDeviceOptions]
+  exportAccount: []
+  deleteAccount: []
+}
+
+type Name = keyof Arguments
+
+export type Actions = { [N in Name]: (...args: Arguments[N]) => Promise<void> }
+
+export interface Pending<N extends Name = Name> {
+  name: N
+  args: Arguments[N]
+}
+
+/** Resolves to false if the action has not happened, because the user is on the way to sign in, or has canceled. */
+export type Perform = <N extends Name>(name: N, ...args: Arguments[N]) => Promise<boolean>
+
+const PURPOSES: Record<Name, string> = {
+  removeDevice: 'removes the device',
+  exportAccount: 'exports your data',
+  deleteAccount: 'deletes your chat account',
+}
+
+export function withConfirmation(account: Account, actions: Actions): Perform {
+  return async (name, ...args) => {
+    try {
+      await actions[name](...args)
+      return true
+    } catch (error) {
+      if (codeOf(error) !== 'SignedOut') throw error
+    }
+    const text = `Sign in at your account’s own server. Catbird then ${PURPOSES[name]}.`
+    if (await confirm({ title: 'Confirm that it is you', text, action: 'Sign in', harmless: true }))
+      await account.signInAgain({ name, args })
+    return false
+  }
+}

@@ -1,0 +1,24 @@
+import type { ConversationInfo } from '@catbird/client'
+import { isolate, plain } from '../text/text.js'
+import type { Session } from './session.js'
+
+const NAMED_MEMBERS = 3
+
+/** Returns the title of a conversation. That of a direct one always has the handle, which nobody can choose. */
+export function titleOf(info: ConversationInfo, session: Session): string {
+  const person = info.directWith ? session.personOf(info.directWith) : undefined
+  if (!person?.displayName) return shortTitleOf(info, session)
+  return `${isolate(person.displayName)} (${person.handle ? `@${person.handle}` : session.nameOf(person.did)})`
+}
+
+/** Like `titleOf`, for the places that show `Handle` beside it. */
+export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, shortNameOf }: Session): string {
+  if (info.directWith) return personOf(info.directWith).displayName ?? nameOf(info.directWith)
+  if (info.name.trim()) return plain(info.name)
+  const others = info.members.filter(did => did !== me.did)
+  if (others.length === 0) return 'Only you'
+  const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).map(isolate).join(', ')
+  const all = others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
+  // Until a member passes the name on, a group of two would look like a direct chat.
+  return info.profileMissing && info.accepted ? `Group with ${all}` : all
+}

@@ -1,0 +1,20 @@
+// The names of the account's devices. Events and transfers identify a device only by its id.
+import type { DeviceInfo } from '@catbird/client'
+import { isolate } from './text.js'
+
+let listed: DeviceInfo[] = []
+
+/** Records the latest list of devices, and returns it. */
+export const noteDevices = (devices: DeviceInfo[]): DeviceInfo[] => (listed = devices)
+
+/** Returns the name of a device, or else `nameOfId`. Two with the same name also say when they were added. */
+export function listedName(deviceId: string, nameOfId: (deviceId: string) => string): string {
+  const nameOf = (device: DeviceInfo) => (device.name ? isolate(device.name) : nameOfId(device.deviceId))
+  const device = listed.find(other => other.deviceId === deviceId) ?? { deviceId }
+  const twins = listed.filter(other => other !== device && nameOf(other) === nameOf(device))
+  if (twins.length === 0 || !device.registeredAt) return nameOf(device)
+  const added = ({ registeredAt = '' }: DeviceInfo, timeStyle?: 'short' | 'medium') =>
+    new Date(registeredAt).toLocaleString(undefined, { dateStyle: 'medium', timeStyle })
+  const isShared = (timeStyle?: 'short') => twins.some(twin => added(twin, timeStyle) === added(device, timeStyle))
+  return `${nameOf(device)} (added ${added(device, isShared('short') ? 'medium' : isShared() ? 'short' : undefined)})`
+}

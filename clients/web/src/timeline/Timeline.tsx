@@ -1,0 +1,197 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { Slide } from '../media/gallery.js'
+import { Message, type MessageActions } from '../message/Message.js'
+import { MessageMenu } from '../message/MessageMenu.js'
+import { ReportDialog } from '../message/ReportDialog.js'
+import { useRefresh } from '../platform/refresh.js'
+import { canWrite, isInvitation } from '../session/rights.js'
+import { useInfo } from '../session/session.js'
+import { describe } from '../text/errors.js'
+import { count, dayOf, formatDay } from '../text/format.js'
+import { useLoaded } from '../ui/hooks.js'
+import { Icon, toast } from '../ui/index.js'
+import { linesOf, type Line } from './lines.js'
+import { Notice } from './Notice.js'
+import { Preview } from './Preview.js'
+import type { Viewport } from './viewport.js'
+
+/** Messages of one sender form a group unless they are further apart than this. */
+const GROUP_MS = 5 * 60_000
+
+const loadViewer = () => import('../media/Viewer.js')
+
+export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
+  const info = useInfo(chat)
+  const refresh = useRefresh()
+  const view = useRef<HTMLDivElement>(null)
+  const [menu, setMenu] = useState<{ key: string; anchor: Element }>()
+  const [reported, setReported] = useState<MessageEntry>()
+  const [enlarged, setEnlarged] = useState<Slide>()
+  // Loading it before the first click also keeps it for use without a connection.
+  const { value: viewer, error: viewerError } = useLoaded(loadViewer, [enlarged])
+  useLayoutEffect(() => {
+    if (enlarged && viewerError) toast('The viewer cannot be loaded. Check your connection, and reload the page.')
+  }, [enlarged, viewerError])
+  useLayoutEffect(() => (view.current ? viewport.attach(view.current, refresh) : undefined), [viewport])
+  useLayoutEffect(() => {
+    viewport.rendered()
+  })
+  const actions = useMemo<MessageActions>(
+    () => ({
+      openMenu: ({ key }, anchor) => {
+        setMenu({ key, anchor })
+      },
+      jumpTo: id => void viewport.jumpTo(id).catch(toast),
+      enlarge: setEnlarged,
+      expand: () => {
+        viewport.release()
+      },
+    }),
+    [viewport],
+  )
+  const onKeyDown = (event: KeyboardEvent) => {
+    if ((event.target as Element).closest('dialog') || !['ArrowUp', 'ArrowDown', 'End'].includes(event.key)) return
+    event.preventDefault()
+    if (event.key === 'End') toNewest()
+    else viewport.step(event.key === 'ArrowUp' ? -1 : 1)
+  }
+  const toNewest = () => {
+    view.current?.focus()
+    viewport.toNewest()
+  }
+
+  const { timeline, failure, firstUnread, away } = viewport
+  const entries = timeline?.entries ?? []
+  const lines = linesOf(entries)
+  const chosen = menu && entries.find(entry => entry.key === menu.key)
+  const shared = {
+    chat,
+    actions,
+    named: !info.direct,
+    writable: canWrite(info),
+    accepted: info.accepted,
+    today: dayOf(new Date()),
+  }
+  return (
+    <div class="timeline">
+      <div
+        ref={view}
+        class="timeline-view"
+        role="log"
+        aria-label="Messages"
+        aria-live="off"
+        aria-busy={!timeline}
+        tabIndex={0}
+        onKeyDown={onKeyDown}
+      >
+        <div class="timeline-entries">
+          {timeline && !timeline.hasOlder && (
+            <p class="chat-notice timeline-start">
+              <Icon name="lock" /> Messages are end-to-end encrypted.
+            </p>
+          )}
+          {lines.map(({ content: entry, at }, i) => (
+            <Row
+              key={entry.key}
+              entry={entry}
+              at={at}
+              previous={lines[i - 1]}
+              unread={entry.key === firstUnread}
+              query={entry.key === viewport.found?.key ? viewport.found.query : undefined}
+              {...shared}
+            />
+          ))}
+          {info.direct && isInvitation(info) && !info.acceptedElsewhere && <Preview chat={chat} />}
+          {failure !== undefined && (
+            <p class="chat-notice" role="alert">
+              {describe(failure)}{' '}
+              <button class="text-button" onClick={toNewest}>
+                Try again
+              </button>
+            </p>
+          )}
+        </div>
+      </div>
+      {away && (
+        <button
+          class="to-newest"
+          aria-label={info.unread > 0 ? `Go to ${count(info.unread, 'new message')}` : 'Go to the newest message'}
+          onClick={toNewest}
+        >
+          {info.unread > 0 && <span>{count(info.unread, 'new message')}</span>}
+          <Icon name="down" />
+        </button>
+      )}
+      {menu && chosen?.kind === 'message' && !(chosen.deleted && chosen.own) && (
+        <MessageMenu
+          chat={chat}
+          entry={chosen}
+          anchor={menu.anchor}
+          onReport={() => {
+            setReported(chosen)
+          }}
+          onClose={() => {
+            setMenu(undefined)
+          }}
+        />
+      )}
+      {enlarged && viewer && (
+        <viewer.Viewer
+          chat={chat}
+          start={enlarged}
+          onClose={() => {
+            setEnlarged(undefined)
+          }}
+        />
+      )}
+      {reported && (
+        <ReportDialog
+          chat={chat}
+          entry={reported}
+          onClose={() => {
+            setReported(undefined)
+          }}
+        />
+      )}
+    </div>
+  )
+}
+
+interface RowProps {
+  chat: Conversation
+  entry: Line['content']
+  at: string
+  previous?: Line
+  /** Whether the unread messages start here. */
+  unread: boolean
+  query?: string
+  named: boolean
+  writable: boolean
+  accepted: boolean
+  today: string
+  actions: MessageActions
+}
+
+const continues = (entry: MessageEntry, previous: Line['content']) =>
+  previous.kind === 'message' &&
+  previous.sender === entry.sender &&
+  Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
+
+/** An entry with the separators above it. It renders again only when one of its properties changes. */
+function Row({ entry, at, previous, unread, accepted, today, ...rest }: RowProps) {
+  return useMemo(() => {
+    const startsDay = !previous || dayOf(previous.at) !== dayOf(at)
+    return (
+      <>
+        {startsDay && <h3 class="day">{formatDay(at)}</h3>}
+        {unread && <h3 class="day unread-line">New messages</h3>}
+        {entry.kind === 'message' ? (
+          <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
+        ) : (
+          <Notice entry={entry} />
+        )}
+      </>
+    )
+  }, [entry, at, previous?.content, previous?.at, unread, accepted, today, rest.query, rest.named, rest.writable])
+}

@@ -1,0 +1,249 @@
+// The part of a conversation that is on the screen: which entries are loaded, where the view is, and what is read.
+import type { Conversation, MessageEntry, Timeline } from '@catbird/client'
+import { isAttended, onReturn } from '../platform/attention.js'
+import { toast } from '../ui/index.js'
+import { Scroller } from './scroller.js'
+import { findFirstUnread, unreadIn } from './unread.js'
+
+const PAGE = 50
+/** The page never has more entries than this, however long the conversation is. */
+const MAX_ENTRIES = 200
+const READ_DELAY_MS = 250
+const HIGHLIGHT_MS = 1800
+
+export class Viewport {
+  timeline?: Timeline
+  /** Why the timeline could not be opened. */
+  failure?: unknown
+  /** The message to which a search has led. */
+  found?: { key: string; query: string }
+  /** Whether the newest entry is out of view. */
+  away = false
+  #scroller?: Scroller
+  #view?: HTMLElement
+  #render = (): void => undefined
+  /** Where to go after the next render. */
+  #arrival?: { key?: string; highlight: boolean }
+  #opening = 0
+  #readTimer?: number
+  #lastCount = 0
+  /** When the conversation last came onto the screen. */
+  #shownAt = Date.now()
+  /** Whether the view still goes to the first unread message. That ends when the user moves it, or reads. */
+  #seeksUnread = true
+  /** The key of the message that it has gone to. More can arrive, and another device may have read them. */
+  #sought?: string
+  /** Where the line stays afterwards. */
+  #line?: string
+
+  constructor(private readonly chat: Conversation) {}
+
+  /** The key of the message below the line “New messages”. */
+  get firstUnread(): string | undefined {
+    return this.#sought ?? this.#line
+  }
+
+  /** Starts to show the conversation in a scrolling element. It returns a function that stops. */
+  attach(view: HTMLElement, render: () => void): () => void {
+    const onMove = () => {
+      this.#moved()
+    }
+    const onVisibility = () => {
+      this.#shownAt = Date.now()
+      this.#moved()
+    }
+    this.#view = view
+    this.#render = render
+    this.#scroller = new Scroller(view, { onMove, onError: toast })
+    document.addEventListener('visibilitychange', onVisibility)
+    document.addEventListener('focusin', onMove) // A dialog has closed.
+    addEventListener('focus', onMove)
+    const stopWaiting = onReturn(onMove)
+    void this.#open()
+    return () => {
+      this.#opening++
+      stopWaiting()
+      clearTimeout(this.#readTimer)
+      document.removeEventListener('visibilitychange', onVisibility)
+      document.removeEventListener('focusin', onMove)
+      removeEventListener('focus', onMove)
+      this.#scroller?.close()
+      this.timeline?.close()
+    }
+  }
+
+  /** Call it after each render. */
+  rendered(): void {
+    const arrival = this.#arrival
+    this.#arrival = undefined
+    const row = this.#rowOf(arrival?.key)
+    if (arrival && this.timeline) this.#scroller?.show(this.timeline, row)
+    else this.#scroller?.restore()
+    if (row && arrival?.highlight) highlight(row)
+    this.#seekUnread()
+  }
+
+  toNewest(): void {
+    this.#stay()
+    if (!this.timeline || this.timeline.hasNewer) void this.#open()
+    else this.#scroller?.pin()
+  }
+
+  /** With `query`, it marks the words of that search in the message. */
+  async jumpTo(id: string, query?: string): Promise<void> {
+    const entry = await this.chat.entry(id)
+    if (entry) this.#stay()
+    if (entry && query) this.found = { key: entry.key, query }
+    if (!entry) toast('This message is not on this device.')
+    else if (!this.#rowOf(entry.key)) await this.#open(entry)
+    else {
+      this.#arrival = { key: entry.key, highlight: true }
+      this.#render()
+    }
+  }
+
+  unmark(): void {
+    this.found = undefined
+    this.#render()
+  }
+
+  release(): void {
+    this.#scroller?.release()
+  }
+
+  /** Moves the focus to the next or previous entry. It starts at the lowest visible one. */
+  step(direction: 1 | -1): void {
+    const rows = [...(this.#view?.querySelectorAll<HTMLElement>('[data-key]') ?? [])]
+    const at = rows.findIndex(row => row.contains(document.activeElement))
+    const next = at < 0 ? this.#scroller?.visibleRows().at(-1) : rows[at + direction]
+    next?.focus({ preventScroll: true })
+    next?.scrollIntoView({ block: 'nearest' })
+    this.#scroller?.capture()
+  }
+
+  /** Keeps the view from following the end past a message that nobody has seen, whenever that message arrives. */
+  #seekUnread(): void {
+    const { timeline } = this
+    const { info } = this.chat
+    const scroller = this.#scroller
+    if (!timeline || !scroller) return
+    if (this.#sought === undefined) this.#seeksUnread = scroller.pinned && (this.#seeksUnread || info.unread === 0)
+    const unread = this.#seeksUnread && unreadIn(timeline.entries, info)
+    if (!unread) return
+    if (unread.length < info.unread && timeline.hasOlder) {
+      this.#reopenAtUnread()
+      return
+    }
+    const [first] = unread
+    const row = this.#rowOf(first?.key)
+    if (first?.key === this.#sought) {
+      if (row && scroller.pinned) scroller.reveal(row)
+      return
+    }
+    const isLive = first && row && !document.hidden && Date.parse(first.at) >= this.#shownAt
+    if (isLive && this.#sought === undefined && scroller.visibleRows().includes(row)) return
+    this.#sought = first?.key
+    this.#arrival = { key: first?.key, highlight: false }
+    this.#render()
+  }
+
+  /** For more unread messages than the page holds. */
+  #reopenAtUnread(): void {
+    this.#stay()
+    this.#scroller?.detach()
+    this.timeline?.close()
+    this.timeline = undefined
+    void this.#open('unread')
+  }
+
+  /** Reports whether a large batch of new entries has pushed what the user is reading out of the timeline. */
+  #hasLostPlace({ entries }: Timeline): boolean {
+    if (!this.away || entries.length < MAX_ENTRIES) return false
+    const key = this.#scroller?.visibleRows()[0]?.dataset.key
+    return key !== undefined && !entries.some(entry => entry.key === key)
+  }
+
+  /** Leaves the line where it is, and by default the view to the user. */
+  #stay(seeksUnread = false): void {
+    this.#line = this.firstUnread
+    this.#sought = undefined
+    this.#seeksUnread = seeksUnread
+  }
+
+  async #open(target?: MessageEntry | 'unread'): Promise<void> {
+    const opening = ++this.#opening
+    try {
+      const around = target === 'unread' ? await findFirstUnread(this.chat) : target
+      const limit = Math.min(PAGE + (around ? 0 : this.chat.info.unread), MAX_ENTRIES)
+      const timeline = await this.chat.timeline({ limit, max: MAX_ENTRIES, around: around?.id })
+      if (opening !== this.#opening) {
+        timeline.close()
+        return
+      }
+      this.timeline?.close()
+      this.#scroller?.detach()
+      this.timeline = timeline
+      timeline.subscribe(() => {
+        this.#scroller?.capture()
+        if (this.chat.info.unread > 0 && this.#hasLostPlace(timeline)) this.#reopenAtUnread()
+        this.#render()
+      })
+      if (target === 'unread') this.#line = around?.key
+      this.#arrival = { key: around?.key, highlight: typeof target === 'object' }
+      this.failure = undefined
+    } catch (error) {
+      this.failure = error
+    }
+    this.#render()
+  }
+
+  #rowOf(key?: string): HTMLElement | undefined {
+    return (key && this.#view?.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`)) || undefined
+  }
+
+  #moved(): void {
+    const away = this.#scroller?.pinned === false
+    if (away !== this.away) {
+      this.away = away
+      this.#render()
+    }
+    const { unread } = this.chat.info
+    // Nobody reads messages while they pour in.
+    if (unread > this.#lastCount) {
+      clearTimeout(this.#readTimer)
+      this.#readTimer = undefined
+    }
+    this.#lastCount = unread
+    if (unread === 0) return
+    this.#readTimer ??= window.setTimeout(() => {
+      this.#readTimer = undefined
+      this.#markRead().catch(() => undefined) // The client repeats it when it reconnects.
+    }, READ_DELAY_MS)
+  }
+
+  async #markRead(): Promise<void> {
+    const { chat, timeline } = this
+    const isSeen = isAttended() && this.#view?.clientHeight && !document.querySelector(':modal')
+    if (!timeline || timeline.hasNewer || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
+    const unread = unreadIn(timeline.entries, chat.info)
+    if (!unread || !this.#rowOf(unread.at(-1)?.key)) return // The next render tries again.
+    // At the end, more of a backlog may be about to appear.
+    this.#stay(this.#seeksUnread && !this.away)
+    const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
+    const seen = this.away ? unread.slice(0, unread.findLastIndex(({ key }) => visible.has(key)) + 1) : unread
+    // Without a seq, the client would also mark what it has stored and the page has yet to show.
+    const seqs = seen.flatMap(({ convoId, seq }) => (convoId === chat.id ? (seq ?? []) : []))
+    if (seqs.length > 0) await chat.markRead(Math.max(...seqs))
+    else if (!this.away) await chat.markRead()
+  }
+}
+
+function highlight(row: HTMLElement): void {
+  row.focus({ preventScroll: true })
+  row.querySelector('mark')?.scrollIntoView({ block: 'nearest' })
+  const backgroundColor = getComputedStyle(row).outlineColor
+  row.animate(
+    { backgroundColor: [`color-mix(in srgb, ${backgroundColor} 22%, transparent)`, 'transparent'] },
+    HIGHLIGHT_MS,
+  )
+}

@@ -1,0 +1,107 @@
+import type { Catbird, Events } from '@catbird/client'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useRefresh } from '../platform/refresh.js'
+import { describe } from '../text/errors.js'
+import { toast } from './overlays.js'
+
+/** Renders the component again after each of the events. */
+export function useEvents(me: Catbird, ...events: (keyof Events)[]): void {
+  const refresh = useRefresh()
+  useLayoutEffect(() => {
+    const stops = events.map(event => me.on(event, refresh))
+    return () => {
+      for (const stop of stops) stop()
+    }
+  }, [me])
+}
+
+export interface Action {
+  busy: boolean
+  error: string
+  /** Starts `work`, unless other work is running. The signal aborts when the component is removed. */
+  run: (work: (signal: AbortSignal) => Promise<unknown>) => void
+}
+
+/** Tracks what a button has started. */
+export function useAction(): Action {
+  const [state, setState] = useState({ busy: false, error: '' })
+  const running = useRef<AbortController | undefined>(undefined)
+  useLayoutEffect(() => () => running.current?.abort(), [])
+  const run: Action['run'] = work => {
+    if (running.current) return
+    running.current = new AbortController()
+    setState({ busy: true, error: '' })
+    const finish = (error: string) => {
+      running.current = undefined
+      setState({ busy: false, error })
+    }
+    work(running.current.signal).then(
+      () => {
+        finish('')
+      },
+      (error: unknown) => {
+        finish(describe(error))
+      },
+    )
+  }
+  return { ...state, run }
+}
+
+/** Calls `load` at first, when an input changes and on `reload()`. The last value stays until the next one arrives. */
+export function useLoaded<T>(load: (signal: AbortSignal) => Promise<T>, inputs: unknown[]) {
+  const [state, setState] = useState<{ value?: T; error?: string }>({})
+  const [attempt, setAttempt] = useState(0)
+  useEffect(() => {
+    const controller = new AbortController()
+    const { signal } = controller
+    const start = async () => load(signal) // It may also throw at once.
+    start().then(
+      value => {
+        if (!signal.aborted) setState({ value })
+      },
+      (error: unknown) => {
+        if (!signal.aborted) setState(({ value }) => ({ value, error: describe(error) }))
+      },
+    )
+    return () => {
+      controller.abort()
+    }
+  }, [attempt, ...inputs])
+  return {
+    ...state,
+    reload: () => {
+      setAttempt(count => count + 1)
+    },
+  }
+}
+
+/** Returns a URL for a Blob, which is valid while the component shows it. */
+export function useObjectUrl(blob: Blob | undefined): string | undefined {
+  const [url, setUrl] = useState<string>()
+  useEffect(() => {
+    const created = blob && URL.createObjectURL(blob)
+    setUrl(created)
+    return () => {
+      if (created) URL.revokeObjectURL(created)
+    }
+  }, [blob])
+  return url
+}
+
+/** Returns whether an action is running, and a function that runs one and shows its error. */
+export function useToastAction(): [busy: boolean, run: (action: () => Promise<unknown>) => void] {
+  const [busy, setBusy] = useState(false)
+  const run = (action: () => Promise<unknown>) => {
+    if (busy) return
+    setBusy(true)
+    action()
+      .catch(toast)
+      .finally(() => {
+        setBusy(false)
+      })
+  }
+  return [busy, run]
+}
+
+/** Whether the device has no mouse, and so probably an on-screen keyboard. */
+export const isTouch = (): boolean => matchMedia('(hover: none)').matches
