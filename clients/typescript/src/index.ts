@@ -7,6 +7,7 @@ export { inviteEach } from './client/inviteeach.js'
 export type { NewMessage, NewMessageOptions } from './client/incoming.js'
 export type { SearchOptions } from './client/search.js'
 export { findMatches, type Match } from './content/match.js'
+export { summarize } from './content/summary.js'
 export type { Draft } from './content/compose.js'
 export type { Conversation, WriteOptions } from './client/conversation.js'
 export { subscribeInBrowser } from './client/pushmanager.js'
@@ -33,6 +34,8 @@ export type {
   FileUsage,
   FileKind,
   LastMessage,
+  MessageContent,
+  MessageSummary,
   NewFile,
   Typed,
   CreateOptions,

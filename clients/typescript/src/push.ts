@@ -2,7 +2,7 @@
 import { CatbirdError } from './base/errors.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
-import type { Custom, FileKind, Options } from './model/types.js'
+import type { Custom, MessageSummary, Options } from './model/types.js'
 import { findHandle } from './push/handle.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
@@ -22,16 +22,13 @@ export interface PushFields {
   seq: number | string
 }
 
-export interface NotifiedMessage {
+export interface NotifiedMessage extends MessageSummary {
   convoId: string
   /** The name of the conversation, which may be empty. */
   name: string
   sender: string
+  /** The whole text. */
   text: string
-  /** The number of attachments. */
-  files: number
-  /** Set if all of them are of one kind. */
-  fileKind?: FileKind
   custom?: Custom
   /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
   expiresAt?: string

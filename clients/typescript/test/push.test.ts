@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import {
   memoryStore,
+  summarize,
   trustOnFirstUse,
   type Catbird,
   type Conversation,
@@ -93,7 +94,7 @@ test('push: a message is shown across commits, and neither the store nor the ser
   await assertTexts(chat, 'stored', 'later', 'answer')
 })
 
-test('push: a notification and the inbox say what kind of files a message has', async t => {
+test('push: a notification, a quote and the inbox say what kind of files a message has', async t => {
   const { alice, bob, chat } = await start(t)
   for (const [kind, ...types] of [
     ['image', 'image/png', 'image/jpeg'],
@@ -104,6 +105,10 @@ test('push: a notification and the inbox say what kind of files a message has', 
     await until(alice, 'change', () => chat.info.lastMessage?.id === id)
     const notified = await readNotification(bob.options, await newest(alice, chat))
     assert.deepEqual([chat.info.lastMessage?.fileKind, notified?.fileKind], [kind, kind])
+    const summary = { text: '', files: types.length, ...(kind && { fileKind: kind }) }
+    assert.deepEqual(summarize((await chat.entry(id))!), summary)
+    const reply = await chat.entry(await chat.post({ text: 'nice', replyTo: id }))
+    assert.deepEqual(reply?.replyTo, { id, sender: alice.did, ...summary })
   }
 })
 

@@ -1,6 +1,7 @@
 import type { Binary } from '../base/binary.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
+import { pickContent } from '../content/message.js'
 import { bareVideo } from '../media/mp4.js'
 import { preparePicture } from '../media/prepare.js'
 import type { Attachment, NewFile } from '../model/types.js'
@@ -20,7 +21,7 @@ export async function copyOf(
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
   const files: NewFile[] = []
   for (const file of entry.files) files.push(await copyFile(file, await download(file)))
-  return { text: entry.text, custom: entry.custom, files, forwarded: true }
+  return { ...pickContent(entry), files, forwarded: true }
 }
 
 interface Chat {
@@ -48,8 +49,7 @@ async function repetitionOf(
     const data = await download(file).catch(ignore('UploadNotFound'))
     if (data) files.push({ ...file, data })
   }
-  const { text, custom, forwarded } = entry
-  return text || files.length > 0 ? { text, custom, files, forwarded } : undefined
+  return entry.text || files.length > 0 ? { ...pickContent(entry), files } : undefined
 }
 
 /**

@@ -2,7 +2,7 @@ import type { WorkerContext } from '../account/context.js'
 import type { Source } from '../content/fold.js'
 import type { KeptFiles } from '../files/kept.js'
 import type { Progress as UploadProgress } from '../files/uploader.js'
-import type { Setting } from '../model/types.js'
+import type { MessageSummary, Setting } from '../model/types.js'
 import { haveSameLinks, predecessorOf, shownAfter, shownBefore } from '../state/chain.js'
 import { blockOf } from './blocks.js'
 import { Events } from './events.js'
@@ -12,7 +12,7 @@ import type { StateView } from '../state/state.js'
 import type { Write } from '../store/store.js'
 import { Contents, type Erasure } from './contents.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
-import { add, expire, factOf, previewOf, type Fact, type Preview } from './indexer.js'
+import { add, expire, factOf, summaryOf, type Fact } from './indexer.js'
 import type { Location, MessagesView } from './messages.js'
 import { allRows, repair, type Unchecked } from './repair.js'
 import { Rows, type Cache } from './rows.js'
@@ -84,7 +84,7 @@ export class History {
   /** When the device last stored a message, by performance.now(). */
   arrivedAt = -Infinity
   #latest: Snapshot
-  #preview?: Preview & Location
+  #preview?: Location & { summary: MessageSummary }
   #unsaved = 0
   #hasNotedUnsent = false
 
@@ -177,14 +177,14 @@ export class History {
     this.#remember(position, factOf(item, this.id))
   }
 
-  async previewAt({ position, offset }: Source): Promise<Preview | undefined> {
+  async summaryAt({ position, offset }: Source): Promise<MessageSummary | undefined> {
     const known = offset === undefined ? this.#facts.get(position) : undefined
-    if (known) return known
+    if (known) return known.summary
     const last = this.#preview
-    if (last?.position === position && last.offset === offset) return last
+    if (last?.position === position && last.offset === offset) return last.summary
     const item = await this.contents.read({ position, offset })
-    this.#preview = item && { position, offset, ...previewOf(item) }
-    return this.#preview
+    this.#preview = item && { position, offset, summary: summaryOf(item) }
+    return this.#preview?.summary
   }
 
   /** Call it after loading the state. */

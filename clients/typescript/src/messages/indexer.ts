@@ -1,5 +1,4 @@
 // Turns messages into rows, and applies references to their targets, whichever comes first.
-import { fileKindOf } from '../content/filekind.js'
 import {
   defer,
   erase,
@@ -14,8 +13,9 @@ import {
 } from '../content/fold.js'
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sharedIdOf, type Meaning } from '../content/meaning.js'
+import { summarize, SUMMARY_LENGTH } from '../content/summary.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
-import type { FileKind } from '../model/types.js'
+import type { MessageContent, MessageSummary } from '../model/types.js'
 import { subjectsOf } from '../state/failed.js'
 import { adminsFor } from '../state/review.js'
 import type { Item } from '../state/snapshot.js'
@@ -29,7 +29,6 @@ import { arrive, leave } from './unread.js'
 
 /** A receipt counts for this many messages. */
 export const MAX_RECEIPT = 100
-const PREVIEW_LENGTH = 500
 const MAX_COPIES = 10
 
 /** A message or a reaction that still has its content. It has no `position` if it is imported or in a predecessor. */
@@ -43,36 +42,24 @@ export type Deletable = {
 }
 
 /** What the index needs of a message. It is small, however large the message is. */
-export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, 'files' | 'custom'> {
+export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, keyof MessageContent> {
   id: string
-  files: number
-  fileKind?: FileKind
+  summary: MessageSummary
   /** The files that it holds. */
   uploads: Upload[]
   /** Its shared id, or the id that it may have on a device where release 0.2 has stored it. */
   alias?: string
 }
 
-/** Cuts a text between characters. The result is a copy, which does not keep the whole text in memory. */
-export const preview = (text: string) =>
-  Array.from(text.slice(0, 2 * PREVIEW_LENGTH))
-    .slice(0, PREVIEW_LENGTH)
-    .join('')
-
-/** What the inbox shows of a message. */
-export type Preview = Pick<Fact, 'text' | 'files' | 'fileKind'>
-
 /** It takes much less time than factOf(), which also computes the ids. */
-export function previewOf(item: Item): Preview {
-  const { text, files } = meaningOf(item, 4 * PREVIEW_LENGTH)
-  return { text: text.length > PREVIEW_LENGTH ? preview(text) : text, files: files.length, fileKind: fileKindOf(files) }
-}
+export const summaryOf = (item: Item): MessageSummary => summarize(meaningOf(item, 4 * SUMMARY_LENGTH))
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
   const { seq, createdAt, sender, deviceId, late, byAdmin, erased, firstSent } = item
-  const { text, files, read, custom: _custom, ...meaning } = meaningOf(item, 4 * PREVIEW_LENGTH)
+  const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
+  const { text: _text, files, read, custom: _custom, ...meaning } = whole
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
-  const short = { uploads, text: text.length > PREVIEW_LENGTH ? preview(text) : text, read: read?.slice(-MAX_RECEIPT) }
+  const short = { uploads, read: read?.slice(-MAX_RECEIPT) }
   const id = idOf(item, convoId)
   const mayBeLegacy = mayBePlain && !item.typed && item.id !== undefined
   const isShared = item.typed && meaning.kind === 'message'
@@ -89,15 +76,15 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     late,
     byAdmin,
     erased,
-    files: files.length,
-    fileKind: fileKindOf(files),
+    summary: summarize(whole),
     ...meaning,
     ...short,
   }
 }
 
 export function referenceOf(fact: Fact, source: Source): Reference | undefined {
-  const { kind, id, sender, byAdmin, text, order } = fact
+  const { kind, id, sender, byAdmin, order } = fact
+  const { text } = fact.summary
   if (kind === 'message' || kind === 'unknown' || kind === 'timer') return undefined
   if (order !== undefined) return { kind, id, sender, source: { ...source, signed: { order, id } } }
   if (kind !== 'reaction') return { kind, id, sender, source, ...(kind === 'deletion' && { byAdmin }) }

@@ -157,20 +157,25 @@ export interface Message {
   partlyMissedBy?: string[]
 }
 
+/** What a message says, without who has sent it, when, or in reply to what. */
+export interface MessageContent {
+  text: string
+  files: Attachment[]
+  custom?: Custom
+  /** Set if its sender states that it is a copy of another message. */
+  forwarded?: true
+}
+
 /** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
-export interface Typed {
+export interface Typed extends Omit<MessageContent, 'text'> {
   kind: 'message' | 'edit' | 'deletion' | 'reaction' | 'receipt' | 'timer' | 'unknown'
   /** The id of the message that it edits, deletes or reacts to. A deletion also takes back a reaction. */
   target?: string
   replyTo?: string
-  /** Set if its sender states that it is a copy of another message. */
-  forwarded?: true
   /** For a timer, its seconds, or 0 if it is turned off. */
   timer?: number
   /** For a receipt, the ids of the messages that were read. */
   read?: string[]
-  files: Attachment[]
-  custom?: Custom
   expiresAt?: string
 }
 
@@ -331,15 +336,19 @@ export interface ConversationInfo extends Profile {
 
 export type FileKind = 'image' | 'video' | 'audio'
 
-export interface LastMessage {
-  id: string
-  sender: string
+/** A message in short. It has no words of its own, so that an app can show it in any language. */
+export interface MessageSummary {
   /** The start of the text. */
   text: string
   /** The number of files. */
   files: number
   /** Set if all of them are of one kind. */
   fileKind?: FileKind
+}
+
+export interface LastMessage extends MessageSummary {
+  id: string
+  sender: string
   at: string
 }
 

@@ -1,6 +1,6 @@
-import { fileKindOf } from '../content/filekind.js'
 import { inOrder } from '../content/fold.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import { summarize } from '../content/summary.js'
 import type { Found } from './reader.js'
 
 /** Returns what a message shows at the time `now`, or undefined if that is nothing. */
@@ -20,12 +20,11 @@ export function previewOf({ item, later }: Found, convoId: string, now: number) 
     const signed = change.order === undefined ? undefined : { order: change.order, id: idOf(other, convoId) }
     edits.push({ change, signed, seq: other.seq, at: other.createdAt })
   }
-  const { text, files, custom } = inOrder(edits).at(-1)?.change ?? first
-  const fileKind = fileKindOf(files)
+  const content = inOrder(edits).at(-1)?.change ?? first
+  const { text, custom } = content
   return {
+    ...summarize(content),
     text,
-    files: files.length,
-    ...(fileKind && { fileKind }),
     ...(custom && { custom }),
     ...(first.expiresAt && { expiresAt: first.expiresAt }),
   }

@@ -5,6 +5,7 @@ import { CatbirdError } from '../base/errors.js'
 import { compose, composeDeletion, composeMessage, emojiKey, type Composed, type Draft } from '../content/compose.js'
 import { nextOrder, sameSource, type MessageRow, type Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
+import { pickContent } from '../content/message.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
@@ -71,16 +72,16 @@ export async function plan(
   switch (action.kind) {
     case 'edit': {
       if (!isOwn) throw notAllowed('only the author can edit a message')
-      const { text, files, custom: before } = await view.contentOf(message)
-      const { custom = before } = action
-      if (text === action.text && JSON.stringify(custom) === JSON.stringify(before)) return []
+      const before = pickContent(await view.contentOf(message))
+      const { text, custom = before.custom } = action
+      if (text === before.text && JSON.stringify(custom) === JSON.stringify(before.custom)) return []
       // The device's own clock, because the server must have no say in the order.
       const edit = {
         replaces: row.id,
         order: nextOrder(row, Date.now()),
         sent: change ? undefined : Date.parse(row.source.at),
       }
-      return [composeMessage(author, { text: action.text, custom, files, replyTo: row.replyTo, expiresIn }, edit)]
+      return [composeMessage(author, { ...before, text, custom, replyTo: row.replyTo, expiresIn }, edit)]
     }
     case 'delete': {
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
@@ -121,14 +122,13 @@ export async function carryOver(
   for (const file of content.files) files.push(message.owner === history ? file : await copyFile(history, file))
   const { row, change } = message
   const draft = {
-    text: edit?.text ?? content.text,
-    custom: edit?.custom ?? content.custom,
+    ...pickContent(content),
+    ...(edit && { text: edit.text ?? content.text, custom: edit.custom ?? content.custom, forwarded: false }),
     files,
     replyTo: row.replyTo,
     expiresIn: change?.typed?.expiresIn,
   }
-  const forwarded = !edit && content.forwarded
-  return composeMessage({ did: history.did, convoId: history.id }, { ...draft, forwarded })
+  return composeMessage({ did: history.did, convoId: history.id }, draft)
 }
 
 /** An upload belongs to one conversation, so the successor needs its own. */

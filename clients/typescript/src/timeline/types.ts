@@ -1,14 +1,14 @@
 import type { Composed } from '../content/compose.js'
 import type { MemberChange } from '../messages/members.js'
 import type { Block } from '../messages/blocks.js'
-import type { ArchivedConversation, Attachment, Covered, Custom, Gap } from '../model/types.js'
+import type { ArchivedConversation, Covered, Custom, Gap, MessageContent, MessageSummary } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { Stamped } from '../protection/notice.js'
 
 export type { MemberChange }
 
 /** A message with its edits, reactions and receipts applied. */
-export interface MessageEntry {
+export interface MessageEntry extends MessageContent {
   kind: 'message'
   /** Identifies the entry in a list. It stays the same when a pending message is sent. */
   key: string
@@ -30,15 +30,13 @@ export interface MessageEntry {
   missedBy?: string[]
   /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */
   partlyMissedBy?: string[]
-  text: string
-  files: Attachment[]
-  custom?: Custom
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
-  /** It has no `sender` if the device lacks that message, and no `text` if that is deleted or has expired. */
-  replyTo?: { id: string; sender?: string; text?: string }
-  /** Set if its sender states that it is a copy of another message. */
-  forwarded?: true
+  /**
+   * It has no `sender` if the device lacks that message, and no summary if that is deleted or has expired.
+   * `files` is set only if there are any.
+   */
+  replyTo?: { id: string; sender?: string } & Partial<MessageSummary>
   edited: boolean
   deleted: boolean
   /** Whether the content is malformed or of a type that this client cannot show. */

@@ -2,6 +2,8 @@
 import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, type Meaning } from '../content/meaning.js'
+import { pickContent } from '../content/message.js'
+import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
 import { gapId, gapsOf, toGap } from '../messages/gaps.js'
@@ -9,7 +11,7 @@ import type { LastMessage } from '../model/types.js'
 import { currentName, firstName } from '../state/renames.js'
 import type { Item, Outgoing } from '../state/snapshot.js'
 import type { History } from '../messages/history.js'
-import { factOf, locate, preview, referenceOf, type Fact } from '../messages/indexer.js'
+import { factOf, locate, referenceOf, type Fact } from '../messages/indexer.js'
 import { MAIN, type EventRow, type Found } from '../messages/rows.js'
 import { contains } from '../messages/runs.js'
 import { withGaps, type RankedGap, type RankedRow } from './between.js'
@@ -146,7 +148,8 @@ export class View {
   async entryOf(message: Message): Promise<MessageEntry> {
     const { owner, row, change } = message
     const item = await this.#latestOf(message)
-    const { kind, text, files, forwarded, custom } = contentIn(item)
+    const content = contentIn(item)
+    const { kind, text, files } = content
     const sent = row.sender === owner.did && !change && !row.erased && (await missesOf(message))
     const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
@@ -163,12 +166,9 @@ export class View {
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
       ...sent,
-      text,
-      files,
-      ...(custom && { custom }),
+      ...pickContent(content),
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
-      ...(forwarded && { forwarded }),
       edited: !row.erased && (row.edits?.length ?? 0) > 0,
       deleted: row.erased !== undefined,
       unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),
@@ -217,7 +217,9 @@ export class View {
     const quoted = await this.find(id)
     if (!quoted) return { id }
     const { sender, erased } = quoted.row
-    return erased ? { id, sender } : { id, sender, text: preview((await this.contentOf(quoted)).text) }
+    if (erased) return { id, sender }
+    const { files, ...summary } = summarize(await this.contentOf(quoted))
+    return { id, sender, ...summary, ...(files > 0 && { files }) }
   }
 
   /** Returns a text that changes whenever the entry does. */
@@ -362,8 +364,8 @@ export async function lastMessageOf(history: History): Promise<LastMessage | und
   for await (const { owner, row } of walk(history.chain(), end, -1)) {
     if (row.kind !== 'message' || row.erased) continue
     const source = row.edits?.at(-1) ?? row.source
-    const { text = '', files = 0, fileKind } = (await owner.holderOf(source)?.previewAt(source)) ?? {}
-    return { id: row.id, sender: row.sender, text, files, ...(fileKind && { fileKind }), at: row.source.at }
+    const summary = (await owner.holderOf(source)?.summaryAt(source)) ?? summarize(NOTHING)
+    return { id: row.id, sender: row.sender, ...summary, at: row.source.at }
   }
   return undefined
 }
