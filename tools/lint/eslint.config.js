@@ -1,6 +1,7 @@
 // run.sh runs ESLint from the root of the repository, so the patterns are relative to the root.
 import js from '@eslint/js'
 import { defineConfig } from 'eslint/config'
+import hooks from 'eslint-plugin-react-hooks'
 import globals from 'globals'
 import ts from 'typescript-eslint'
 
@@ -14,6 +15,7 @@ export default defineConfig(
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: `${import.meta.dirname}/../..` } },
   },
   { files: ['**/test/**/*.{ts,tsx,mts,cts}'], extends: [ts.configs.recommended] },
+  { files: ['clients/web/{src,demo}/**/*.{ts,tsx}'], plugins: { hooks }, rules: { 'hooks/rules-of-hooks': 'error' } },
   {
     files: ['**/*.{ts,tsx,mts,cts}'],
     // `const { omitted, ...rest } = object` is how JavaScript copies an object without a property.
