@@ -4,8 +4,9 @@ import { appendFile, copyFile, mkdir, readdir, readFile, rm, writeFile } from 'n
 import { basename, resolve } from 'node:path'
 import { build } from 'esbuild'
 import { testFiles } from '../typescript/tiers.js'
-import { EMOJI_PACKAGE, emojiFile } from './build-emoji.js'
+import { EMOJI_PACKAGE } from './build-emoji.js'
 import { buildHelp } from './build-help.js'
+import { buildLanguages, translationsFor } from './build-languages.js'
 
 const CLIENT = resolve('../typescript')
 const { exports } = JSON.parse(await readFile(`${CLIENT}/package.json`, 'utf8'))
@@ -44,7 +45,9 @@ async function describeBuild(outdir, help, onDemand) {
   const files = Object.fromEntries(['./', ...STATIC, ...help].map(name => [name, '']))
   for (const name of Object.keys(hashes))
     if (/\.(js|css)$/.test(name) && !onDemand.includes(name)) files[name] = `sha256-${hashes[name]}`
-  return { version: hashOf(JSON.stringify(hashes)), files, onDemand }
+  const catalogs = {}
+  for (const name of Object.keys(hashes)) if (name.startsWith('texts-')) catalogs[name] = `sha256-${hashes[name]}`
+  return { version: hashOf(JSON.stringify(hashes)), files, catalogs, onDemand }
 }
 
 /** The entry point of the client that the page loads on demand. It takes what it imports from the libraries. */
@@ -89,7 +92,7 @@ async function buildLibraries(names, outdir) {
   const plugin = {
     name: 'libraries',
     setup(bundler) {
-      bundler.onResolve({ filter: /^[@.]/ }, ({ path, importer }) =>
+      bundler.onResolve({ filter: /^([@.]|intl-)/ }, ({ path, importer }) =>
         names.includes(path) || importer === LATE_ENTRY ? { path, namespace: 'library' } : null,
       )
       bundler.onLoad({ filter: /./, namespace: 'library' }, ({ path }) => ({
@@ -115,7 +118,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
   })
   const chunks = kind =>
     metafile.outputs[`${outdir}/main.js`].imports.filter(file => file.kind === kind).map(({ path }) => basename(path))
-  const define = { OLDEST: JSON.stringify(OLDEST) }
+  const define = { OLDEST: JSON.stringify(OLDEST), TEXTS: JSON.stringify(translationsFor('src/check.js')) }
   await build({ entryPoints: ['src/check.js'], bundle: true, target: 'es5', define, outdir, minify: true })
   const page = await readFile('public/index.html', 'utf8')
   await writeFile(
@@ -129,7 +132,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
           .join(''),
       ),
   )
-  await writeFile(`${outdir}/emoji.json`, emojiFile())
+  await buildLanguages(outdir)
   for (const name of [...STATIC, ...ON_DEMAND]) await copyFile(`public/${name}`, `${outdir}/${name}`)
   await build({
     ...forBrowsers,
@@ -160,7 +163,7 @@ async function licensesOf(files) {
   return texts.join('\n\n')
 }
 
-const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push']
+const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push', 'intl-messageformat']
 const SIGN_IN = ['@catbird/client/atproto', '@atproto/oauth-client-browser']
 
 // Accounts choose their own servers, so the app must be able to reach any HTTPS host.

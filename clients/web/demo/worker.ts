@@ -4,11 +4,12 @@ import { DevServer } from '../../typescript/test/support/dev.js'
 import { deviceOptions } from '../src/signin/stores.js'
 import { takeOver } from '../src/worker/lifecycle.js'
 import { serveNotifications } from '../src/worker/notify.js'
-import { serveOffline } from '../src/worker/offline.js'
+import { keepCatalogs, serveOffline } from '../src/worker/offline.js'
 
 const server = new DevServer(location.origin)
 
 takeOver()
+keepCatalogs()
 // A cached page would hide every other program that later uses the demo's port.
 if (location.search === '?offline') serveOffline()
 serveNotifications(({ did, deviceId, storeName }) =>

@@ -14,6 +14,7 @@ import { useNamedSession } from './session/names.js'
 import { SessionContext, useSession } from './session/session.js'
 import { ShellContext, type Shell } from './session/shell.js'
 import { Settings } from './settings/Settings.js'
+import { t } from './text/translate.js'
 import { useEvents } from './ui/hooks.js'
 import { Icon } from './ui/index.js'
 
@@ -86,8 +87,8 @@ function Pane({ route }: { route: string }) {
       ) : (
         <div class="placeholder">
           <Icon name="lock" />
-          <h2>Choose a conversation</h2>
-          <p>Messages are end-to-end encrypted.</p>
+          <h2>{t('Choose a conversation')}</h2>
+          <p>{t('Messages are end-to-end encrypted.')}</p>
         </div>
       )}
     </div>

@@ -5,6 +5,7 @@ import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks'
 import { App } from './App.js'
 import { JoinService } from './join/Join.js'
 import { renewPush } from './notifications/subscription.js'
+import { useLocale } from './platform/locale.js'
 import { saveFile } from './platform/save.js'
 import type { Account } from './session/account.js'
 import { withConfirmation } from './session/confirm.js'
@@ -16,6 +17,7 @@ import type { Outcome } from './signin/oauth.js'
 import { Trouble } from './signin/Trouble.js'
 import { watch, type ClientState } from './signin/watch.js'
 import { codeOf, describe } from './text/errors.js'
+import { t } from './text/translate.js'
 import { Overlays, toast } from './ui/index.js'
 import { Waiting } from './ui/Screen.js'
 
@@ -28,7 +30,8 @@ interface Props extends Outcome {
 
 /** Opens the account's client, and shows the app or the reason why the client is not running. */
 export function Client({ account, problem, pending, onOpen }: Props) {
-  const [state, setState] = useState<State>({ waiting: 'Opening your messages…' })
+  useLocale()
+  const [state, setState] = useState<State>({ waiting: t('Opening your messages…') })
   const trouble = 'me' in state ? state.trouble : undefined
   /** The code of the trouble whose explanation the user has closed. */
   const [explained, setExplained] = useState('')
@@ -69,7 +72,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   }
 
   function signOut() {
-    enqueue(() => erase().then(account.endSession), 'Signing out…')
+    enqueue(() => erase().then(account.endSession), t('Signing out…'))
   }
 
   async function deleteAccount() {
@@ -103,7 +106,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   function restart() {
     enqueue(
       () => erase().then(() => (account.endPdsSession ? account.signInAgain() : open())),
-      'Setting up this device…',
+      t('Setting up this device…'),
     )
   }
 
@@ -124,7 +127,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
 
   const link = readJoinLink(location.hash)
   const reopen = () => {
-    enqueue(open, 'Opening your messages…')
+    enqueue(open, t('Opening your messages…'))
   }
   const failure = { account, perform, onRestart: restart, onSignOut: signOut }
   const explain = () => {

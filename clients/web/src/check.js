@@ -1,6 +1,14 @@
 // Runs before the app, and tells a browser that is too old so. It is ES5, because that browser may not parse the app.
 // The build sets OLDEST to browsers.json, which has the first versions that pass these checks.
-/* global window, document, OLDEST */
+// It sets TEXTS to the translations of this file's texts.
+/* global window, document, OLDEST, TEXTS */
+
+function t(text, values) {
+  var catalog = TEXTS[window.navigator.language.split('-')[0]] || {}
+  return (catalog[text] || text).replace(/\{(\w+)\}/g, function (_, name) {
+    return values[name]
+  })
+}
 
 function refuse() {
   var add = function (parent, tag, className, text) {
@@ -9,15 +17,17 @@ function refuse() {
     element.textContent = text
     return element
   }
-  var versions = ['Chrome or Edge ' + OLDEST.chrome, 'Firefox ' + OLDEST.firefox, 'or Safari or iOS ' + OLDEST.safari]
   document.body.textContent = ''
   var page = add(add(document.body, 'main', 'screen', ''), 'div', 'stack', '')
-  add(page, 'h1', '', 'This browser is too old')
+  add(page, 'h1', '', t('This browser is too old'))
   add(
     page,
     'p',
     'muted',
-    'Catbird needs at least ' + versions.join(', ') + '. Update your browser, or use another one.',
+    t(
+      'Catbird needs at least Chrome or Edge {chrome}, Firefox {firefox}, or Safari or iOS {safari}. Update your browser, or use another one.',
+      OLDEST,
+    ),
   )
   return false
 }

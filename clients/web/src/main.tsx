@@ -8,12 +8,13 @@ import { loadConfig } from './signin/config.js'
 import { OAuth } from './signin/oauth.js'
 import { SignIn } from './signin/SignIn.js'
 import { describe } from './text/errors.js'
+import { t } from './text/translate.js'
 import { Screen, Waiting } from './ui/Screen.js'
 
 async function start() {
   // A policy in the page cannot forbid frames, and a static host may send no headers.
-  if (window.top !== window.self) throw new Error('It does not run inside another page.')
-  if (!isSecureContext) throw new Error('Open this page with HTTPS.')
+  if (window.top !== window.self) throw new Error(t('It does not run inside another page.'))
+  if (!isSecureContext) throw new Error(t('Open this page with HTTPS.'))
   registerWorker()
   const config = await loadConfig()
   setFileLimit(config.maxFileBytes)
@@ -26,9 +27,9 @@ async function start() {
 }
 
 if (await preparePage()) {
-  render(<Waiting text="Loading…" />, document.body)
+  render(<Waiting text={t('Loading…')} />, document.body)
   const page = await start().catch((error: unknown) => (
-    <Screen title="Catbird cannot start">
+    <Screen title={t('Catbird cannot start')}>
       <p class="muted">{describe(error)}</p>
     </Screen>
   ))

@@ -5,17 +5,22 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname } from 'node:path'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { launch } from '../../typescript/test/support/browser.js'
+import { becomes } from './worker-support.js'
 
 /** Release 0.4 downloads 625 kB. */
 const MAX_BYTES = 0.7 * 625_000
 const TYPES: Partial<Record<string, string>> = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css' }
 
-test('the first start downloads each file once, and the next one needs no host', async t => {
+async function startTwice(t: TestContext, locale: string, catalogs: string[]) {
   const files = new Map(readdirSync('dist').map(name => [name, readFileSync(`dist/${name}`)]))
   const policy = /"Content-Security-Policy"\s+content="([^"]+)"/.exec(String(files.get('index.html')))?.[1] ?? ''
+  const english = 'Sign in to Catbird'
+  const [title = english] = catalogs.map(
+    name => (JSON.parse(String(files.get(name))) as Record<string, string>)[english],
+  )
   const sent: [name: string, bytes: number][] = []
   const host = createServer(({ url = '', headers }, response) => {
     const name = url.slice(1) || 'index.html'
@@ -38,11 +43,16 @@ test('the first start downloads each file once, and the next one needs no host',
 
   const browser = await launch(['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'])
   t.after(() => browser.close())
-  const page = await browser.newPage()
+  const page = await browser.newPage({ locale })
   page.setDefaultTimeout(60_000)
   await page.goto(home)
   await page.waitForFunction(() => navigator.serviceWorker.controller)
-  await page.getByText('Sign in to Catbird').waitFor()
+  await page.getByRole('heading', { name: title }).waitFor()
+  for (const name of catalogs) await becomes(() => page.evaluate(name => caches.match(name).then(Boolean), name), true)
+  assert.deepEqual(
+    sent.map(([name]) => name).filter(name => /^(texts|emoji)/.test(name)),
+    catalogs,
+  )
   const total = sent.reduce((sum, [, bytes]) => sum + bytes, 0)
   t.diagnostic(`the first start downloads ${String(total)} bytes`)
   assert.ok(total <= MAX_BYTES, JSON.stringify(sent))
@@ -51,5 +61,8 @@ test('the first start downloads each file once, and the next one needs no host',
 
   host.close().closeAllConnections()
   await page.reload()
-  await page.getByText('Sign in to Catbird').waitFor()
-})
+  await page.getByRole('heading', { name: title }).waitFor()
+}
+
+test('the first start downloads each file once, and the next one needs no host', t => startTwice(t, 'en-US', []))
+test('another language adds only its catalog, which is kept too', t => startTwice(t, 'ja-JP', ['texts-ja.json']))

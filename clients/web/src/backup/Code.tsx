@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Form, Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
@@ -22,6 +23,7 @@ interface FieldProps {
 function CodeField({ label, autocomplete, value, onChange }: FieldProps) {
   const { me, personOf } = useSession()
   const [visible, setVisible] = useState(false)
+  // A password manager finds its entry by this name, so it is the same in all languages.
   const user = `Recovery code of ${personOf(me.did).handle ?? me.did}`
   return (
     <>
@@ -50,7 +52,7 @@ function CodeField({ label, autocomplete, value, onChange }: FieldProps) {
             setVisible(!visible)
           }}
         />
-        Show what I type
+        {t('Show what I type')}
       </label>
     </>
   )
@@ -66,34 +68,36 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
   async function start() {
     await startBackup(me, code, { shown })
     setPreference(account, 'backupOffered', 'done')
-    toast('The automatic backup is on. This code opens it.')
+    toast(t('The automatic backup is on. This code opens it.'))
     hide()
   }
   const copy = () =>
     navigator.clipboard.writeText(shown).then(
-      () => 'The code is copied.',
-      () => 'The browser does not let Catbird copy. Select the code, and copy it yourself.',
+      () => t('The code is copied.'),
+      () => t('The browser does not let Catbird copy. Select the code, and copy it yourself.'),
     )
   return (
-    <Dialog title={replaces ? 'Use a new recovery code' : 'Set up your backup'} onClose={hide} focusField={false}>
-      <Form action={action} label="Start backup" onSubmit={start}>
+    <Dialog title={replaces ? t('Use a new recovery code') : t('Set up your backup')} onClose={hide} focusField={false}>
+      <Form action={action} label={t('Start backup')} onSubmit={start}>
         {replaces ? (
           <p>
-            This device starts a new backup of the messages that it has, and then deletes its earlier one. Other backups
-            keep their code. If you have already made a new code on another device, enter that one.
+            {t(
+              'This device starts a new backup of the messages that it has, and then deletes its earlier one. Other backups keep their code. If you have already made a new code on another device, enter that one.',
+            )}
           </p>
         ) : (
           <p>
-            A browser can lose your messages: Safari deletes them after seven days without a visit, unless Catbird is on
-            the Home Screen. The server can keep an encrypted copy, without files and disappearing messages.
+            {t(
+              'A browser can lose your messages: Safari deletes them after seven days without a visit, unless Catbird is on the Home Screen. The server can keep an encrypted copy, without files and disappearing messages.',
+            )}
           </p>
         )}
-        <p>Write this code down, or let your password manager save it. Nobody can open the backup without it.</p>
+        <p>{t('Write this code down, or let your password manager save it. Nobody can open the backup without it.')}</p>
         <p class="secret long">{shown}</p>
         <button type="button" onClick={() => void copy().then(toast)}>
-          Copy the code
+          {t('Copy the code')}
         </button>
-        <CodeField label="Enter the code to confirm" autocomplete="new-password" value={code} onChange={setCode} />
+        <CodeField label={t('Enter the code to confirm')} autocomplete="new-password" value={code} onChange={setCode} />
       </Form>
     </Dialog>
   )
@@ -101,10 +105,12 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
 
 const askToDeleteEarlier = () =>
   confirm({
-    title: 'Delete the backup with your other code?',
-    text: 'This device now backs up all its messages with the code that you have just entered. Its earlier backup gets no new messages, and your other code still opens it. Delete it if somebody else may know that code.',
-    action: 'Delete',
-    decline: 'Keep it',
+    title: t('Delete the backup with your other code?'),
+    text: t(
+      'This device now backs up all its messages with the code that you have just entered. Its earlier backup gets no new messages, and your other code still opens it. Delete it if somebody else may know that code.',
+    ),
+    action: t('Delete'),
+    decline: t('Keep it'),
   })
 
 /** Imports the account's backups, and puts that of this device under the same code. */
@@ -119,19 +125,22 @@ export function EnterCode() {
     const { backups, missing, earlier } = await restoreBackups(me, code, { signal, onProgress })
     setPreference(account, 'backupOffered', 'done')
     if (earlier && (await askToDeleteEarlier())) await replaceBackup(me, earlier)
-    if (missing > 0) throw new Error('Some of your messages are back, but a part of the backup is missing. Try again.')
+    if (missing > 0)
+      throw new Error(t('Some of your messages are back, but a part of the backup is missing. Try again.'))
     setPreference(account, 'historyOffered', 'restored')
     const hasOthers = backups + (earlier ? 1 : 0) < (list?.backups.length ?? 0)
-    toast(hasOthers ? 'Some of your messages are back. Other backups need another code.' : 'Your messages are back.')
+    toast(
+      hasOthers ? t('Some of your messages are back. Other backups need another code.') : t('Your messages are back.'),
+    )
     hide()
   }
   return (
-    <Dialog title="Get your messages back" onClose={hide}>
-      <Form action={action} label="Restore" onSubmit={restore}>
+    <Dialog title={t('Get your messages back')} onClose={hide}>
+      <Form action={action} label={t('Restore')} onSubmit={restore}>
         <BackupList backups={list?.backups} />
         <Problem text={error} />
-        <CodeField label="Recovery code" autocomplete="current-password" value={code} onChange={setCode} />
-        <p class="muted">From then on, this code opens this device’s backup too.</p>
+        <CodeField label={t('Recovery code')} autocomplete="current-password" value={code} onChange={setCode} />
+        <p class="muted">{t('From then on, this code opens this device’s backup too.')}</p>
         {action.busy && <Progress progress={progress} />}
         {!action.busy && !!list?.quota && (
           <button
@@ -140,7 +149,7 @@ export function EnterCode() {
               show(<NewCode replaces />)
             }}
           >
-            I no longer have the code
+            {t('I no longer have the code')}
           </button>
         )}
       </Form>

@@ -5,7 +5,7 @@ import { saveFile } from '../platform/save.js'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { countOf } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
@@ -23,16 +23,17 @@ export function CreateBackup() {
     const headers = { 'content-type': 'application/octet-stream' }
     saveFile(await new Response(archive, { headers }).blob(), 'history', 'catbird')
     setPreference(account, 'backupSuggested', 'done')
-    toast('The backup is in your downloads.')
+    toast(t('The backup is in your downloads.'))
     hide()
   }
   return (
-    <Dialog title="Back up your messages" onClose={hide}>
-      <Form action={action} label="Download backup" onSubmit={save}>
-        <p>This file gets a recovery code of its own. Nobody can open it without that code, not even you.</p>
+    <Dialog title={t('Back up your messages')} onClose={hide}>
+      <Form action={action} label={t('Download backup')} onSubmit={save}>
+        <p>{t('This file gets a recovery code of its own. Nobody can open it without that code, not even you.')}</p>
         <p class="secret long">{code}</p>
         <label class="check">
-          <input type="checkbox" required autofocus />I have saved the code in a safe place
+          <input type="checkbox" required autofocus />
+          {t('I have saved the code in a safe place')}
         </label>
         <IncludeFiles checked={files} onChange={setFiles} />
         {action.busy && <Progress progress={progress} />}
@@ -50,20 +51,20 @@ export function RestoreBackup() {
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function restore(signal: AbortSignal) {
     const file = input.current?.files?.[0]
-    if (!file) throw new Error('Choose a backup file.')
+    if (!file) throw new Error(t('Choose a backup file.'))
     const { messages } = await importHistory(me, file, code, { signal, onProgress })
     setPreference(account, 'historyOffered', 'dismissed')
-    toast(`Restored ${countOf(messages, 'message')}.`)
+    toast(t('Restored {count, plural, one {# message} other {# messages}}.', { count: messages }))
     hide()
   }
   return (
-    <Dialog title="Restore a backup" onClose={hide}>
-      <Form action={action} label="Restore" onSubmit={restore}>
+    <Dialog title={t('Restore a backup')} onClose={hide}>
+      <Form action={action} label={t('Restore')} onSubmit={restore}>
         <label class="field">
-          Backup file
+          {t('Backup file')}
           <input ref={input} type="file" required autofocus />
         </label>
-        <VerbatimField label="Recovery code" value={code} onChange={setCode} />
+        <VerbatimField label={t('Recovery code')} value={code} onChange={setCode} />
         {action.busy && <Progress progress={progress} />}
       </Form>
     </Dialog>

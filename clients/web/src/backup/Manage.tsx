@@ -2,6 +2,7 @@ import { backUp, deleteBackup, listBackups, type BackupInfo } from '@catbird/cli
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog } from '../ui/index.js'
@@ -17,15 +18,16 @@ export function BackupItem() {
   const status = useStatus()
   const { value: list } = useLoaded(() => listBackups(me), [me, me.online, status === 'off'])
   if (!status || (status === 'off' && !list?.quota && !list?.backups.length)) return null
-  const [label, dialog] = status === 'off' && !list?.backups.length ? ['Set up', <NewCode />] : ['Open', <Manage />]
+  const [label, dialog] =
+    status === 'off' && !list?.backups.length ? [t('Set up'), <NewCode />] : [t('Open'), <Manage />]
   return (
     <li>
       <div>
-        <strong>Automatic backup</strong>
+        <strong>{t('Automatic backup')}</strong>
         <small>{describeStatus(status, session)}</small>
       </div>
       <button
-        aria-label={`${label}: Automatic backup`}
+        aria-label={`${label}: ${t('Automatic backup')}`}
         onClick={() => {
           show(dialog)
         }}
@@ -47,9 +49,9 @@ export function Manage() {
   const hasBackups = !!list?.backups.length
   async function remove({ id, own }: BackupInfo) {
     const text = own
-      ? 'This device stops backing up. It keeps its messages.'
-      : 'Messages that none of your devices has are lost for good.'
-    if (!(await confirm({ title: 'Delete this backup?', text, action: 'Delete' }))) return
+      ? t('This device stops backing up. It keeps its messages.')
+      : t('Messages that none of your devices has are lost for good.')
+    if (!(await confirm({ title: t('Delete this backup?'), text, action: t('Delete') }))) return
     setPreference(account, 'backupOffered', 'done')
     await deleteBackup(me, id)
     reload()
@@ -57,12 +59,13 @@ export function Manage() {
     if (status !== 'off' && status?.error) await backUp(me).catch(() => undefined)
   }
   return (
-    <Dialog title="Automatic backup" onClose={hide}>
+    <Dialog title={t('Automatic backup')} onClose={hide}>
       <div class="stack">
         <p>{status && describeStatus(status, session)}</p>
         <p class="muted">
-          The code that you last entered or made on a device opens its backup. A device updates its backup every hour
-          while Catbird is open. The server deletes a backup a year after its last update.
+          {t(
+            'The code that you last entered or made on a device opens its backup. A device updates its backup every hour while Catbird is open. The server deletes a backup a year after its last update.',
+          )}
         </p>
         <BackupList
           backups={list?.backups}
@@ -79,7 +82,7 @@ export function Manage() {
               show(<NewCode replaces={hasBackups} />)
             }}
           >
-            {hasBackups ? 'New code' : 'Set up'}
+            {hasBackups ? t('New code') : t('Set up')}
           </button>
         )}
         {hasBackups && (
@@ -88,7 +91,7 @@ export function Manage() {
               show(<EnterCode />)
             }}
           >
-            Enter code
+            {t('Enter code')}
           </button>
         )}
       </div>

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { sentences, t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { useLoaded } from '../ui/hooks.js'
 import { EnterCode, NewCode } from './Code.js'
@@ -54,8 +55,8 @@ export function Urgent() {
   useBackupOnLeaving()
   if (list?.backups.length)
     return (
-      <OneTimeNotice label="Enter code" dialog={<EnterCode />}>
-        You have a backup of your messages.
+      <OneTimeNotice label={t('Enter code')} dialog={<EnterCode />}>
+        {t('You have a backup of your messages.')}
       </OneTimeNotice>
     )
   if (status === 'off' || !status?.error || dismissed) return null
@@ -63,7 +64,7 @@ export function Urgent() {
     <Banner
       icon="warning"
       action={[
-        'Open',
+        t('Open'),
         () => {
           show(<Manage />)
         },
@@ -72,7 +73,7 @@ export function Urgent() {
         setDismissed(true)
       }}
     >
-      Your backup is not complete. {describeProblem(status.error)} {describeLeftOut(status, session)}
+      {sentences(t('Your backup is not complete.'), describeProblem(status.error), describeLeftOut(status, session))}
     </Banner>
   )
 }
@@ -83,8 +84,8 @@ export function Offer({ children }: { children: ComponentChildren }) {
   if (!list || list.backups.length > 0) return null
   if (list.quota === 0) return <>{children}</>
   return (
-    <OneTimeNotice label="Set up" dialog={<NewCode />}>
-      Keep an encrypted backup, in case you lose this device.
+    <OneTimeNotice label={t('Set up')} dialog={<NewCode />}>
+      {t('Keep an encrypted backup, in case you lose this device.')}
     </OneTimeNotice>
   )
 }

@@ -13,11 +13,13 @@ import { devicesChanged, loadDevices, useDevices } from '../session/devices.js'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { countOf, deviceName } from '../text/format.js'
+import { deviceName, listFormat } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
+import { rich } from '../ui/rich.js'
 
 interface Props {
   title: string
@@ -68,8 +70,9 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
         {comparison && (
           <>
             <p>
-              Does <strong>{deviceName(comparison.deviceId)}</strong> show the same code? Continue only if that device
-              is yours, and in front of you.
+              {rich('Does {device} show the same code? Continue only if that device is yours, and in front of you.', {
+                device: <strong>{deviceName(comparison.deviceId)}</strong>,
+              })}
             </p>
             <p class="secret">{comparison.code.replace(/\D/g, '').replace(/(\d{3})(?=\d)/g, '$1 ')}</p>
             {choices}
@@ -79,15 +82,15 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
       </div>
       <Problem text={problem} />
       <div class="dialog-actions">
-        <button onClick={cancel}>{comparison ? 'They differ' : 'Cancel the transfer'}</button>
+        <button onClick={cancel}>{comparison ? t('They differ') : t('Cancel the transfer')}</button>
         {comparison && (
           <button class="primary" onClick={start}>
-            The codes match
+            {t('The codes match')}
           </button>
         )}
         {problem && (
           <button class="primary" onClick={confirmed ? start : shown.reload}>
-            Try again
+            {t('Try again')}
           </button>
         )}
       </div>
@@ -106,9 +109,9 @@ export function ReceiveHistory() {
     if (others.length > 0 || (await ownHistoryRequest(me))?.confirmed)
       return { request: await requestHistory(me), others }
     devicesChanged()
-    throw new Error('Your account has no other device. Restore a backup instead.')
+    throw new Error(t('Your account has no other device. Restore a backup instead.'))
   }, [me, listed?.length === 0])
-  const title = 'Get your history'
+  const title = t('Get your history')
   if (error)
     return (
       <Dialog title={title} onClose={hide}>
@@ -117,17 +120,22 @@ export function ReceiveHistory() {
     )
   if (!value) return null
   const { request, others } = value
-  const names = (listed?.length ? listed : others).map(({ deviceId }) => deviceName(deviceId)).join(' or ')
+  const devices = listFormat({ type: 'disjunction' }).format(
+    (listed?.length ? listed : others).map(({ deviceId }) => deviceName(deviceId)),
+  )
   return (
     <Transfer
       title={title}
-      instruction={`Open Catbird on ${names}, and answer the request there. If you no longer have it, remove it in the settings.`}
+      instruction={t(
+        'Open Catbird on {devices}, and answer the request there. If you no longer have it, remove it in the settings.',
+        { devices },
+      )}
       code={async signal => (request.confirmed ? undefined : request.code({ signal }))}
       transfer={async options => {
         setPreference(account, 'historyOffered', 'started')
         const { messages } = await request.confirm(options)
         setPreference(account, 'historyOffered', 'dismissed')
-        return `Received ${countOf(messages, 'message')}.`
+        return t('Received {count, plural, one {# message} other {# messages}}.', { count: messages })
       }}
       end={async () => {
         await request.cancel()
@@ -143,12 +151,12 @@ export function SendHistory({ request }: { request: HistoryRequest }) {
   const [files, setFiles] = useState(true)
   return (
     <Transfer
-      title="Send your history"
-      instruction={`Keep the request open on ${deviceName(deviceId)}.`}
+      title={t('Send your history')}
+      instruction={t('Keep the request open on {device}.', { device: deviceName(deviceId) })}
       code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
       transfer={async options => {
         await request.approve({ ...options, files })
-        return 'Your history was sent.'
+        return t('Your history was sent.')
       }}
       end={() => request.reject()}
       choices={<IncludeFiles checked={files} onChange={setFiles} />}

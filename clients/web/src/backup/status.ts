@@ -6,6 +6,7 @@ import { shortTitleOf } from '../session/titles.js'
 import { describe, isServerFull } from '../text/errors.js'
 import { dayOrTime, formatList } from '../text/format.js'
 import { isolate } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
 
 /** How long a sign-out waits for the backup. */
 const PATIENCE_MS = 30_000
@@ -59,33 +60,36 @@ export async function backUpBeforeSignOut(session: Session): Promise<string | un
         resolve(status)
       })
     })
-    const done = 'Your backup is up to date, except for files and disappearing messages. You need its recovery code.'
-    return `${done} ${describeLeftOut(status ?? {}, session)}`.trim()
+    const done = t('Your backup is up to date, except for files and disappearing messages. You need its recovery code.')
+    return sentences(done, describeLeftOut(status ?? {}, session))
   } catch {
-    return 'Your backup could not be updated, so it may lack messages.'
+    return t('Your backup could not be updated, so it may lack messages.')
   }
 }
 
 export function describeStatus(status: BackupStatus | 'off', session: Session): string {
-  if (status === 'off') return 'Off on this device.'
+  if (status === 'off') return t('Off on this device.')
   const { completeAt, error } = status
-  const progress = completeAt ? `Last complete: ${dayOrTime(completeAt)}.` : 'Not complete yet.'
-  return [progress, error && describeProblem(error), describeLeftOut(status, session)].filter(Boolean).join(' ')
+  const progress = completeAt ? t('Last complete: {date}.', { date: dayOrTime(completeAt) }) : t('Not complete yet.')
+  return sentences(progress, error && describeProblem(error), describeLeftOut(status, session))
 }
 
 /** Names the conversations that the backup does not have whole, if there are any. */
 export function describeLeftOut({ incomplete = [] }: BackupStatus, session: Session): string {
   const chats = session.me.conversations().filter(({ id }) => incomplete.includes(id))
   if (chats.length === 0) return ''
-  if (chats.length > NAMED_CHATS) return `Some messages of ${String(chats.length)} chats do not fit into the backup.`
+  if (chats.length > NAMED_CHATS)
+    return t('Some messages of {count, plural, one {# chat} other {# chats}} do not fit into the backup.', {
+      count: chats.length,
+    })
   const names = formatList(chats.map(({ info }) => isolate(shortTitleOf(info, session))))
-  return `Some messages do not fit into the backup. They are in: ${names}.`
+  return t('Some messages do not fit into the backup. They are in: {names}.', { names })
 }
 
 export function describeProblem(error: CatbirdError): string {
-  if (isServerFull(error)) return 'The server has no room.'
-  if (error.code === 'QuotaExceeded') return 'Your space for backups is full.'
-  if (error.code === 'UploadsDisabled') return 'This server no longer accepts backups.'
-  if (error.code === 'BackupConflict') return 'Something else has changed it. Enter your recovery code to continue.'
+  if (isServerFull(error)) return t('The server has no room.')
+  if (error.code === 'QuotaExceeded') return t('Your space for backups is full.')
+  if (error.code === 'UploadsDisabled') return t('This server no longer accepts backups.')
+  if (error.code === 'BackupConflict') return t('Something else has changed it. Enter your recovery code to continue.')
   return describe(error)
 }

@@ -2,12 +2,15 @@ import type { Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { useOffline } from '../session/offline.js'
 import { useInfo, useSession } from '../session/session.js'
-import { count, formatList } from '../text/format.js'
-import { isolate, plain } from '../text/text.js'
+import { formatList } from '../text/format.js'
+import { wordSummary } from '../text/summary.js'
+import { isolate } from '../text/text.js'
+import { t } from '../text/translate.js'
 
 /** Clients repeat their signal every two seconds, and send none when the typing stops. */
 const TYPING_MS = 5000
 const MAX_NAMES = 2
+const SPOKEN_LINES = 24
 
 function useTypists(chat: Conversation): string[] {
   const { me } = useSession()
@@ -49,17 +52,25 @@ export function Activity({ chat }: { chat: Conversation }) {
   const isNew = lastMessage && lastMessage.at > openedWith.current && lastMessage.sender !== me.did
 
   let text = ''
-  if (typists.length > MAX_NAMES) text = 'Several people are typing…'
+  if (typists.length > MAX_NAMES) text = t('Several people are typing…')
   else if (typists.length > 0)
-    text = `${formatList(typists.map(shortNameOf).map(isolate))} ${typists.length > 1 ? 'are' : 'is'} typing…`
-  else if (held > 0 && status !== 'removed') text = `Checking who sent ${count(held, 'message')}…`
-  else if (status === 'joining' && accepted) text = 'Joining the conversation…'
+    text = t('{names} {count, plural, one {is} other {are}} typing…', {
+      names: formatList(typists.map(shortNameOf).map(isolate)),
+      count: typists.length,
+    })
+  else if (held > 0 && status !== 'removed')
+    text = t('Checking who sent {count, plural, one {# message} other {# messages}}…', { count: held })
+  else if (status === 'joining' && accepted) text = t('Joining the conversation…')
   return (
     <div class="activity">
-      {offline && <small class="ellipsis offline-hint">Offline. Messages are sent when you are back.</small>}
+      {offline && <small class="ellipsis offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}
       <small class="ellipsis">{text}</small>
       <span class="visually-hidden" aria-live="polite">
-        {isNew && `New message from ${nameOf(lastMessage.sender)}. ${plain(lastMessage.text)}`}
+        {isNew &&
+          t('New message from {name}. {message}', {
+            name: nameOf(lastMessage.sender),
+            message: wordSummary(lastMessage, SPOKEN_LINES),
+          })}
       </span>
     </div>
   )

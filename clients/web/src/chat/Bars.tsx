@@ -9,18 +9,20 @@ import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { isDeserted } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
+import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useEvents, useToastAction } from '../ui/hooks.js'
+import { rich } from '../ui/rich.js'
 
 /** Takes the composer's place in a conversation whose members are only the server's word. */
 export function UnprotectedBar() {
   const text = (
     <>
-      <p>You cannot write here yet, because the server could add a reader to this conversation.</p>
-      <small>Ask its members to update their apps, and the one who started it to open theirs.</small>
+      <p>{t('You cannot write here yet, because the server could add a reader to this conversation.')}</p>
+      <small>{t('Ask its members to update their apps, and the one who started it to open theirs.')}</small>
     </>
   )
-  return <Bar label="Not protected" text={text} />
+  return <Bar label={t('Not protected')} text={text} />
 }
 
 /** Takes the composer's place in a conversation that is removed, replaced or broken. */
@@ -46,26 +48,35 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
     const successor = me.conversations().find(({ id }) => id === info.replacedBy)
     return (
       <Bar
-        label="Replaced"
-        text={`This conversation continues in a new one${successor ? '' : ', which you are not in'}.`}
+        label={t('Replaced')}
+        text={
+          successor
+            ? t('This conversation continues in a new one.')
+            : t('This conversation continues in a new one, which you are not in.')
+        }
       >
-        {successor && button('Open it', () => Promise.resolve(successor))}
+        {successor && button(t('Open it'), () => Promise.resolve(successor))}
       </Bar>
     )
   }
   if (info.status === 'broken') {
     const mayReplace = info.direct || !info.protected || info.admins.includes(me.did)
-    const text = `This device cannot join the conversation. ${mayReplace ? 'You can' : 'Ask an admin to'} restart it with the same members, who keep their messages.`
+    const text = sentences(
+      t('This device cannot join the conversation.'),
+      mayReplace
+        ? t('You can restart it with the same members, who keep their messages.')
+        : t('Ask an admin to restart it with the same members, who keep their messages.'),
+    )
     return (
-      <Bar label="Broken" text={text}>
-        {mayReplace && button('Restart conversation', () => chat.replace())}
+      <Bar label={t('Broken')} text={text}>
+        {mayReplace && button(t('Restart conversation'), () => chat.replace())}
       </Bar>
     )
   }
   const { directWith } = info
   return (
-    <Bar label="Removed" text="You are no longer a member of this conversation.">
-      {directWith && button('Start a new chat', () => openDirect(me, directWith))}
+    <Bar label={t('Removed')} text={t('You are no longer a member of this conversation.')}>
+      {directWith && button(t('Start a new chat'), () => openDirect(me, directWith))}
     </Bar>
   )
 }
@@ -78,21 +89,21 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
   if (draft.text.trim() === '' && draft.files.length === 0) return null
   const text = (
     <>
-      <small>Not sent</small>
+      <small>{t('Not sent')}</small>
       <p class="unsent" dir="auto">
         {joinLines(draft.text, ...draft.files.map(({ file }) => file.name))}
       </p>
     </>
   )
   return (
-    <Bar label="Not sent" text={text}>
+    <Bar label={t('Not sent')} text={text}>
       <button
         onClick={() => {
           if (draft.editing) draft.cancel()
           else draft.discard()
         }}
       >
-        Discard
+        {t('Discard')}
       </button>
     </Bar>
   )
@@ -110,11 +121,13 @@ export function AloneBar({ did }: { did: string }) {
   }
   return (
     <Bar
-      label="Left"
+      label={t('Left')}
       text={
-        <>
-          <Name did={did} /> {hasNew ? 'has a new chat with you.' : 'is not in this conversation.'}
-        </>
+        hasNew ? (
+          <>{rich('{name} has a new chat with you.', { name: <Name did={did} /> })}</>
+        ) : (
+          <>{rich('{name} is not in this conversation.', { name: <Name did={did} /> })}</>
+        )
       }
     >
       <button
@@ -123,7 +136,7 @@ export function AloneBar({ did }: { did: string }) {
           run(invite)
         }}
       >
-        {hasNew ? 'Open it' : 'Invite again'}
+        {hasNew ? t('Open it') : t('Invite again')}
       </button>
     </Bar>
   )

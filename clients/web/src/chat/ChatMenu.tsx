@@ -2,6 +2,7 @@ import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { isMember } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
+import { t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
@@ -12,19 +13,19 @@ export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived:
   if (!info.accepted || !isMember(info)) return null
   const mute = async () => {
     await chat.mute()
-    toast('Muted on all your devices.')
+    toast(t('Muted on all your devices.'))
   }
   const archive = async () => {
     await chat.archive()
-    toast(info.muted ? 'Archived.' : 'Archived until the next message.')
+    toast(info.muted ? t('Archived.') : t('Archived until the next message.'))
     onArchived()
   }
   return (
     <>
       <button
         class="icon-button"
-        aria-label="Conversation actions"
-        title="More"
+        aria-label={t('Conversation actions')}
+        title={t('More')}
         aria-haspopup="menu"
         onClick={event => {
           setAnchor(event.currentTarget)
@@ -34,7 +35,7 @@ export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived:
       </button>
       {anchor && (
         <Menu
-          label="Conversation actions"
+          label={t('Conversation actions')}
           anchor={anchor}
           onClose={() => {
             setAnchor(undefined)
@@ -44,10 +45,10 @@ export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived:
             icon={info.muted ? 'bell' : 'muted'}
             onClick={() => void (info.muted ? chat.unmute() : mute()).catch(toast)}
           >
-            {info.muted ? 'Unmute' : 'Mute'}
+            {info.muted ? t('Unmute') : t('Mute')}
           </MenuItem>
           <MenuItem icon="archive" onClick={() => void (info.archived ? chat.unarchive() : archive()).catch(toast)}>
-            {info.archived ? 'Unarchive' : 'Archive'}
+            {info.archived ? t('Unarchive') : t('Archive')}
           </MenuItem>
         </Menu>
       )}

@@ -13,7 +13,8 @@ import { ChatSearch } from '../search/ChatSearch.js'
 import { canWrite, isCatchingUp, isDeserted, isInvitation, isMember, isOpen } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
-import { count } from '../text/format.js'
+import { countMembers } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { useJumps } from '../timeline/jumps.js'
 import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
@@ -30,11 +31,11 @@ interface Props {
 }
 
 function subtitleOf(info: ConversationInfo, hasName: boolean): string {
-  if (!isMember(info)) return 'Ended'
+  if (!isMember(info)) return t('Ended')
   if (!info.accepted && !info.acceptedElsewhere)
-    return info.direct ? 'Invitation' : `Invitation · ${count(info.members.length, 'member')}`
-  if (!info.direct) return count(info.members.length, 'member')
-  return hasName ? '' : 'Direct chat' // The handle needs the room.
+    return info.direct ? t('Invitation') : `${t('Invitation')} · ${countMembers(info.members.length)}`
+  if (!info.direct) return countMembers(info.members.length)
+  return hasName ? '' : t('Direct chat') // The handle needs the room.
 }
 
 /** One conversation. Give it the conversation's id as its key. Below a width of 45rem, it shows a back button. */
@@ -70,7 +71,7 @@ export function ChatView({ chat, onBack }: Props) {
   return (
     <section class="chat" aria-label={title} onDragOver={onDrag} onDragLeave={onDrag} onDrop={onDrag}>
       <header class="chat-header">
-        <button class="icon-button chat-back" aria-label="Back" onClick={onBack}>
+        <button class="icon-button chat-back" aria-label={t('Back')} onClick={onBack}>
           <Icon name="back" />
         </button>
         <ChatFace info={info} />
@@ -84,13 +85,19 @@ export function ChatView({ chat, onBack }: Props) {
             {subtitle}
           </small>
         </div>
-        <button class="icon-button" aria-label="Search" title="Search" aria-expanded={searching} onClick={toggleSearch}>
+        <button
+          class="icon-button"
+          aria-label={t('Search')}
+          title={t('Search')}
+          aria-expanded={searching}
+          onClick={toggleSearch}
+        >
           <Icon name="search" />
         </button>
         <button
           class="icon-button"
-          aria-label="Details"
-          title="Details"
+          aria-label={t('Details')}
+          title={t('Details')}
           onClick={() => {
             setShowsDetails(true)
           }}
@@ -117,7 +124,7 @@ export function ChatView({ chat, onBack }: Props) {
       ) : (
         <ClosedBar chat={chat} />
       )}
-      {dragging && <div class="drop-target">Drop files to attach them</div>}
+      {dragging && <div class="drop-target">{t('Drop files to attach them')}</div>}
       {showsDetails && (
         <Details
           chat={chat}

@@ -2,9 +2,11 @@
 import type { Conversation } from '@catbird/client'
 import { Name } from '../people/Name.js'
 import { useInfo, useSession } from '../session/session.js'
-import { count, formatList } from '../text/format.js'
+import { countOthers, formatList } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useToastAction } from '../ui/hooks.js'
+import { rich } from '../ui/rich.js'
 
 const MAX_NAMED = 3
 
@@ -14,17 +16,19 @@ export function DeliveryBar({ chat }: { chat: Conversation }) {
   const [busy, run] = useToastAction()
   if (unreachable) {
     const more = unreachable.length - MAX_NAMED
-    const names = [...unreachable.slice(0, MAX_NAMED).map(nameOf), ...(more > 0 ? [count(more, 'other')] : [])]
+    const names = [...unreachable.slice(0, MAX_NAMED).map(nameOf), ...(more > 0 ? [countOthers(more)] : [])]
     const text = (
       <>
         <p>
-          <bdi>{formatList(names)}</bdi> {names.length > 1 ? 'have' : 'has'} no device in this conversation, and cannot
-          read what you send now. Ask them to open Catbird.
+          {rich(
+            '{names} {count, plural, one {has} other {have}} no device in this conversation, and cannot read what you send now. Ask them to open Catbird.',
+            { names: <bdi>{formatList(names)}</bdi>, count: unreachable.length },
+          )}
         </p>
-        {directWith && <small>You can send it again once they have signed in.</small>}
+        {directWith && <small>{t('You can send it again once they have signed in.')}</small>}
       </>
     )
-    return <Bar label="No device" text={text} />
+    return <Bar label={t('No device')} text={text} />
   }
   if (!toSendAgain || !directWith) return null
   const button = (label: string, work: () => Promise<void>, primary = false) => (
@@ -38,15 +42,14 @@ export function DeliveryBar({ chat }: { chat: Conversation }) {
       {label}
     </button>
   )
-  const text = (
-    <>
-      <Name did={directWith} /> has a new device, which did not get {count(toSendAgain, 'unanswered message')} of yours.
-    </>
+  const text = rich(
+    '{name} has a new device, which did not get {count, plural, one {# unanswered message} other {# unanswered messages}} of yours.',
+    { name: <Name did={directWith} />, count: toSendAgain },
   )
   return (
-    <Bar label="Missed messages" text={text}>
-      {button('Do not send', () => chat.skipSendAgain())}
-      {button('Send again', () => chat.sendAgain(), true)}
+    <Bar label={t('Missed messages')} text={text}>
+      {button(t('Do not send'), () => chat.skipSendAgain())}
+      {button(t('Send again'), () => chat.sendAgain(), true)}
     </Bar>
   )
 }

@@ -5,16 +5,17 @@ import { Name } from '../people/Name.js'
 import { may } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
-import { formatList } from '../text/format.js'
+import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useLoaded, useToastAction } from '../ui/hooks.js'
 import { confirm } from '../ui/index.js'
+import { rich, richList } from '../ui/rich.js'
 
-const PERMISSIONS: Record<keyof Policy, string> = {
-  add: 'add people',
-  remove: 'remove people',
-  profile: 'edit the group',
-}
+const unseenPermissions = (): Record<keyof Policy, string> => ({
+  add: t('This device did not see an admin allow everybody to add people.'),
+  remove: t('This device did not see an admin allow everybody to remove people.'),
+  profile: t('This device did not see an admin allow everybody to edit the group.'),
+})
 
 type Choice = [label: string, action: () => Promise<unknown>, style?: 'primary' | 'danger']
 
@@ -40,16 +41,8 @@ function Question({ label, choices, children }: { label: string; choices: Choice
 
 /** It leaves nobody out, because a stranger could hide among many members. */
 function Names({ dids }: { dids: string[] }) {
-  return (
-    <b>
-      {dids.map((did, i) => (
-        <span key={did}>
-          {i > 0 && (i === dids.length - 1 ? ' and ' : ', ')}
-          <Name did={did} you="you" />
-        </span>
-      ))}
-    </b>
-  )
+  const { nameOf } = useSession()
+  return <b>{richList(dids.map(did => <bdi key={did}>{nameOf(did)}</bdi>))}</b>
 }
 
 export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDeclined: () => void }) {
@@ -60,52 +53,65 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
   const others = members.filter(did => did !== me.did)
   const inviter = direct ? directWith : invitedBy
   const decline = async (block: boolean) => {
-    const title = `Block ${inviter ? nameOf(inviter) : 'the sender'}?`
-    const text = 'This declines the invitation, and they cannot invite you again. You can unblock them in the settings.'
-    if (block && !(await confirm({ title, text, action: 'Block' }))) return
+    const title = inviter ? t('Block {name}?', { name: nameOf(inviter) }) : t('Block the sender?')
+    const text = t(
+      'This declines the invitation, and they cannot invite you again. You can unblock them in the settings.',
+    )
+    if (block && !(await confirm({ title, text, action: t('Block') }))) return
     await chat.decline({ block })
     onDeclined()
   }
   const leave = async () => {
-    const text = 'You leave it on all your devices, and somebody has to invite you again.'
-    if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
+    const text = t('You leave it on all your devices, and somebody has to invite you again.')
+    if (!(await confirm({ title: t('Leave this conversation?'), text, action: t('Leave') }))) return
     await chat.leave()
     onDeclined()
   }
-  const readers = others.length > 0 ? <Names dids={others} /> : 'nobody else'
+  const readers = { count: others.length, names: <Names dids={others} /> }
+  const name = <b>{inviter ? <Name did={inviter} /> : t('Somebody')}</b>
   if (acceptedElsewhere) {
     const choices: Choice[] = [
-      ['Leave', leave, 'danger'],
-      ['Continue', () => chat.accept(), 'primary'],
+      [t('Leave'), leave, 'danger'],
+      [t('Continue'), () => chat.accept(), 'primary'],
     ]
     return (
-      <Question label="Check the members" choices={choices}>
-        <p>This conversation is new on this device. Is it yours, with {readers}?</p>
+      <Question label={t('Check the members')} choices={choices}>
+        <p>
+          {rich(
+            'This conversation is new on this device. Is it yours, with {count, plural, =0 {nobody else} other {{names}}}?',
+            readers,
+          )}
+        </p>
         <small>
-          If you continue, they can read what you write. If a name is unfamiliar, first compare the members on another
-          device, or ask a member.
+          {t(
+            'If you continue, they can read what you write. If a name is unfamiliar, first compare the members on another device, or ask a member.',
+          )}
         </small>
       </Question>
     )
   }
   const choices: Choice[] = [
-    ['Block', () => decline(true), 'danger'],
-    ['Decline', () => decline(false)],
-    ['Accept', () => chat.accept(), 'primary'],
+    [t('Block'), () => decline(true), 'danger'],
+    [t('Decline'), () => decline(false)],
+    [t('Accept'), () => chat.accept(), 'primary'],
   ]
   return (
-    <Question label="Invitation" choices={choices}>
+    <Question label={t('Invitation')} choices={choices}>
       <p>
-        <b>{inviter ? <Name did={inviter} /> : 'Somebody'}</b>{' '}
-        {direct ? 'wants to chat with you.' : 'invited you to this group.'}
+        {direct
+          ? rich('{name} wants to chat with you.', { name })
+          : rich('{name} invited you to this group.', { name })}
       </p>
-      {shared && (
+      {shared && <p>{rich('You are both in “{name}”.', { name: <bdi>{titleOf(shared.info, session)}</bdi> })}</p>}
+      {!direct && (
         <p>
-          You are both in “<bdi>{titleOf(shared.info, session)}</bdi>”.
+          {rich(
+            'If you accept, its members can read what you write. Members when you were invited: {count, plural, =0 {nobody else} other {{names}}}.',
+            readers,
+          )}
         </p>
       )}
-      {!direct && <p>If you accept, its members can read what you write. Members when you were invited: {readers}.</p>}
-      <small>Until you accept, nobody sees whether you are online.</small>
+      <small>{t('Until you accept, nobody sees whether you are online.')}</small>
     </Question>
   )
 }
@@ -117,31 +123,40 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
   const removeAll = async () => {
     for (const did of members) await chat.remove(did)
   }
-  const approve: Choice = ['Approve', () => chat.approve(unconfirmed)]
+  const approve: Choice = [t('Approve'), () => chat.approve(unconfirmed)]
   return (
-    <Question label="Unconfirmed changes" choices={mayRemove ? [['Remove', removeAll, 'danger'], approve] : [approve]}>
+    <Question
+      label={t('Unconfirmed changes')}
+      choices={mayRemove ? [[t('Remove'), removeAll, 'danger'], approve] : [approve]}
+    >
       {members.length > 0 && (
         <p>
-          This device did not see who added <Names dids={members} />. If you approve, they can read what you write.{' '}
-          {mayRemove ? 'If you remove them, they leave the group.' : 'An admin can remove them.'} Until then, you cannot
-          send messages.
+          {rich('This device did not see who added {names}. If you approve, they can read what you write.', {
+            names: <Names dids={members} />,
+          })}{' '}
+          {sentences(
+            mayRemove ? t('If you remove them, they leave the group.') : t('An admin can remove them.'),
+            t('Until then, you cannot send messages.'),
+          )}
         </p>
       )}
       {admins.length > 0 && (
         <p>
-          This device did not see an admin appoint <Names dids={admins} />. If you approve, they can add people and
-          delete anybody’s messages.
+          {rich(
+            'This device did not see an admin appoint {names}. If you approve, they can add people and delete anybody’s messages.',
+            { names: <Names dids={admins} /> },
+          )}
         </p>
       )}
       {permissions.length > 0 && (
         <p>
-          This device did not see an admin allow everybody to {formatList(permissions.map(name => PERMISSIONS[name]))}.
-          If you approve, it follows that rule.
+          {sentences(...permissions.map(name => unseenPermissions()[name]), t('If you approve, it follows that rule.'))}
         </p>
       )}
       <small>
-        That is normal if it happened while you were signed out. It can also be the server’s doing, so ask a member if
-        you are unsure.
+        {t(
+          'That is normal if it happened while you were signed out. It can also be the server’s doing, so ask a member if you are unsure.',
+        )}
       </small>
     </Question>
   )

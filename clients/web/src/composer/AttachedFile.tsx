@@ -3,6 +3,7 @@ import type { Draft } from '../drafts/draft.js'
 import { usePreviewUrl } from '../media/Frame.js'
 import { formatSize } from '../text/format.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 
 function statusOf({
@@ -16,13 +17,15 @@ function statusOf({
   isTooLarge,
   isSending,
 }: Attached): string {
-  if (progress !== undefined) return `Scaling down… ${(100 * progress).toFixed()}%`
-  if (isSending) return 'Sending…'
-  if (size === undefined) return kind === 'other' ? formatSize(file.size) : 'Preparing…'
-  if (isTooLarge) return `${formatSize(size)}, too large`
-  if (isUnreadable) return 'Cannot be read'
+  if (progress !== undefined) return t('Scaling down… {progress, number, percent}', { progress })
+  if (isSending) return t('Sending…')
+  if (size === undefined) return kind === 'other' ? formatSize(file.size) : t('Preparing…')
+  if (isTooLarge) return t('{size}, too large', { size: formatSize(size) })
+  if (isUnreadable) return t('Cannot be read')
   if (kind === 'other') return formatSize(size)
-  return `${formatSize(size)}, ${asFile || prepared?.data === file ? 'with' : 'no'} metadata`
+  return asFile || prepared?.data === file
+    ? t('{size}, with metadata', { size: formatSize(size) })
+    : t('{size}, no metadata', { size: formatSize(size) })
 }
 
 /** A file in the composer, with what will be sent of it. */
@@ -39,7 +42,7 @@ export function AttachedFile({ draft, attached }: { draft: Draft; attached: Atta
       <span class="upload-text">
         <bdi class="ellipsis">{name}</bdi>
         <small class={problem ? 'danger' : undefined}>{statusOf(attached)}</small>
-        {isScaling && <progress value={progress} aria-label={`Scaling down ${name}`} />}
+        {isScaling && <progress value={progress} aria-label={t('Scaling down {name}', { name })} />}
         {attached.kind !== 'other' && (
           <label class="choice upload-choice">
             <input
@@ -50,14 +53,15 @@ export function AttachedFile({ draft, attached }: { draft: Draft; attached: Atta
                 draft.sendAsFile(attached, currentTarget.checked)
               }}
             />
-            Send as file<span class="visually-hidden">: {name}</span>
+            {t('Send as file')}
+            <span class="visually-hidden">: {name}</span>
           </label>
         )}
       </span>
       <button
         type="button"
         class="icon-button"
-        aria-label={`${isScaling ? 'Cancel' : 'Remove'} ${name}`}
+        aria-label={isScaling ? t('Cancel {name}', { name }) : t('Remove {name}', { name })}
         disabled={attached.isSending && !isScaling}
         onClick={() => {
           draft.detach(attached)

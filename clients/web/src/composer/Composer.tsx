@@ -1,15 +1,18 @@
-import type { Conversation, MessageEntry } from '@catbird/client'
+import { summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { draftOf, type Draft } from '../drafts/draft.js'
 import { EmojiButton } from '../emoji/EmojiButton.js'
+import { Summary } from '../message/Summary.js'
 import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { useSession } from '../session/session.js'
 import { formatTimer } from '../text/format.js'
 import { excerpt, plain } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
 import type { Viewport } from '../timeline/viewport.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 import { AttachedFile } from './AttachedFile.js'
 import { TimerButton } from './Timer.js'
 
@@ -89,7 +92,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         </p>
       )}
       {attached.length > 0 && !editing && (
-        <ul class="uploads" aria-label="Attachments" tabIndex={draft.files.length === 0 ? 0 : undefined}>
+        <ul class="uploads" aria-label={t('Attachments')} tabIndex={draft.files.length === 0 ? 0 : undefined}>
           {attached.map(file => (
             <AttachedFile key={file} draft={draft} attached={file} />
           ))}
@@ -115,8 +118,8 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         <button
           type="button"
           class="icon-button"
-          aria-label="Attach files"
-          title="Attach files"
+          aria-label={t('Attach files')}
+          title={t('Attach files')}
           disabled={editing !== undefined}
           onClick={() => chooser.current?.click()}
         >
@@ -127,8 +130,10 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             ref={input}
             rows={1}
             dir="auto"
-            aria-label="Message"
-            placeholder={timer && !editing ? `Kept for ${formatTimer(timer)}` : 'Write a message'}
+            aria-label={t('Message')}
+            placeholder={
+              timer && !editing ? t('Kept for {duration}', { duration: formatTimer(timer) }) : t('Write a message')
+            }
             value={text}
             onInput={({ currentTarget }) => {
               draft.write(currentTarget.value)
@@ -142,7 +147,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         <TimerButton chat={chat} disabled={editing !== undefined} />
         <button
           class="icon-button primary"
-          aria-label={editing ? 'Save' : 'Send'}
+          aria-label={editing ? t('Save') : t('Send')}
           aria-disabled={draft.isEmpty || draft.fileProblem !== undefined}
           onMouseDown={event => {
             event.preventDefault()
@@ -157,9 +162,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
 
 /** Says what the user must do for the files to be sent. */
 function noteOn({ files, shownFiles }: Draft): string {
-  const send = files.some(file => file.isLeftOver) ? 'Not sent yet: press Send. ' : ''
   const isScaling = shownFiles.some(file => file.progress !== undefined)
-  return send + (isScaling ? 'Keep Catbird open until the video is sent.' : '')
+  return sentences(
+    files.some(file => file.isLeftOver) && t('Not sent yet: press Send.'),
+    isScaling && t('Keep Catbird open until the video is sent.'),
+  )
 }
 
 /** Keeps the quoted message current, so that a deleted or expired text does not stay on the screen. */
@@ -185,21 +192,21 @@ function Context({ draft }: { draft: Draft }) {
       <div class="quote">
         <b class="ellipsis">
           {draft.editing ? (
-            'Editing'
+            t('Editing')
+          ) : entry.own ? (
+            t('Replying to yourself')
           ) : (
-            <>
-              Replying to <Name did={entry.sender} you="yourself" short />
-            </>
+            <>{rich('Replying to {name}', { name: <Name did={entry.sender} short /> })}</>
           )}
         </b>
         <span class="ellipsis" dir="auto">
-          {plain(excerpt(entry.text, 4)) || <i>Attachment</i>}
+          <Summary of={summarize(entry)} />
         </span>
       </div>
       <button
         type="button"
         class="icon-button"
-        aria-label={draft.editing ? 'Cancel the edit' : 'Cancel the reply'}
+        aria-label={draft.editing ? t('Cancel the edit') : t('Cancel the reply')}
         onClick={() => {
           draft.cancel()
         }}

@@ -1,6 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { formatTimer } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
@@ -10,7 +11,7 @@ const CHOICES = [0, 30, 300, 3600, 86_400, 604_800]
 export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: boolean }) {
   const [anchor, setAnchor] = useState<Element>()
   const { timer = 0 } = chat.info
-  const label = `Disappearing messages: ${formatTimer(timer)}`
+  const label = t('Disappearing messages: {duration}', { duration: formatTimer(timer) })
   // Another app can set any time.
   const choices = [...new Set([...CHOICES, timer])].sort((a, b) => a - b)
   return (
@@ -30,13 +31,13 @@ export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: 
       </button>
       {anchor && (
         <Menu
-          label="Disappearing messages"
+          label={t('Disappearing messages')}
           anchor={anchor}
           onClose={() => {
             setAnchor(undefined)
           }}
         >
-          <small class="menu-title">Everybody’s new messages disappear after</small>
+          <small class="menu-title">{t('Everybody’s new messages disappear after')}</small>
           {choices.map(seconds => (
             <MenuItem
               key={seconds}

@@ -6,15 +6,16 @@ import { isDeserted, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { useToastAction } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
 
-const POLICIES: [keyof Policy, string][] = [
-  ['add', 'Who can add people'],
-  ['remove', 'Who can remove people'],
-  ['profile', 'Who can edit the group'],
+const policies = (): [keyof Policy, string][] => [
+  ['add', t('Who can add people')],
+  ['remove', t('Who can remove people')],
+  ['profile', t('Who can edit the group')],
 ]
 
 export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft: () => void; onClose: () => void }) {
@@ -24,28 +25,29 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   const [busy, run] = useToastAction()
   const title = shortTitleOf(info, session)
   const clear = async () => {
-    const text = 'The messages are erased from this device. Other devices and members keep theirs.'
-    if (!(await confirm({ title: 'Clear the history?', text, action: 'Clear' }))) return
+    const text = t('The messages are erased from this device. Other devices and members keep theirs.')
+    if (!(await confirm({ title: t('Clear the history?'), text, action: t('Clear') }))) return
     await chat.clearHistory()
     onClose()
   }
   const hasEnded = !isMember(info) || isDeserted(info)
   const forget = async () => {
-    const text = 'Its messages and files are erased from this device. Other devices and members keep theirs.'
-    if (!(await confirm({ title: 'Delete this conversation?', text, action: 'Delete' }))) return
+    const text = t('Its messages and files are erased from this device. Other devices and members keep theirs.')
+    if (!(await confirm({ title: t('Delete this conversation?'), text, action: t('Delete') }))) return
     if (chat.info.status !== 'removed') await chat.leave()
     await chat.forget()
     onLeft()
   }
   const leave = async () => {
-    const text =
-      'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.'
-    if (!(await confirm({ title: 'Leave this conversation?', text, action: 'Leave' }))) return
+    const text = t(
+      'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.',
+    )
+    if (!(await confirm({ title: t('Leave this conversation?'), text, action: t('Leave') }))) return
     await chat.leave()
     onLeft()
   }
   return (
-    <Dialog title="Details" onClose={onClose} focusField={false}>
+    <Dialog title={t('Details')} onClose={onClose} focusField={false}>
       <div class="details-profile">
         <ChatFace info={info} />
         <h3 dir="auto">{title}</h3>
@@ -61,7 +63,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
               setEditing(true)
             }}
           >
-            <Icon name="edit" /> Edit group
+            <Icon name="edit" /> {t('Edit group')}
           </button>
         )}
       </div>
@@ -69,8 +71,9 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
       {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}
       {!info.protected && info.accepted && isMember(info) && (
         <small>
-          Messages are end-to-end encrypted, but the server can see this conversation’s name and decides who its members
-          are. That ends when all members use a current app.
+          {t(
+            'Messages are end-to-end encrypted, but the server can see this conversation’s name and decides who its members are. That ends when all members use a current app.',
+          )}
         </small>
       )}
       <div class="details-section">
@@ -85,7 +88,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
             run(hasEnded ? forget : clear)
           }}
         >
-          {hasEnded ? 'Delete chat' : 'Clear history'}
+          {hasEnded ? t('Delete chat') : t('Clear history')}
         </button>
         {isMember(info) && info.accepted && (
           <button
@@ -95,7 +98,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
               run(leave)
             }}
           >
-            Leave
+            {t('Leave')}
           </button>
         )}
       </div>
@@ -120,9 +123,9 @@ function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) 
     setUnsaved(before => (before[name] === value ? { ...before, [name]: undefined } : before))
   }
   return (
-    <section class="details-section" aria-label="Permissions">
-      <h3>Permissions</h3>
-      {POLICIES.map(([name, label]) => (
+    <section class="details-section" aria-label={t('Permissions')}>
+      <h3>{t('Permissions')}</h3>
+      {policies().map(([name, label]) => (
         <label key={name} class="details-row">
           {label}
           <select
@@ -130,8 +133,8 @@ function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) 
             disabled={!mayGovern(chat.info, me.did)}
             onChange={event => void change(name, event.currentTarget.value as Permission)}
           >
-            <option value="members">Everybody</option>
-            <option value="admins">Admins</option>
+            <option value="members">{t('Everybody')}</option>
+            <option value="admins">{t('Admins')}</option>
           </select>
         </label>
       ))}

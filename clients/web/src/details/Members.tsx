@@ -7,7 +7,8 @@ import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { canWrite, isAbandoned, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
-import { count } from '../text/format.js'
+import { countMembers } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
@@ -42,19 +43,19 @@ export function Members({ chat }: { chat: Conversation }) {
     (a, b) => rank(a) - rank(b),
   )
   const badgesOf = (did: string) =>
-    Object.entries({
-      You: did === me.did,
-      Admin: info.admins.includes(did),
-      Invited: did !== me.did && invitees.includes(did),
-      Unconfirmed: info.unconfirmed?.members.includes(did),
-      Blocked: blocked.includes(did),
-      Left: !info.members.includes(did),
-    }).flatMap(([badge, applies]) => (applies ? [badge] : []))
+    [
+      did === me.did && t('You'),
+      info.admins.includes(did) && t('Admin'),
+      did !== me.did && invitees.includes(did) && t('Invited'),
+      info.unconfirmed?.members.includes(did) && t('Unconfirmed'),
+      blocked.includes(did) && t('Blocked'),
+      !info.members.includes(did) && t('Left'),
+    ].filter(Boolean)
   const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
   return (
-    <section class="details-section" aria-label="Members">
+    <section class="details-section" aria-label={t('Members')}>
       <h3 ref={heading} tabIndex={-1}>
-        {isMember(info) ? count(info.members.length, 'member') : 'Members when it ended'}
+        {isMember(info) ? countMembers(info.members.length) : t('Members when it ended')}
       </h3>
       <ul class="members">
         {members.slice(0, shown).map(did => (
@@ -69,7 +70,7 @@ export function Members({ chat }: { chat: Conversation }) {
             {hasMenu(did) && (
               <button
                 class="icon-button"
-                aria-label={`Actions for ${nameOf(did)}`}
+                aria-label={t('Actions for {name}', { name: nameOf(did) })}
                 aria-haspopup="menu"
                 onClick={event => {
                   setMenu({ did, anchor: event.currentTarget })
@@ -87,13 +88,13 @@ export function Members({ chat }: { chat: Conversation }) {
             setShown(shown * 4)
           }}
         >
-          Show more members
+          {t('Show more members')}
         </button>
       )}
       {may(info, me.did, 'add') && <AddForm chat={chat} />}
       {menu && (
         <Menu
-          label={`Actions for ${nameOf(menu.did)}`}
+          label={t('Actions for {name}', { name: nameOf(menu.did) })}
           anchor={menu.anchor}
           onClose={() => {
             setMenu(undefined)
@@ -143,17 +144,17 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
   const mayRemove = may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did))
   const remove = async () => {
     const text = mayRemove
-      ? 'They keep the messages that they have, but receive no new ones.'
-      : 'This works only if no admin has been here for a year. An active member then becomes the admin.'
-    if (!(await confirm({ title: `Remove ${nameOf(did)}?`, text, action: 'Remove' }))) return
+      ? t('They keep the messages that they have, but receive no new ones.')
+      : t('This works only if no admin has been here for a year. An active member then becomes the admin.')
+    if (!(await confirm({ title: t('Remove {name}?', { name: nameOf(did) }), text, action: t('Remove') }))) return
     onRemove()
     await chat.remove(did)
   }
   const block = async () => {
     const text = info.direct
-      ? 'You leave this conversation, and they cannot invite you again.'
-      : 'They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.'
-    if (!(await confirm({ title: `Block ${nameOf(did)}?`, text, action: 'Block' }))) return
+      ? t('You leave this conversation, and they cannot invite you again.')
+      : t('They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.')
+    if (!(await confirm({ title: t('Block {name}?', { name: nameOf(did) }), text, action: t('Block') }))) return
     await me.block(did)
     onBlocked([...blocked, did])
   }
@@ -165,7 +166,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
     <>
       {isOther && !info.direct && (
         <MenuItem icon="chat" onClick={start(message)}>
-          Send a message
+          {t('Send a message')}
         </MenuItem>
       )}
       {isOther && canWrite(info) && (
@@ -175,22 +176,22 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
             onCompare(did)
           }}
         >
-          Safety number
+          {t('Safety number')}
         </MenuItem>
       )}
       {mayGovern(info, me.did) && (
         <MenuItem icon="group" onClick={start(() => (isAdmin ? chat.dismiss(did) : chat.appoint(did)))}>
-          {isAdmin ? 'Dismiss as admin' : 'Make admin'}
+          {isAdmin ? t('Dismiss as admin') : t('Make admin')}
         </MenuItem>
       )}
       {isOther && (mayRemove || (isAdmin && isAbandoned(info))) && (
         <MenuItem icon="close" danger onClick={start(remove)}>
-          Remove from group
+          {t('Remove from group')}
         </MenuItem>
       )}
       {isOther && (
         <MenuItem icon="block" danger={!isBlocked} onClick={start(isBlocked ? unblock : block)}>
-          {isBlocked ? 'Unblock' : 'Block'}
+          {isBlocked ? t('Unblock') : t('Block')}
         </MenuItem>
       )}
     </>

@@ -1,6 +1,7 @@
 import { prepareGroupPicture, type Conversation, type ProfileChange } from '@catbird/client'
 import { useRef, useState } from 'preact/hooks'
 import { useInfo } from '../session/session.js'
+import { t } from '../text/translate.js'
 import { useToastAction } from '../ui/hooks.js'
 import { Avatar, Dialog, toast } from '../ui/index.js'
 
@@ -27,7 +28,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
     onClose()
   }
   return (
-    <Dialog title="Edit group" onClose={onClose}>
+    <Dialog title={t('Edit group')} onClose={onClose}>
       <form
         class="stack"
         onSubmit={event => {
@@ -45,7 +46,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
             onChange={event => void choose(event.currentTarget).catch(toast)}
           />
           <button type="button" onClick={() => chooser.current?.click()}>
-            {picture ? 'Change' : 'Choose picture'}
+            {picture ? t('Change') : t('Choose picture')}
           </button>
           {picture && (
             <button
@@ -54,12 +55,12 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
                 set({ picture: null })
               }}
             >
-              Remove
+              {t('Remove')}
             </button>
           )}
         </div>
         <label class="field">
-          Name
+          {t('Name')}
           <input
             dir="auto"
             maxLength={128}
@@ -70,7 +71,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
           />
         </label>
         <label class="field">
-          Description
+          {t('Description')}
           <textarea
             dir="auto"
             rows={3}
@@ -84,8 +85,9 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
         {info.profileMissing && (
           <>
             <p role="alert">
-              This device does not have the group’s current name, description and picture. They arrive when another
-              member is online.
+              {t(
+                'This device does not have the group’s current name, description and picture. They arrive when another member is online.',
+              )}
             </p>
             <label class="check">
               <input
@@ -96,16 +98,16 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
                   setAgreed(!agreed)
                 }}
               />
-              Replace all three for everybody
+              {t('Replace all three for everybody')}
             </label>
           </>
         )}
         <div class="dialog-actions">
           <button type="button" onClick={onClose}>
-            Cancel
+            {t('Cancel')}
           </button>
           <button class="primary" aria-disabled={busy}>
-            Save
+            {t('Save')}
           </button>
         </div>
       </form>

@@ -1,6 +1,7 @@
 import type { DeviceInfo, RemoveDeviceOptions } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { dayOrTime, deviceName } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
@@ -19,28 +20,30 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
   const [chosen, choose] = useState<string>()
   return (
     <>
-      <ul class="card" aria-label="Devices">
-        {!devices && <li class="muted">{problem ? 'Not available' : 'Loading…'}</li>}
+      <ul class="card" aria-label={t('Devices')}>
+        {!devices && <li class="muted">{problem ? t('Not available') : t('Loading…')}</li>}
         {devices?.map(({ deviceId, registeredAt, lastSeenAt }) => (
           <li key={deviceId}>
             <Icon name="device" />
             <div>
               <strong>{deviceName(deviceId)}</strong>
-              {registeredAt && <small>Added {dayOrTime(registeredAt)}</small>}
-              {lastSeenAt && deviceId !== own && <small>Last seen {dayOrTime(lastSeenAt)}</small>}
+              {registeredAt && <small>{t('Added {date}', { date: dayOrTime(registeredAt) })}</small>}
+              {lastSeenAt && deviceId !== own && (
+                <small>{t('Last seen {date}', { date: dayOrTime(lastSeenAt) })}</small>
+              )}
             </div>
             {deviceId === own ? (
-              <span class="this-device">This device</span>
+              <span class="this-device">{t('This device')}</span>
             ) : (
               <button
                 class="danger"
                 aria-disabled={action.busy}
-                aria-label={`Remove ${deviceName(deviceId)}`}
+                aria-label={t('Remove {device}', { device: deviceName(deviceId) })}
                 onClick={() => {
                   if (!action.busy) choose(deviceId)
                 }}
               >
-                Remove
+                {t('Remove')}
               </button>
             )}
           </li>

@@ -5,8 +5,10 @@ import { preference, setPreference, usePreference } from '../session/preferences
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { deviceName } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 import { RemoveDeviceDialog } from './RemoveDeviceDialog.js'
 
 const MAX_NEW_DEVICES = 10
@@ -47,8 +49,8 @@ export function NewDevice({ devices = [] }: { devices?: DeviceInfo[] }) {
     show(<RemoveDeviceDialog isForeign deviceId={deviceId} onRemove={remove} onClose={hide} />)
   }
   return (
-    <Banner key={deviceId} icon="warning" action={['Yes', yes]} instead={['No', no]}>
-      New on your account: <strong>{deviceName(deviceId)}</strong>. Is it yours?
+    <Banner key={deviceId} icon="warning" action={[t('Yes'), yes]} instead={[t('No'), no]}>
+      {rich('New on your account: {device}. Is it yours?', { device: <strong>{deviceName(deviceId)}</strong> })}
     </Banner>
   )
 }

@@ -1,19 +1,23 @@
 import { useContext, useState } from 'preact/hooks'
 import { ShellContext } from '../session/shell.js'
 import { deviceName } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Dialog } from '../ui/Dialog.js'
 import { useLoaded } from '../ui/hooks.js'
+import { rich } from '../ui/rich.js'
 
-const ANSWERS = [
+const answers = () => [
   {
     retire: true,
-    title: 'Lost or broken',
-    text: 'Also if you no longer use it. Everybody still gets the messages that it has sent.',
+    title: t('Lost or broken'),
+    text: t('Also if you no longer use it. Everybody still gets the messages that it has sent.'),
   },
   {
     retire: false,
-    title: 'Somebody else can use it',
-    text: 'It was stolen while unlocked, or is not yours. People who have been offline may miss its messages, and its invitation links stop working.',
+    title: t('Somebody else can use it'),
+    text: t(
+      'It was stolen while unlocked, or is not yours. People who have been offline may miss its messages, and its invitation links stop working.',
+    ),
   },
 ]
 
@@ -31,15 +35,20 @@ function LockOut() {
   const { value: page } = useLoaded(async () => account?.securityPage?.(), [])
   return (
     <p>
-      Removing locks the device out. To keep whoever has it from signing in again, also open{' '}
-      {page ? (
-        <a href={page} target="_blank" rel="noopener noreferrer">
-          your account at {new URL(page).host}
-        </a>
-      ) : (
-        'your account on the site where you enter your password'
-      )}
-      . There, sign out any device that you do not have, and change your password.
+      {t('Removing locks the device out.')}{' '}
+      {page
+        ? rich('To keep whoever has it from signing in again, also open <link>your account at {host}</link>.', {
+            host: new URL(page).host,
+            link: parts => (
+              <a href={page} target="_blank" rel="noopener noreferrer">
+                {parts}
+              </a>
+            ),
+          })
+        : t(
+            'To keep whoever has it from signing in again, also open your account on the site where you enter your password.',
+          )}{' '}
+      {t('There, sign out any device that you do not have, and change your password.')}
     </p>
   )
 }
@@ -48,10 +57,10 @@ function LockOut() {
 export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: Props) {
   const [retire, setRetire] = useState(!isForeign)
   return (
-    <Dialog title={`Remove ${deviceName(deviceId)}?`} onClose={onClose}>
-      <p id="stolen-question">It stops receiving messages. What has happened to it?</p>
+    <Dialog title={t('Remove {device}?', { device: deviceName(deviceId) })} onClose={onClose}>
+      <p id="stolen-question">{t('It stops receiving messages. What has happened to it?')}</p>
       <div class="answers" role="radiogroup" aria-labelledby="stolen-question">
-        {ANSWERS.map(answer => (
+        {answers().map(answer => (
           <label key={answer.title} class="check">
             <input
               type="radio"
@@ -71,7 +80,7 @@ export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: P
       <LockOut />
       <div class="dialog-actions">
         <button autofocus onClick={onClose}>
-          Cancel
+          {t('Cancel')}
         </button>
         <button
           class="primary danger"
@@ -80,7 +89,7 @@ export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: P
             onRemove(retire)
           }}
         >
-          Remove device
+          {t('Remove device')}
         </button>
       </div>
     </Dialog>

@@ -1,6 +1,7 @@
 // A file that waits in the composer.
 import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
 import { isolate } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
 import { explainTooLarge, maxFileBytes } from './filelimit.js'
 
 type Kind = 'picture' | 'video' | 'other'
@@ -89,12 +90,16 @@ export class Attached {
   get problem(): string | undefined {
     const { name } = this.file
     const advice =
-      this.kind === 'video' && !this.asFile
-        ? ' This browser cannot make it small enough. Trim it, and attach it again.'
-        : ''
-    if (this.isTooLarge) return explainTooLarge(name, this.size ?? 0) + advice
+      this.kind === 'video' &&
+      !this.asFile &&
+      t('This browser cannot make it small enough. Trim it, and attach it again.')
+
+    if (this.isTooLarge) return sentences(explainTooLarge(name, this.size ?? 0), advice)
     if (!this.isUnreadable) return undefined
-    return `This browser cannot read ${isolate(name)}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.`
+    return t(
+      'This browser cannot read {name}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.',
+      { name: isolate(name) },
+    )
   }
 
   /** Stops scaling a video. */
@@ -109,7 +114,7 @@ export class Attached {
     // Without its type, no app shows it as a picture, which would download all of it.
     if (this.asFile) return { data: this.file, type: 'application/octet-stream' }
     if (this.prepared) return this.prepared
-    throw new Error('The message was not sent, because you have canceled its video.')
+    throw new Error(t('The message was not sent, because you have canceled its video.'))
   }
 
   async #prepare(): Promise<void> {

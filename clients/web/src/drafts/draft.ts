@@ -1,6 +1,7 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
-import { countFiles } from '../text/format.js'
+import { countFiles } from '../text/summary.js'
+import { t } from '../text/translate.js'
 import { toast } from '../ui/index.js'
 import { kindOf, type Attached } from './attached.js'
 import { Attachments, FILES_CHANNEL } from './attachments.js'
@@ -124,7 +125,7 @@ export class Draft {
     this.#resumeEdit().catch(() => undefined)
     // Release 0.3 has stored a timer here.
     if (!load(this.#key).expiresIn) return
-    toast('The timer is now a setting of the whole conversation. Set it again to make messages disappear.')
+    toast(t('The timer is now a setting of the whole conversation. Set it again to make messages disappear.'))
     this.#save()
   }
 
@@ -254,7 +255,7 @@ export class Draft {
 
   #keepEdit(text: string): void {
     this.#field.text = joinLines(this.#field.text, text)
-    toast('Your edit was not saved. Its text is in the message field.')
+    toast(t('Your edit was not saved. Its text is in the message field.'))
   }
 
   /** Ends the edit, or else the reply. */
@@ -275,7 +276,7 @@ export class Draft {
     if (refused.length > 0) toast(refused.map(({ name, size }) => explainTooLarge(name, size)).join(' '))
     const files = chosen.filter(file => !refused.includes(file))
     const room = Math.max(0, MAX_FILES - this.files.length)
-    if (files.length > room) toast(`A message can have at most ${String(MAX_FILES)} files.`)
+    if (files.length > room) toast(t('A message can have at most {max} files.', { max: MAX_FILES }))
     for (const file of files.slice(0, room)) this.#files.add(file)
   }
 
@@ -300,7 +301,9 @@ export class Draft {
 
   #problem(): string | undefined {
     if (this.text.length > MAX_TEXT_LENGTH)
-      return `A message can have at most ${MAX_TEXT_LENGTH.toLocaleString()} characters. Send this text as a file.`
+      return t('A message can have at most {max, number} characters. Send this text as a file.', {
+        max: MAX_TEXT_LENGTH,
+      })
     return undefined
   }
 

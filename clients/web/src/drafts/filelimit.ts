@@ -1,6 +1,7 @@
 // The size of the largest file that the server takes. If config.json does not state it, only the server refuses a file.
 import { formatSize } from '../text/format.js'
 import { isolate } from '../text/text.js'
+import { t } from '../text/translate.js'
 
 export let maxFileBytes = Infinity
 
@@ -9,4 +10,8 @@ export function setFileLimit(bytes = Infinity): void {
 }
 
 export const explainTooLarge = (name: string, size: number): string =>
-  `${isolate(name)} is too large: it has ${formatSize(size)}, and the limit is ${formatSize(maxFileBytes)}.`
+  t('{name} is too large: it has {size}, and the limit is {limit}.', {
+    name: isolate(name),
+    size: formatSize(size),
+    limit: formatSize(maxFileBytes),
+  })

@@ -1,4 +1,5 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
+import { t } from '../text/translate.js'
 import { confirm } from '../ui/index.js'
 
 /** Asks the user before an edit goes to members who could not read the message. */
@@ -6,10 +7,12 @@ export async function mayEdit(chat: Conversation, { entry, text }: { entry: Mess
   // If the message is gone, edit() says so.
   const count = text === entry.text ? 0 : (await chat.newcomers(entry.id).catch(() => [])).length
   if (count === 0) return true
-  const who = count === 1 ? '1 member was' : `${String(count)} members were`
   return confirm({
-    title: 'Send this edit to new members too?',
-    text: `${who} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.`,
-    action: 'Edit anyway',
+    title: t('Send this edit to new members too?'),
+    text: t(
+      '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
+      { count },
+    ),
+    action: t('Edit anyway'),
   })
 }

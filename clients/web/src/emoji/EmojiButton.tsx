@@ -1,6 +1,7 @@
 import type { RefObject } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 import { EmojiPicker } from './EmojiPicker.js'
 
@@ -22,7 +23,7 @@ export function EmojiButton({ field }: { field: RefObject<HTMLTextAreaElement | 
     show(<EmojiPicker onPick={insert} onClose={hide} />)
   }
   return (
-    <button type="button" class="icon-button emoji-button" aria-label="Emoji" title="Emoji" onClick={open}>
+    <button type="button" class="icon-button emoji-button" aria-label={t('Emoji')} title={t('Emoji')} onClick={open}>
       <Icon name="smile" />
     </button>
   )

@@ -2,6 +2,7 @@ import './emoji.css'
 import { useState } from 'preact/hooks'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
@@ -10,8 +11,15 @@ import { findEmoji, loadEmoji, type Emoji } from './data.js'
 const COLUMNS = 8
 const MAX_RECENT = 4 * COLUMNS
 const MAX_FOUND = 25 * COLUMNS
-const RECENT = 'Recently used'
-const TONES = ['✋ Default', '✋🏻 Light', '✋🏼 Medium light', '✋🏽 Medium', '✋🏾 Medium dark', '✋🏿 Dark']
+const recentName = () => t('Recently used')
+const toneNames = () => [
+  t('✋ Default'),
+  t('✋🏻 Light'),
+  t('✋🏼 Medium light'),
+  t('✋🏽 Medium'),
+  t('✋🏾 Medium dark'),
+  t('✋🏿 Dark'),
+]
 const STEPS: Partial<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -COLUMNS, ArrowDown: COLUMNS }
 
 /** A dialog with all emoji, by category or by search. */
@@ -24,9 +32,9 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
   const recent = usePreference(account, 'recentEmoji').split(' ')
   const all = categories.flatMap(({ emoji }) => emoji)
   const used = recent.flatMap(text => all.find(emoji => emoji.text === text) ?? [])
-  const tabs = used.length > 0 ? [{ name: RECENT, emoji: used }, ...categories] : categories
+  const tabs = used.length > 0 ? [{ name: recentName(), emoji: used }, ...categories] : categories
   const shown = query.trim()
-    ? { name: 'Results', emoji: findEmoji(all, query).slice(0, MAX_FOUND) }
+    ? { name: t('Results'), emoji: findEmoji(all, query).slice(0, MAX_FOUND) }
     : (tabs.find(({ name }) => name === chosen) ?? tabs[0])
   const toned = ({ text, tones }: Emoji) => tones?.[tone - 1] ?? text
   const pick = (emoji: Emoji) => {
@@ -35,12 +43,12 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
     onPick(toned(emoji))
   }
   return (
-    <Dialog title="Emoji" onClose={onClose} focusField={matchMedia('(hover: hover)').matches}>
+    <Dialog title={t('Emoji')} onClose={onClose} focusField={matchMedia('(hover: hover)').matches}>
       <div class="emoji-picker">
         <div class="emoji-search">
           <input
-            aria-label="Search emoji"
-            placeholder="Search"
+            aria-label={t('Search emoji')}
+            placeholder={t('Search')}
             autocomplete="off"
             value={query}
             onInput={event => {
@@ -53,20 +61,20 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
             }}
           />
           <select
-            aria-label="Skin tone"
+            aria-label={t('Skin tone')}
             value={tone}
             onChange={event => {
               setPreference(account, 'skinTone', event.currentTarget.value)
             }}
           >
-            {TONES.map((label, i) => (
+            {toneNames().map((label, i) => (
               <option key={label} value={i}>
                 {label}
               </option>
             ))}
           </select>
         </div>
-        <div class="emoji-categories" role="group" aria-label="Categories">
+        <div class="emoji-categories" role="group" aria-label={t('Categories')}>
           {tabs.map(({ name, emoji }) => (
             <button
               key={name}
@@ -79,7 +87,7 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
                 setChosen(name)
               }}
             >
-              {name === RECENT ? '🕘' : emoji[0]?.text}
+              {name === recentName() ? '🕘' : emoji[0]?.text}
             </button>
           ))}
         </div>
@@ -87,12 +95,12 @@ export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => vo
           <Problem text={error} />
           {error && (
             <button type="button" onClick={reload}>
-              Try again
+              {t('Try again')}
             </button>
           )}
           {all.length > 0 && shown && <Grid {...shown} textOf={toned} onPick={pick} />}
         </div>
-        <small>Names from Emojibase and Unicode CLDR</small>
+        <small>{t('Names from Emojibase and Unicode CLDR')}</small>
       </div>
     </Dialog>
   )
@@ -116,7 +124,7 @@ function Grid({ name, emoji, textOf, onPick }: GridProps) {
   }
   return (
     <>
-      <h3 aria-live="polite">{emoji.length > 0 ? name : 'No emoji has this name.'}</h3>
+      <h3 aria-live="polite">{emoji.length > 0 ? name : t('No emoji has this name.')}</h3>
       <div class="emoji-grid" role="group" aria-label={name} onKeyDown={onKeyDown}>
         {emoji.map((one, i) => (
           <button

@@ -1,4 +1,6 @@
 // The list of emoji, which the build takes from Emojibase.
+import { emojiFile } from '../text/languages.js'
+import { currentLanguage, t } from '../text/translate.js'
 
 export interface Emoji {
   text: string
@@ -20,13 +22,14 @@ const TIMEOUT_MS = 30_000
 /** Every system that can run the app has the emoji before this version. */
 const RECENT_VERSION = 13
 
-let loaded: Category[] | undefined
+let loaded: { file: string; categories: Category[] } | undefined
 
 /** Fetches the emoji from the app's folder, and leaves out those that this device cannot draw. */
 export async function loadEmoji(): Promise<Category[]> {
-  if (loaded) return loaded
-  const response = await fetch('emoji.json', { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
-  if (!response?.ok) throw new Error('The emoji cannot be loaded. Check your connection, and try again.')
+  const file = emojiFile(currentLanguage())
+  if (loaded?.file === file) return loaded.categories
+  const response = await fetch(file, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
+  if (!response?.ok) throw new Error(t('The emoji cannot be loaded. Check your connection, and try again.'))
   const categories = (await response.json()) as Category[]
   const context = document.createElement('canvas').getContext('2d')
   if (context) context.font = `16px ${getComputedStyle(document.body).getPropertyValue('--emoji-font')}`
@@ -34,7 +37,8 @@ export async function loadEmoji(): Promise<Category[]> {
   const widthOf = (text: string) => context?.measureText(text).width
   const usual = widthOf('🥑')
   const isDrawn = ({ text, version }: Emoji) => version < RECENT_VERSION || widthOf(text) === usual
-  return (loaded = categories.map(({ name, emoji }) => ({ name, emoji: emoji.filter(isDrawn) })))
+  loaded = { file, categories: categories.map(({ name, emoji }) => ({ name, emoji: emoji.filter(isDrawn) })) }
+  return loaded.categories
 }
 
 const wordsIn = (text: string) =>

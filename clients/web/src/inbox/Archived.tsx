@@ -1,6 +1,7 @@
 import './archived.css'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 
 /** Keeps the archived conversations behind a button, unless `shown` is set. */
@@ -17,7 +18,7 @@ export function Archived({ count, shown, children }: { count: number; shown: boo
             setOpen(!open)
           }}
         >
-          <Icon name="archive" /> <span>Archived ({count})</span> <Icon name="down" />
+          <Icon name="archive" /> <span>{t('Archived ({count})', { count })}</span> <Icon name="down" />
         </button>
       )}
       {(open || shown) && children}

@@ -11,6 +11,7 @@ import { isCatchingUp } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { titleOf } from '../session/titles.js'
+import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
 import { useEvents } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
@@ -50,13 +51,13 @@ export function Inbox({ route }: { route: string }) {
     route,
   )
   return (
-    <nav ref={ref} class="inbox" aria-label="Conversations">
+    <nav ref={ref} class="inbox" aria-label={t('Conversations')}>
       <header class="bar">
         <h1>Catbird</h1>
         <button
           class="icon-button"
-          aria-label="New group"
-          title="New group"
+          aria-label={t('New group')}
+          title={t('New group')}
           onClick={() => {
             show(<NewGroup />)
           }}
@@ -65,8 +66,8 @@ export function Inbox({ route }: { route: string }) {
         </button>
         <button
           class="icon-button"
-          aria-label="New chat"
-          title="New chat"
+          aria-label={t('New chat')}
+          title={t('New chat')}
           onClick={() => {
             show(<NewDirect />)
           }}
@@ -78,9 +79,9 @@ export function Inbox({ route }: { route: string }) {
         <input
           type="search"
           dir="auto"
-          aria-label="Search conversations and messages"
+          aria-label={t('Search conversations and messages')}
           maxLength={MAX_QUERY_LENGTH}
-          placeholder="Search"
+          placeholder={t('Search')}
           value={search}
           onInput={event => {
             setSearch(event.currentTarget.value)
@@ -88,31 +89,31 @@ export function Inbox({ route }: { route: string }) {
         />
       )}
       <div class="inbox-rows" onKeyDown={moveFocus}>
-        <Rows title="Invitations" infos={invitations} route={route} />
+        <Rows title={t('Invitations')} infos={invitations} route={route} />
         {!wanted && <WaitingRows route={route} />}
         <Rows
-          title="Chats"
+          title={t('Chats')}
           infos={accepted}
           route={route}
           drafts={drafts}
           hideTitle={invitations.length + waiting === 0}
         />
         <Archived count={archived.length} shown={wanted !== ''}>
-          <Rows title="Archived" infos={archived} route={route} drafts={drafts} hideTitle={!wanted} />
+          <Rows title={t('Archived')} infos={archived} route={route} drafts={drafts} hideTitle={!wanted} />
         </Archived>
-        <Rows title="Ended" infos={former} route={route} />
-        {wanted && <h2>Messages</h2>}
+        <Rows title={t('Ended')} infos={former} route={route} />
+        {wanted && <h2>{t('Messages')}</h2>}
         {wanted && <Results query={search.trim()} />}
         {all.length + waiting === 0 && !wanted && (
           <div class="placeholder">
-            <p>No conversations yet.</p>
+            <p>{t('No conversations yet.')}</p>
             <button
               class="primary"
               onClick={() => {
                 show(<NewDirect />)
               }}
             >
-              Start a chat
+              {t('Start a chat')}
             </button>
           </div>
         )}
@@ -123,7 +124,7 @@ export function Inbox({ route }: { route: string }) {
           <strong>
             <Who did={me.did} stacked />
           </strong>
-          <span class="visually-hidden">Settings</span>
+          <span class="visually-hidden">{t('Settings')}</span>
           <Icon name="settings" />
         </Link>
       </footer>
@@ -161,7 +162,7 @@ function Rows(props: RowsProps) {
             setLimit(limit + PAGE)
           }}
         >
-          Show more
+          {t('Show more')}
         </button>
       )}
     </>

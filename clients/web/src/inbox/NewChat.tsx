@@ -10,6 +10,7 @@ import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { cannotInvite, codeOf } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
@@ -24,7 +25,7 @@ export function NewDirect() {
     // An iPhone opens links in Safari, so people paste them into the app on the Home Screen.
     if (readJoinLink(account)) return /#\/join\/\S*/i.exec(account)?.[0]
     const did = await resolveTyped(me, account)
-    if (did === me.did) throw new Error('That is you. For notes to yourself, create a group without people.')
+    if (did === me.did) throw new Error(t('That is you. For notes to yourself, create a group without people.'))
     const chat = await openDirect(me, did).catch((cause: unknown) => {
       throw codeOf(cause) === 'NoKeyPackages' ? new Error(cannotInvite(account), { cause }) : cause
     })
@@ -37,9 +38,14 @@ export function NewDirect() {
     navigate(route)
   }
   return (
-    <Dialog title="New chat" onClose={hide}>
-      <Form action={useAction()} label={readJoinLink(typed) ? 'Open link' : 'Start chat'} onSubmit={submit}>
-        <VerbatimField label="Handle" placeholder="name.bsky.social, or a link" value={typed} onChange={setTyped} />
+    <Dialog title={t('New chat')} onClose={hide}>
+      <Form action={useAction()} label={readJoinLink(typed) ? t('Open link') : t('Start chat')} onSubmit={submit}>
+        <VerbatimField
+          label={t('Handle')}
+          placeholder={t('name.bsky.social, or a link')}
+          value={typed}
+          onChange={setTyped}
+        />
         <Suggestions typed={typed} onPick={setTyped} />
       </Form>
     </Dialog>
@@ -71,14 +77,14 @@ export function NewGroup() {
         action.run(signal => submit(signal, true))
       }}
     >
-      Create with a link
+      {t('Create with a link')}
     </button>
   )
   return (
-    <Dialog title="New group" onClose={hide}>
-      <Form action={action} label="Create group" other={withLink} onSubmit={submit}>
+    <Dialog title={t('New group')} onClose={hide}>
+      <Form action={action} label={t('Create group')} other={withLink} onSubmit={submit}>
         <label class="field">
-          Name
+          {t('Name')}
           <input
             dir="auto"
             value={name}
@@ -90,7 +96,9 @@ export function NewGroup() {
           />
         </label>
         <AccountsInput value={accounts} onChange={setAccounts} />
-        <small>You are the group’s admin. With a link, people ask to join, even if they have no account yet.</small>
+        <small>
+          {t('You are the group’s admin. With a link, people ask to join, even if they have no account yet.')}
+        </small>
       </Form>
     </Dialog>
   )

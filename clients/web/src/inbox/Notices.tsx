@@ -15,9 +15,11 @@ import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { deviceName } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 
 const DAY_MS = 86_400_000
 
@@ -34,7 +36,9 @@ export function Notices({ children }: { children?: ComponentChildren }) {
   return (
     <div class="notices" role="status">
       {children}
-      {useOffline() && <Banner icon="clock">You are offline. Messages are sent when the connection is back.</Banner>}
+      {useOffline() && (
+        <Banner icon="clock">{t('You are offline. Messages are sent when the connection is back.')}</Banner>
+      )}
       <HistoryRequests others={devices?.others} />
       <NewDevice devices={devices?.all} />
       <LostDevices lost={devices?.lost} />
@@ -67,7 +71,7 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
             key={request.id}
             icon="device"
             action={[
-              'Answer',
+              t('Answer'),
               () => {
                 show(<SendHistory request={request} />)
               },
@@ -76,7 +80,9 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
               setDismissed([...dismissed, request.id])
             }}
           >
-            <strong>{deviceName(request.deviceId)}</strong> asks for your message history.
+            {rich('{device} asks for your message history.', {
+              device: <strong>{deviceName(request.deviceId)}</strong>,
+            })}
           </Banner>
         ))}
     </>
@@ -91,14 +97,14 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   const { value: unfinished } = useLoaded(async () => (await ownHistoryRequest(me))?.confirmed, [me, offered])
   const isOffered = !offered && devices !== undefined && devices.older.length > 0
   const offer = unfinished
-    ? 'The transfer of your history is not finished.'
-    : isOffered && 'You can copy your earlier messages from a device that has them.'
+    ? t('The transfer of your history is not finished.')
+    : isOffered && t('You can copy your earlier messages from a device that has them.')
   if (!offer || offered === 'dismissed') return null
   return (
     <Banner
       icon="download"
       action={[
-        'Get history',
+        t('Get history'),
         () => {
           show(<ReceiveHistory />)
         },
@@ -124,8 +130,8 @@ function OldDevice({ devices }: { devices?: OwnDevices }) {
     navigate(SETTINGS)
   }
   return (
-    <Banner icon="device" action={['Devices', open]} onDismiss={dismiss}>
-      Your other device is still signed in. If it is lost, remove it.
+    <Banner icon="device" action={[t('Devices'), open]} onDismiss={dismiss}>
+      {t('Your other device is still signed in. If it is lost, remove it.')}
     </Banner>
   )
 }
@@ -138,9 +144,10 @@ function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
     for (const { deviceId } of lost) if (!(await perform('removeDevice', deviceId, { retire: true }))) return
   }
   return (
-    <Banner icon="warning" action={['Remove', () => void remove().catch(toast).finally(devicesChanged)]}>
-      This browser no longer has the data of your earlier sign-in. Remove that sign-in, so that others can send again
-      what you have missed.
+    <Banner icon="warning" action={[t('Remove'), () => void remove().catch(toast).finally(devicesChanged)]}>
+      {t(
+        'This browser no longer has the data of your earlier sign-in. Remove that sign-in, so that others can send again what you have missed.',
+      )}
     </Banner>
   )
 }
@@ -159,7 +166,7 @@ function Eviction() {
     <Banner
       icon="warning"
       action={[
-        'Back up',
+        t('Back up'),
         () => {
           show(<CreateBackup />)
         },
@@ -168,7 +175,7 @@ function Eviction() {
         setPreference(account, 'backupSuggested', 'dismissed')
       }}
     >
-      This browser may erase your messages to free space. Keep a backup.
+      {t('This browser may erase your messages to free space. Keep a backup.')}
     </Banner>
   )
   return <backup.Offer>{toFile}</backup.Offer>

@@ -6,8 +6,9 @@ import { routeOf } from '../platform/route.js'
 import { isInvitation } from '../session/rights.js'
 import { useSession, type Session } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
-import { askToJoin, countFiles, shortTime } from '../text/format.js'
-import { excerpt, plain } from '../text/text.js'
+import { askToJoin, shortTime } from '../text/format.js'
+import { wordSummary } from '../text/summary.js'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
 
@@ -15,12 +16,12 @@ const MAX_BADGE = 99
 
 function statusOf(info: ConversationInfo, { nameOf }: Session): string {
   if (isInvitation(info)) {
-    if (info.acceptedElsewhere) return 'Check the members to continue'
-    if (info.direct) return 'Wants to chat with you'
-    return info.invitedBy ? `Invited by ${nameOf(info.invitedBy)}` : 'You are invited'
+    if (info.acceptedElsewhere) return t('Check the members to continue')
+    if (info.direct) return t('Wants to chat with you')
+    return info.invitedBy ? t('Invited by {name}', { name: nameOf(info.invitedBy) }) : t('You are invited')
   }
-  if (info.gaps.length > 0) return 'Earlier messages are not on this device'
-  return info.status === 'joining' ? 'Joining…' : 'No messages yet'
+  if (info.gaps.length > 0) return t('Earlier messages are not on this device')
+  return info.status === 'joining' ? t('Joining…') : t('No messages yet')
 }
 
 /** The name and the text each keep their direction, and each is shortened at its own end. */
@@ -32,7 +33,7 @@ function Line({ label, text, marked }: { label?: string; text: string; marked?: 
           <bdi class="ellipsis">{label}</bdi>:{' '}
         </span>
       )}
-      <bdi class="ellipsis">{plain(excerpt(text.trim(), 4))}</bdi>
+      <bdi class="ellipsis">{text}</bdi>
     </span>
   )
 }
@@ -40,10 +41,17 @@ function Line({ label, text, marked }: { label?: string; text: string; marked?: 
 function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
   const session = useSession()
   const last = info.lastMessage
-  if (draft) return <Line label={isBeingSent(session.me.did, info.id) ? 'Sending' : 'Draft'} text={draft} marked />
+  if (draft)
+    return (
+      <Line
+        label={isBeingSent(session.me.did, info.id) ? t('Sending') : t('Draft')}
+        text={wordSummary({ text: draft })}
+        marked
+      />
+    )
   if (!last || isInvitation(info)) return <Line text={statusOf(info, session)} />
-  const text = last.text || (last.files ? countFiles(last.files, last.fileKind) : 'A message')
-  if (last.sender === session.me.did) return <Line label="You" text={text} />
+  const text = wordSummary(last)
+  if (last.sender === session.me.did) return <Line label={t('You')} text={text} />
   return <Line label={info.direct ? undefined : session.shortNameOf(last.sender)} text={text} />
 }
 
@@ -66,15 +74,15 @@ export function Row({ info, route, draft }: { info: ConversationInfo; route: str
           <span>
             {requests > 0 ? <Line text={askToJoin(requests)} /> : <Preview info={info} draft={draft} />}
             {info.muted && (
-              <span class="inbox-muted" role="img" aria-label="Muted">
+              <span class="inbox-muted" role="img" aria-label={t('Muted')}>
                 <Icon name="muted" />
               </span>
             )}
-            {(isInvitation(info) || requests > 0) && <span class="inbox-badge">New</span>}
+            {(isInvitation(info) || requests > 0) && <span class="inbox-badge">{t('New')}</span>}
             {info.accepted && info.unread > 0 && (
               <span class="inbox-badge">
                 {info.unread > MAX_BADGE ? `${String(MAX_BADGE)}+` : info.unread}
-                <span class="visually-hidden"> unread</span>
+                <span class="visually-hidden"> {t('unread')}</span>
               </span>
             )}
           </span>

@@ -1,7 +1,9 @@
 import './install.css'
 import { useRefresh } from '../platform/refresh.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Dialog, toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 
 let offer: { prompt(): Promise<unknown> } | undefined
 
@@ -17,13 +19,9 @@ export const needsHomeScreen = (): boolean =>
 export function HomeScreenSteps() {
   return (
     <ol class="steps">
-      <li>
-        Tap the browser’s <strong>Share</strong> button.
-      </li>
-      <li>
-        Choose <strong>Add to Home Screen</strong>.
-      </li>
-      <li>Open Catbird from there, sign in, and turn on notifications.</li>
+      <li>{rich('Tap the browser’s <b>Share</b> button.')}</li>
+      <li>{rich('Choose <b>Add to Home Screen</b>.')}</li>
+      <li>{t('Open Catbird from there, sign in, and turn on notifications.')}</li>
     </ol>
   )
 }
@@ -32,7 +30,7 @@ export function HomeScreenSteps() {
 export function HomeScreenHint() {
   return needsHomeScreen() ? (
     <div class="home-screen-hint">
-      <p>To get notifications on this device, first add Catbird to your Home Screen:</p>
+      <p>{t('To get notifications on this device, first add Catbird to your Home Screen:')}</p>
       <HomeScreenSteps />
     </div>
   ) : null
@@ -41,11 +39,13 @@ export function HomeScreenHint() {
 export function HomeScreen() {
   const { hide } = useShell()
   return (
-    <Dialog title="Add to Home Screen" onClose={hide}>
-      <p>On an iPhone or iPad, only apps on the Home Screen can notify you.</p>
+    <Dialog title={t('Add to Home Screen')} onClose={hide}>
+      <p>{t('On an iPhone or iPad, only apps on the Home Screen can notify you.')}</p>
       <HomeScreenSteps />
       <p class="muted">
-        The app starts as a new device. To keep your messages, make a backup in the settings here, and restore it there.
+        {t(
+          'The app starts as a new device. To keep your messages, make a backup in the settings here, and restore it there.',
+        )}
       </p>
     </Dialog>
   )
@@ -65,10 +65,10 @@ export function InstallItem() {
   return (
     <li>
       <div>
-        <strong>Install Catbird</strong>
-        <small>It gets its own icon, with the number of unread messages.</small>
+        <strong>{t('Install Catbird')}</strong>
+        <small>{t('It gets its own icon, with the number of unread messages.')}</small>
       </div>
-      <button onClick={install}>Install</button>
+      <button onClick={install}>{t('Install')}</button>
     </li>
   )
 }

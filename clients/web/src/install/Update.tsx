@@ -2,6 +2,7 @@ import { useLayoutEffect } from 'preact/hooks'
 import { hasFragileDraft } from '../drafts/draft.js'
 import { useRefresh } from '../platform/refresh.js'
 import { isOutdated, OUTDATED } from '../platform/register.js'
+import { t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { confirm } from '../ui/index.js'
 
@@ -9,8 +10,8 @@ const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, 
 
 /** It asks rather than refuses, because the draft may be in a conversation that no longer has a message field. */
 async function reload(): Promise<void> {
-  const text = 'A message that you have not sent yet could lose its quote or its files. To keep them, send it first.'
-  if (!hasFragileDraft() || (await confirm({ title: 'Update now?', text, action: 'Update' }))) location.reload()
+  const text = t('A message that you have not sent yet could lose its quote or its files. To keep them, send it first.')
+  if (!hasFragileDraft() || (await confirm({ title: t('Update now?'), text, action: t('Update') }))) location.reload()
 }
 
 /** Starts a new version when the page is hidden and nothing would be lost. Until then, it offers that. */
@@ -37,8 +38,8 @@ export function Update() {
     }
   }, [])
   return isOutdated() ? (
-    <Banner icon="download" action={['Update', () => void reload()]}>
-      A new version of Catbird is ready.
+    <Banner icon="download" action={[t('Update'), () => void reload()]}>
+      {t('A new version of Catbird is ready.')}
     </Banner>
   ) : null
 }

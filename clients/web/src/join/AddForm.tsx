@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { AccountsInput } from '../people/AccountsInput.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { useToastAction } from '../ui/hooks.js'
 import { inviteTyped } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
@@ -21,7 +22,7 @@ export function AddForm({ chat }: { chat: Conversation }) {
     })
     if (!foundAny) throw new Error(reasons.join(' '))
     if (missing.length + added.length === 0)
-      throw new Error(accounts.length > 1 ? 'They are members already.' : 'This account is a member already.')
+      throw new Error(accounts.length > 1 ? t('They are members already.') : t('This account is a member already.'))
     setAccounts(missing)
     if (missing.length > 0) show(<LinkDialog chat={chat} leftOut={reasons} />)
   }
@@ -34,15 +35,15 @@ export function AddForm({ chat }: { chat: Conversation }) {
           if (accounts.length > 0) run(add)
         }}
       >
-        <AccountsInput label="Add people" value={accounts} members={chat.info.members} onChange={setAccounts} />
-        <button aria-disabled={busy || accounts.length === 0}>Add</button>
+        <AccountsInput label={t('Add people')} value={accounts} members={chat.info.members} onChange={setAccounts} />
+        <button aria-disabled={busy || accounts.length === 0}>{t('Add')}</button>
       </form>
       <button
         onClick={() => {
           show(<LinkDialog chat={chat} />)
         }}
       >
-        Invite with a link
+        {t('Invite with a link')}
       </button>
     </>
   )

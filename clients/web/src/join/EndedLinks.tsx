@@ -2,6 +2,7 @@ import type { Conversation } from '@catbird/client'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
+import { t } from '../text/translate.js'
 import { Dialog } from '../ui/index.js'
 
 /** Names the groups whose links have ended with a device that the user has just removed. */
@@ -14,13 +15,14 @@ export function EndedLinks() {
     setGroups(undefined)
   }
   return (
-    <Dialog title="Invitation links have ended" onClose={close}>
+    <Dialog title={t('Invitation links have ended')} onClose={close}>
       <div class="stack">
         <p>
-          The links that were made on the removed device no longer work. Share a new link from each group’s details.
-          People who were waiting must ask again.
+          {t(
+            'The links that were made on the removed device no longer work. Share a new link from each group’s details. People who were waiting must ask again.',
+          )}
         </p>
-        <ul class="card" aria-label="Groups">
+        <ul class="card" aria-label={t('Groups')}>
           {groups.map(({ id, info }) => (
             <li key={id}>
               <bdi>{titleOf(info, session)}</bdi>
@@ -30,7 +32,7 @@ export function EndedLinks() {
       </div>
       <div class="dialog-actions">
         <button class="primary" autofocus onClick={close}>
-          OK
+          {t('OK')}
         </button>
       </div>
     </Dialog>

@@ -9,10 +9,12 @@ import type { Account } from '../session/account.js'
 import { useSession } from '../session/session.js'
 import { codeOf } from '../text/errors.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
 import { Form } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Avatar } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 import { Screen } from '../ui/Screen.js'
 import { useRequests } from './requests.js'
 
@@ -24,14 +26,18 @@ export function agreeToAsk(): void {
   agreed = readJoinLink(location.hash)?.secret
 }
 
-export function GroupName({ name }: { name: string }) {
-  return name ? (
-    <b>
-      “<bdi>{plain(name)}</bdi>”
-    </b>
-  ) : (
-    <>a group</>
-  )
+export const GroupName = ({ name }: { name: string }) => <b>{rich('“{name}”', { name: <bdi>{plain(name)}</bdi> })}</b>
+
+/** Says whom a link asks for what. */
+function Purpose({ link, creator }: { link: JoinLink; creator?: ComponentChildren }) {
+  const values = { name: <b>{creator}</b>, group: <GroupName name={link.name} /> }
+  if (!creator)
+    return link.name
+      ? rich('With this link, you ask <b>its creator</b> to let you into {group}.', values)
+      : rich('With this link, you ask <b>its creator</b> to let you into a group.')
+  return link.name
+    ? rich('With this link, you ask {name} to let you into {group}.', values)
+    : rich('With this link, you ask {name} to let you into a group.', values)
 }
 
 /** Says what a link is for while no client is open. The host of a did:web must not learn the visitor's address. */
@@ -41,7 +47,7 @@ export function Introduction({ link, identity }: { link: JoinLink; identity: () 
   const { value: handle } = useLoaded(lookUp, [link.creator])
   return (
     <p>
-      With this link, you ask <b>{handle ?? 'its creator'}</b> to let you into <GroupName name={link.name} />.
+      <Purpose link={link} creator={handle} />
     </p>
   )
 }
@@ -60,7 +66,7 @@ function AskForm({
     if (agreed === link.secret) action.run(ask)
   }, [])
   return (
-    <Form action={action} label="Ask to join" onSubmit={ask}>
+    <Form action={action} label={t('Ask to join')} onSubmit={ask}>
       {children}
     </Form>
   )
@@ -77,23 +83,23 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
     if (!signal.aborted) navigate(convoId ? routeOf(convoId) : WAITING)
   }
   return (
-    <Centered title="Join a group" onBack={onBack}>
+    <Centered title={t('Join a group')} onBack={onBack}>
       <Avatar name={link.name} />
       {link.creator === me.did ? (
         <p>
-          This is your link to <GroupName name={link.name} />. Send it to those who should join.
+          {link.name
+            ? rich('This is your link to {group}. Send it to those who should join.', {
+                group: <GroupName name={link.name} />,
+              })
+            : t('This is your link to a group. Send it to those who should join.')}
         </p>
       ) : (
         <AskForm link={link} ask={ask}>
           <p>
-            With this link, you ask{' '}
-            <b>
-              <Name did={link.creator} />
-            </b>{' '}
-            to let you into <GroupName name={link.name} />.
+            <Purpose link={link} creator={<Name did={link.creator} />} />
           </p>
           <p class="muted">
-            {hasAsked ? 'You have asked already.' : 'If you were let in already, this only opens the group.'}
+            {hasAsked ? t('You have asked already.') : t('If you were let in already, this only opens the group.')}
           </p>
         </AskForm>
       )}
@@ -125,11 +131,11 @@ export function JoinService({ link, account, onAdmitted, onSignOut, children }: 
   }
   if (isRefused) return <>{children}</>
   return (
-    <Screen title="Join a group">
+    <Screen title={t('Join a group')}>
       <AskForm link={link} ask={ask}>
         <Introduction link={link} identity={async () => (await account.options()).identity} />
       </AskForm>
-      <button onClick={onSignOut}>Sign out</button>
+      <button onClick={onSignOut}>{t('Sign out')}</button>
     </Screen>
   )
 }

@@ -2,19 +2,19 @@ import './join.css'
 import type { Conversation } from '@catbird/client'
 import { NotifyOfRequests } from '../notifications/Notifications.js'
 import { useShell } from '../session/shell.js'
+import { formatDate } from '../text/format.js'
+import { sentences, t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
-
-const day = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'long' })
 
 async function copy(url: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(url)
   } catch (cause) {
-    throw new Error('The browser does not let Catbird copy. Select the link, and copy it yourself.', { cause })
+    throw new Error(t('The browser does not let Catbird copy. Select the link, and copy it yourself.'), { cause })
   }
-  toast('The link is copied.')
+  toast(t('The link is copied.'))
 }
 
 /** Closing the phone's share sheet is no error. */
@@ -31,8 +31,8 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
   const { value: qr } = useLoaded(() => import('../ui/Qr.js'), [])
   const canShare = 'share' in navigator
   const turnOff = async () => {
-    const text = 'Nobody can ask with it any more, and the requests that wait are deleted. You can make a new link.'
-    if (!(await confirm({ title: 'Turn the link off?', text, action: 'Turn off' }))) return
+    const text = t('Nobody can ask with it any more, and the requests that wait are deleted. You can make a new link.')
+    if (!(await confirm({ title: t('Turn the link off?'), text, action: t('Turn off') }))) return
     await chat.turnOffLinks()
     hide()
   }
@@ -48,34 +48,36 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
     </button>
   )
   return (
-    <Dialog title={leftOut.length > 0 ? 'Not everybody was added' : 'Invite with a link'} onClose={hide}>
+    <Dialog title={leftOut.length > 0 ? t('Not everybody was added') : t('Invite with a link')} onClose={hide}>
       {leftOut.map(text => (
         <p key={text}>{text}</p>
       ))}
       <p class="muted">
-        {leftOut.length > 0 && 'Send them this link. '}Whoever opens it can ask to join, and you let them in. They see
-        only what is written after that.
+        {sentences(
+          leftOut.length > 0 && t('Send them this link.'),
+          t('Whoever opens it can ask to join, and you let them in. They see only what is written after that.'),
+        )}
       </p>
       <Problem text={error ?? action.error} />
       {link && (
         <>
           <div class="dialog-actions">
-            {button('Copy link', () => copy(link.url), canShare ? undefined : 'primary')}
-            {canShare && button('Share', () => share(link.url), 'primary')}
+            {button(t('Copy link'), () => copy(link.url), canShare ? undefined : 'primary')}
+            {canShare && button(t('Share'), () => share(link.url), 'primary')}
           </div>
           <NotifyOfRequests />
           {qr && <qr.Qr text={link.url} />}
           <input
             readOnly
-            aria-label="Link"
+            aria-label={t('Link')}
             value={link.url}
             onFocus={({ currentTarget }) => {
               currentTarget.select()
             }}
           />
           <div class="join-row">
-            <small>It works until {day.format(new Date(link.expiresAt))}.</small>
-            {button('Turn off', turnOff)}
+            <small>{t('It works until {date}.', { date: formatDate(link.expiresAt, 'dayOfMonth') })}</small>
+            {button(t('Turn off'), turnOff)}
           </div>
         </>
       )}

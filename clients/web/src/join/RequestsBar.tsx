@@ -2,10 +2,12 @@ import './join.css'
 import type { Conversation } from '@catbird/client'
 import { Name } from '../people/Name.js'
 import { useInfo, useSession } from '../session/session.js'
-import { askToJoin, formatList } from '../text/format.js'
+import { formatList } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useToastAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
+import { cannotAdd } from './invite.js'
 import { useRequests, useRequestsFor } from './requests.js'
 
 /** Lists who asks to join by the user's link. It shows only handles, because anybody can choose any name. */
@@ -18,15 +20,16 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {
     const waiting = [...(await chat.letIn(...dids)).keys()].map(nameOf)
-    if (waiting.length > 0) toast(`${formatList(waiting)} cannot be added at the moment. Try again later.`)
+    if (waiting.length > 0) toast(cannotAdd({ names: formatList(waiting), count: waiting.length }))
   }
   const refuse = async (did: string) => {
-    const text = 'They are not told, and cannot ask again with this link. You can still add them by their handle.'
-    if (await confirm({ title: `Refuse ${nameOf(did)}?`, text, action: 'Refuse' })) await chat.refuse(did)
+    const text = t('They are not told, and cannot ask again with this link. You can still add them by their handle.')
+    if (await confirm({ title: t('Refuse {name}?', { name: nameOf(did) }), text, action: t('Refuse') }))
+      await chat.refuse(did)
   }
-  const button = (label: string, did: string | undefined, action: () => Promise<unknown>) => (
+  const button = (label: string, did: string | undefined, action: () => Promise<unknown>, admits = true) => (
     <button
-      class={did === undefined || (requests.length === 1 && label !== 'Refuse') ? 'primary' : undefined}
+      class={did === undefined || (requests.length === 1 && admits) ? 'primary' : undefined}
       aria-label={did && `${label}: ${nameOf(did)}`}
       aria-disabled={busy}
       onClick={() => {
@@ -39,8 +42,8 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const text = (
     <>
       <div class="join-row">
-        <p>{askToJoin(requests.length)}.</p>
-        {newcomers.length > 1 && button('Let all in', undefined, () => letIn(...newcomers))}
+        <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
+        {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
       </div>
       <ul class="join-requests">
         {requests.map(({ did, wasMember }) => (
@@ -49,14 +52,14 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
               <b>
                 <Name did={did} />
               </b>{' '}
-              {wasMember && <small>was a member before</small>}
+              {wasMember && <small>{t('was a member before')}</small>}
             </p>
-            {button('Refuse', did, () => refuse(did))}
-            {wasMember ? button('Add again', did, () => chat.add(did)) : button('Let in', did, () => letIn(did))}
+            {button(t('Refuse'), did, () => refuse(did), false)}
+            {wasMember ? button(t('Add again'), did, () => chat.add(did)) : button(t('Let in'), did, () => letIn(did))}
           </li>
         ))}
       </ul>
     </>
   )
-  return <Bar label="Requests to join" text={text} />
+  return <Bar label={t('Requests to join')} text={text} />
 }

@@ -6,10 +6,12 @@ import { WAITING } from '../platform/route.js'
 import { isInvitation } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
+import { rich } from '../ui/rich.js'
 import { GroupName } from './Join.js'
 import { useRequests } from './requests.js'
 
@@ -23,23 +25,26 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
     if (isAnswered) onBack()
   }, [isAnswered])
   return (
-    <Centered title="Waiting" onBack={onBack}>
+    <Centered title={t('Waiting')} onBack={onBack}>
       <Icon name="clock" />
       {own?.map(({ creator, name, at }) => (
         <p key={creator + at}>
-          You have asked to join <GroupName name={name} />. When{' '}
-          <b>
-            <Name did={creator} />
-          </b>{' '}
-          lets you in, you get their invitation. Accept it, and you are in.
+          {name
+            ? rich('You have asked to join {group}.', { group: <GroupName name={name} /> })
+            : t('You have asked to join a group.')}{' '}
+          {rich('When <b>{name}</b> lets you in, you get their invitation. Accept it, and you are in.', {
+            name: <Name did={creator} />,
+          })}
         </p>
       ))}
       {!own ? (
-        <p class="muted">{error ?? 'Loading…'}</p>
+        <p class="muted">{error ?? t('Loading…')}</p>
       ) : own.length > 0 ? (
         <NotifyMe />
       ) : (
-        <p>No request is waiting. If you were let in, the group is in your list. Otherwise ask for a new link.</p>
+        <p>
+          {t('No request is waiting. If you were let in, the group is in your list. Otherwise ask for a new link.')}
+        </p>
       )}
     </Centered>
   )
@@ -52,8 +57,8 @@ export function WaitingRows({ route }: { route: string }) {
   if (own.length === 0) return null
   return (
     <>
-      <h2>Waiting</h2>
-      <ul aria-label="Waiting">
+      <h2>{t('Waiting')}</h2>
+      <ul aria-label={t('Waiting')}>
         {own.map(({ creator, name, at }) => (
           <li key={creator + at}>
             <Link to={WAITING} route={route}>
@@ -61,12 +66,12 @@ export function WaitingRows({ route }: { route: string }) {
               <span class="inbox-text">
                 <span>
                   <strong class="ellipsis" dir="auto">
-                    {plain(name) || 'A group'}
+                    {plain(name) || t('A group')}
                   </strong>
                 </span>
                 <span>
                   <span class="inbox-preview">
-                    <bdi class="ellipsis">Waiting for {nameOf(creator)}</bdi>
+                    <bdi class="ellipsis">{t('Waiting for {name}', { name: nameOf(creator) })}</bdi>
                   </span>
                 </span>
               </span>

@@ -3,6 +3,7 @@ import { NOT_FOUND } from '../session/resolve.js'
 import { codeOf } from '../text/errors.js'
 import { formatList } from '../text/format.js'
 import { isolate } from '../text/text.js'
+import { t } from '../text/translate.js'
 
 const MAX_TYPED = 99
 
@@ -15,12 +16,20 @@ export interface Outcome {
   reasons: string[]
 }
 
-function reasonFor(error: unknown): (names: string) => string {
+type Reason = (who: { names: string; count: number }) => string
+
+const notFound: Reason = who => t('No account was found for {names}.', who)
+const notSignedIn: Reason = who => t('{names} {count, plural, one {must} other {must}} first sign in to this app.', who)
+const cannotLookUp: Reason = who =>
+  t('{names} {count, plural, one {cannot} other {cannot}} be looked up at the moment. Try again later.', who)
+export const cannotAdd: Reason = who =>
+  t('{names} {count, plural, one {cannot} other {cannot}} be added at the moment. Try again later.', who)
+
+function reasonFor(error: unknown): Reason {
   const code = codeOf(error) ?? ''
-  if (NOT_FOUND.includes(code)) return names => `No account was found for ${names}.`
-  if (code === 'NoKeyPackages') return names => `${names} must first sign in to this app.`
-  if (code === 'IdentityUnavailable') return names => `${names} cannot be looked up at the moment. Try again later.`
-  return names => `${names} cannot be added at the moment. Try again later.`
+  if (NOT_FOUND.includes(code)) return notFound
+  if (code === 'NoKeyPackages') return notSignedIn
+  return code === 'IdentityUnavailable' ? cannotLookUp : cannotAdd
 }
 
 /** Calls `invite` with the accounts that can be reached, and describes the others. */
@@ -30,7 +39,7 @@ export async function inviteTyped(
   invite: (dids: string[]) => Promise<unknown>,
 ): Promise<Outcome> {
   if (typed.length > MAX_TYPED)
-    throw new Error(`Invite at most ${String(MAX_TYPED)} people at once, and add more later.`)
+    throw new Error(t('Invite at most {max} people at once, and add more later.', { max: MAX_TYPED }))
   const errors = new Map<string, unknown>()
   const dids = await Promise.all(
     typed.map(name => me.resolve(name).catch((error: unknown) => void errors.set(name, error))),
@@ -43,10 +52,11 @@ export async function inviteTyped(
   for (const [i, name] of typed.entries())
     if (failures.has(dids[i] ?? '')) errors.set(name, failures.get(dids[i] ?? ''))
   const missing = [...new Set(typed)].filter(name => errors.has(name))
-  const kindOf = (name: string) => reasonFor(errors.get(name))('')
+  const kindOf = (name: string) => reasonFor(errors.get(name))
   const reasons = missing.map(name => {
     const alike = missing.filter(other => kindOf(other) === kindOf(name))
-    return reasonFor(errors.get(name))(formatList(alike.map(other => `“${isolate(other)}”`)))
+    const names = formatList(alike.map(other => t('“{name}”', { name: isolate(other) })))
+    return kindOf(name)({ names, count: alike.length })
   })
   return { foundAny, missing, reasons: [...new Set(reasons)] }
 }

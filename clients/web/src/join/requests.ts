@@ -30,7 +30,7 @@ function standingOf(me: Catbird, { incoming }: Pick<Requests, 'incoming'>): stri
 /** Keeps the requests of the account up to date. */
 export function useLoadedRequests(me: Catbird): Requests {
   const { value, reload } = useLoaded(async () => {
-    if (!me.online) throw new Error('The requests are on the server.') // The last ones stay.
+    if (!me.online) throw new Error('the requests are on the server') // The last ones stay.
     const [incoming, own] = await Promise.all([me.joinRequests(), me.ownJoinRequests()])
     return { incoming, own }
   }, [me])

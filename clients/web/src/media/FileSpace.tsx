@@ -1,14 +1,16 @@
 import type { Catbird, Conversation, FileUsage } from '@catbird/client'
 import { useEffect } from 'preact/hooks'
 import { useSession } from '../session/session.js'
-import { countOf, formatSize } from '../text/format.js'
+import { formatSize } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { useLoaded, useToastAction } from '../ui/hooks.js'
 import { confirm } from '../ui/index.js'
 
 /** Files also arrive in the background, which no event reports. */
 const REFRESH_MS = 5000
 
-const describeUsage = ({ files, bytes }: FileUsage) => `${countOf(files, 'file')}, ${formatSize(bytes)}`
+const describeUsage = ({ files, bytes }: FileUsage) =>
+  t('{count, plural, one {# file} other {# files}}, {size} on this device', { count: files, size: formatSize(bytes) })
 
 /** The space that the files of a device or a conversation take, and a button that frees it. */
 export function FileSpace({ of }: { of: Catbird | Conversation }) {
@@ -21,17 +23,19 @@ export function FileSpace({ of }: { of: Catbird | Conversation }) {
     }
   }, [value])
   const free = async () => {
-    const text =
-      'The messages stay. A file can be downloaded again only while the server has it, which is usually for 30 days.'
-    if (!(await confirm({ title: 'Remove the photos and files from this device?', text, action: 'Remove' }))) return
+    const text = t(
+      'The messages stay. A file can be downloaded again only while the server has it, which is usually for 30 days.',
+    )
+    if (!(await confirm({ title: t('Remove the photos and files from this device?'), text, action: t('Remove') })))
+      return
     await of.freeFiles()
     reload()
   }
   return (
     <>
       <div>
-        <strong>Photos and files</strong>
-        <small>{error ?? (value ? `${describeUsage(value)} on this device` : 'Counting…')}</small>
+        <strong>{t('Photos and files')}</strong>
+        <small>{error ?? (value ? describeUsage(value) : t('Counting…'))}</small>
       </div>
       <button
         aria-disabled={busy}
@@ -40,7 +44,7 @@ export function FileSpace({ of }: { of: Catbird | Conversation }) {
           run(free)
         }}
       >
-        Free space
+        {t('Free space')}
       </button>
     </>
   )
@@ -59,7 +63,8 @@ export function IncludeFiles({ checked, onChange }: { checked: boolean; onChange
           onChange(currentTarget.checked)
         }}
       />
-      Include photos and files{value && ` (${formatSize(value.bytes)})`}
+      {t('Include photos and files')}
+      {value && ` (${formatSize(value.bytes)})`}
     </label>
   )
 }

@@ -4,6 +4,7 @@ import { wasAccepted } from '../session/ended.js'
 import { isInvitation } from '../session/rights.js'
 import { useShell } from '../session/shell.js'
 import { formatSize } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 import { Marked, matchesIn } from '../ui/Marked.js'
 import { isPicture, isPlayable, keyOf, save, useDownload } from './downloads.js'
@@ -80,10 +81,10 @@ function Download({ chat, file, query }: Props & { file: Attachment }) {
   return (
     <button class="file" onClick={toggle}>
       <Icon name={running ? 'close' : 'download'} />
-      <span class="visually-hidden">{running ? 'Cancel the download of' : 'Download'}</span>
+      <span class="visually-hidden">{running ? t('Cancel the download') : t('Download')}</span>
       <span>
         <bdi>
-          <Marked text={file.name || 'File'} query={query} />
+          <Marked text={file.name || t('File')} query={query} />
         </bdi>
         <small>{status ?? formatSize(file.size)}</small>
       </span>

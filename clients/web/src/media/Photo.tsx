@@ -1,6 +1,7 @@
 import type { Attachment, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { useObjectUrl } from '../ui/hooks.js'
 import { explainDownload, fetchPicture } from './downloads.js'
 import { Frame, usePreviewUrl } from './Frame.js'
@@ -15,7 +16,7 @@ const isAnimated = ({ type, name }: Attachment) => type === 'image/gif' || /^pic
 
 export const altOf = (file: Attachment): string =>
   plain(file.description) ||
-  (/^(picture\.\w+)?$/.test(file.name) ? (isAnimated(file) ? 'Animation' : 'Picture') : file.name)
+  (/^(picture\.\w+)?$/.test(file.name) ? (isAnimated(file) ? t('Animation') : t('Picture')) : file.name)
 
 export const outlineOf = ({ type }: Attachment) => (type === 'image/jpeg' ? undefined : 'outlined')
 
@@ -25,13 +26,13 @@ export function Photo({ chat, file, onEnlarge }: Props & { onEnlarge: () => void
   const { button, blob, failure, retry } = useInPlaceOfPreview({ chat, file })
   const [preview, full] = [usePreviewUrl(file.preview), useObjectUrl(blob)]
   const url = preview ?? full
-  const problem = failure ?? (broken ? 'No preview' : undefined)
+  const problem = failure ?? (broken ? t('No preview') : undefined)
   return (
     <Frame of={file}>
       <button
         ref={button}
         class={outlineOf(file)}
-        aria-label={problem ? `${altOf(file)}: ${problem}` : `Enlarge ${altOf(file)}`}
+        aria-label={problem ? `${altOf(file)}: ${problem}` : t('Enlarge {name}', { name: altOf(file) })}
         onClick={() => {
           if (failure) retry()
           else onEnlarge()

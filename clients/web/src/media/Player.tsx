@@ -1,6 +1,7 @@
 import type { Attachment, Conversation } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { useObjectUrl } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { save, useDownload } from './downloads.js'
@@ -24,7 +25,7 @@ export function Player({ chat, file, children }: Props) {
   const [url, poster] = [useObjectUrl(blob), usePreviewUrl(file.preview)]
   const element = useRef<HTMLVideoElement & HTMLAudioElement>(null)
   const isVideo = file.type.startsWith('video/')
-  const name = file.name || (isVideo ? 'video' : 'sound')
+  const name = file.name || (isVideo ? t('Video') : t('Sound'))
   useLayoutEffect(() => {
     // The button that had the focus is gone.
     if (document.activeElement === document.body) element.current?.focus({ preventScroll: true })
@@ -46,14 +47,14 @@ export function Player({ chat, file, children }: Props) {
   }
   const content = broken ? (
     <div class="unplayable">
-      <p role="alert">This browser cannot play the {isVideo ? 'video' : 'file'}.</p>
+      <p role="alert">{isVideo ? t('This browser cannot play the video.') : t('This browser cannot play the file.')}</p>
       {isVideo && blob && (
         <button
           onClick={() => {
             save(blob, file.name)
           }}
         >
-          <Icon name="download" /> Download
+          <Icon name="download" /> {t('Download')}
         </button>
       )}
     </div>
@@ -62,8 +63,8 @@ export function Player({ chat, file, children }: Props) {
       {poster && isVideo && <img src={poster} alt="" />}
       <span class="frame-label">
         <Icon name={running ? 'close' : 'play'} />
-        {status ?? 'Play'}
-        <span class="visually-hidden">{running ? `. Cancel ${name}` : ` ${name}`}</span>
+        {status ?? t('Play')}
+        <span class="visually-hidden">{running ? `. ${t('Cancel {name}', { name })}` : ` ${name}`}</span>
       </span>
     </button>
   ) : isVideo ? (

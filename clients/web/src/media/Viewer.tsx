@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { dayOrTime } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { useObjectUrl } from '../ui/hooks.js'
 import { Dialog, Icon, toast } from '../ui/index.js'
 import { keyOf, save, useDownload } from './downloads.js'
@@ -49,8 +50,8 @@ export function Viewer({ chat, start, onClose }: { chat: Conversation; start: Sl
         onStep={step}
         onClose={onClose}
       />
-      {stepper(-1, 'Previous picture')}
-      {stepper(1, 'Next picture')}
+      {stepper(-1, t('Previous picture'))}
+      {stepper(1, t('Next picture'))}
     </Dialog>
   )
 }
@@ -83,7 +84,7 @@ function Picture({ chat, slide, onStep, onClose }: PictureProps) {
         }}
       />
       <small class="viewer-caption" role="status">
-        {(broken ? 'This browser cannot show the picture.' : status) ?? (
+        {(broken ? t('This browser cannot show the picture.') : status) ?? (
           <>
             <span class="ellipsis">
               <Name did={entry.sender} />
@@ -100,7 +101,7 @@ function Picture({ chat, slide, onStep, onClose }: PictureProps) {
           else toggle()
         }}
       >
-        <Icon name="download" /> {blob || running ? 'Download' : 'Try again'}
+        <Icon name="download" /> {blob || running ? t('Download') : t('Try again')}
       </button>
     </>
   )

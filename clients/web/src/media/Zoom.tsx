@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import type { Direction } from './gallery.js'
 
 /** A picture that is this many times as high as wide fits the width, and scrolls. A phone's screen is not as long. */
@@ -100,7 +101,7 @@ export function Zoom({ url, alt, onError, onStep, onClose, ...rest }: Props) {
         if (Math.abs(across) >= SWIPE_PIXELS) onStep(across > 0 ? -1 : 1)
       }}
     >
-      <button ref={button} class={rest.class} autofocus aria-label="Zoom" aria-pressed={isZoomed} onClick={toggle}>
+      <button ref={button} class={rest.class} autofocus aria-label={t('Zoom')} aria-pressed={isZoomed} onClick={toggle}>
         {url && (
           <img
             src={url}

@@ -2,7 +2,8 @@
 import type { Attachment, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { codeOf } from '../text/errors.js'
-import { formatSize } from '../text/format.js'
+import { formatProgress } from '../text/format.js'
+import { t } from '../text/translate.js'
 
 /** Formats that cannot run scripts or load anything else. SVG can. */
 const PICTURE_TYPES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp', 'image/avif']
@@ -50,7 +51,7 @@ export function useDownload(
   const download = async () => {
     const { signal } = (running.current = new AbortController())
     const onProgress = (done: number) => {
-      setStatus(`${formatSize(done)} of ${formatSize(file.size)}`)
+      setStatus(formatProgress(done, file.size))
     }
     try {
       onProgress(0)
@@ -79,6 +80,6 @@ export function save(blob: Blob, name: string): void {
 
 export function explainDownload(error: unknown): string {
   const code = codeOf(error)
-  if (code === 'UploadNotFound') return 'No longer available'
-  return code === 'FileDamaged' ? 'The file is damaged' : 'Download failed. Try again'
+  if (code === 'UploadNotFound') return t('No longer available')
+  return code === 'FileDamaged' ? t('The file is damaged') : t('Download failed. Try again')
 }

@@ -7,19 +7,20 @@ import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { titleOf } from '../session/titles.js'
 import { describe } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
 import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, Icon, toast } from '../ui/index.js'
 
 const MAX_SHOWN = 50
-const NONE_CHOSEN = 'Choose a conversation.'
+const noneChosen = () => t('Choose a conversation.')
 
 /** The mark of a forwarded message. */
 export function Forwarded() {
   return (
     <small class="forwarded">
-      <Icon name="forward" /> Forwarded
+      <Icon name="forward" /> {t('Forwarded')}
     </small>
   )
 }
@@ -59,40 +60,47 @@ export function ForwardDialog({ from, entry }: { from: Conversation; entry: Mess
   }
   async function submit(signal: AbortSignal) {
     const [first] = chosen
-    if (!first) throw new Error(NONE_CHOSEN)
+    if (!first) throw new Error(noneChosen())
     for (const chat of chosen) {
       if (signal.aborted) return
       const to = latest(session.me, chat)
-      if (!canWrite(to.info)) throw new Error(`Not forwarded to ${title(chat)}. You can no longer write there.`)
+      if (!canWrite(to.info))
+        throw new Error(t('Not forwarded to {name}. You can no longer write there.', { name: title(chat) }))
       await queueCopy(from, entry.id, to).catch((cause: unknown) => {
-        throw new Error(`Not forwarded to ${title(chat)}. ${describe(cause)}`, { cause })
+        throw new Error(t('Not forwarded to {name}. {reason}', { name: title(chat), reason: describe(cause) }), {
+          cause,
+        })
       })
       drop(chat) // Another attempt leaves it out.
     }
     if (!signal.aborted) hide()
-    toast(`Forwarded to ${chosen.length > 1 ? `${String(chosen.length)} conversations` : title(first)}.`)
+    toast(
+      chosen.length > 1
+        ? t('Forwarded to {count, plural, one {# conversation} other {# conversations}}.', { count: chosen.length })
+        : t('Forwarded to {name}.', { name: title(first) }),
+    )
   }
   return (
-    <Dialog title="Forward to" onClose={hide}>
+    <Dialog title={t('Forward to')} onClose={hide}>
       <Form
-        action={chosen.length > 0 && action.error === NONE_CHOSEN ? { ...action, error: '' } : action}
-        label="Forward"
+        action={chosen.length > 0 && action.error === noneChosen() ? { ...action, error: '' } : action}
+        label={t('Forward')}
         onSubmit={submit}
       >
         {entry.expiresAt && (
-          <p class="muted">This message disappears. A copy stays, unless its conversation has a timer.</p>
+          <p class="muted">{t('This message disappears. A copy stays, unless its conversation has a timer.')}</p>
         )}
         <input
           type="search"
-          aria-label="Find a conversation"
-          placeholder="Search"
+          aria-label={t('Find a conversation')}
+          placeholder={t('Search')}
           maxLength={MAX_QUERY_LENGTH}
           value={query}
           onInput={event => {
             setQuery(event.currentTarget.value)
           }}
         />
-        <div class="forward-targets" role="group" aria-label="Recipients">
+        <div class="forward-targets" role="group" aria-label={t('Recipients')}>
           {all
             .filter(chat => found.includes(chat) || chosen.includes(chat))
             .map(chat => (
@@ -109,7 +117,7 @@ export function ForwardDialog({ from, entry }: { from: Conversation; entry: Mess
                 />
               </label>
             ))}
-          {found.length === 0 && <p class="muted">No conversation was found.</p>}
+          {found.length === 0 && <p class="muted">{t('No conversation was found.')}</p>}
         </div>
       </Form>
     </Dialog>

@@ -1,40 +1,39 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
-import { useState } from 'preact/hooks'
-import { Files } from '../media/Files.js'
 import type { Slide } from '../media/gallery.js'
 import { Name } from '../people/Name.js'
 import { Face, Who } from '../people/Person.js'
 import { useSession } from '../session/session.js'
 import { isServerFull } from '../text/errors.js'
-import { formatList, formatMoment, formatSize, formatTime } from '../text/format.js'
-import { toSpans } from '../text/links.js'
-import { excerpt, isEmojiOnly, plain } from '../text/text.js'
+import { formatList, formatMoment, formatProgress, formatTime } from '../text/format.js'
+import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
-import { around, Marked, matchesIn } from '../ui/Marked.js'
+import { Body } from './Body.js'
 import { Forwarded } from './Forward.js'
+import { Summary } from './Summary.js'
 
-const FIRST_LINES = 24
 const MAX_REACTIONS = 24
-const FAILURES: Record<string, string | undefined> = {
-  UnconfirmedMembers: 'Not sent, because you have yet to approve a member.',
-  NotProtected: 'Not sent, because the conversation is not protected.',
-  NotMember: 'Not sent, because you are no longer a member.',
-  ConvoReplaced: 'Not sent, because the conversation has moved.',
-  MessageTooLarge: 'Not sent, because it is too large.',
-  OutcomeUnknown: 'This message may not have been sent. If you retry, it may arrive twice.',
-  QuotaExceeded: 'Not sent, because your space on the server is full. Delete messages with large files.',
-  UploadTooLarge: 'Not sent, because a file is too large.',
-  UploadsDisabled: 'Not sent, because this server accepts no files.',
-  UploadFailed: 'Not sent, because a file could not be uploaded.',
-}
+const failures = (): Record<string, string | undefined> => ({
+  UnconfirmedMembers: t('Not sent, because you have yet to approve a member.'),
+  NotProtected: t('Not sent, because the conversation is not protected.'),
+  NotMember: t('Not sent, because you are no longer a member.'),
+  ConvoReplaced: t('Not sent, because the conversation has moved.'),
+  MessageTooLarge: t('Not sent, because it is too large.'),
+  OutcomeUnknown: t('This message may not have been sent. If you retry, it may arrive twice.'),
+  QuotaExceeded: t('Not sent, because your space on the server is full. Delete messages with large files.'),
+  UploadTooLarge: t('Not sent, because a file is too large.'),
+  UploadsDisabled: t('Not sent, because this server accepts no files.'),
+  UploadFailed: t('Not sent, because a file could not be uploaded.'),
+})
 
 const explainFailure = (error: MessageEntry['error']): string =>
   isServerFull(error)
-    ? 'Not sent, because the server is full. Tell whoever runs this chat.'
-    : (FAILURES[error?.code ?? ''] ?? 'Not sent.')
+    ? t('Not sent, because the server is full. Tell whoever runs this chat.')
+    : (failures()[error?.code ?? ''] ?? t('Not sent.'))
 
-const partlyMissed = (names: string[]) => `Sent, but not to a device of ${formatList(names)} that had yet to join.`
+const partlyMissed = (names: string[]) =>
+  t('Sent, but not to a device of {names} that had yet to join.', { names: formatList(names) })
 
 /** What a message can request of its timeline. */
 export interface MessageActions {
@@ -66,7 +65,7 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
 
 export function Message({ chat, entry, first, named, writable, query, actions }: Props) {
   const { nameOf } = useSession()
-  const { own, sender, replyTo, deleted, unsupported } = entry
+  const { own, sender, replyTo, deleted } = entry
   const showsSender = named && first && !own
   const openMenu = (event: Event) => {
     event.preventDefault()
@@ -102,26 +101,15 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
           </div>
           {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
-          <Files
-            chat={chat}
-            files={entry.files}
-            query={query}
-            onEnlarge={file => {
-              actions.enlarge({ entry, file, index: entry.files.indexOf(file) })
-            }}
-          />
-          <div class="bubble-text">
-            {deleted && <p class="message-text absent">This message was deleted.</p>}
-            {unsupported && !deleted && <p class="message-text absent">This app cannot show this message.</p>}
-            {entry.text && <Text text={entry.text} query={query} onExpand={actions.expand} />}
+          <Body chat={chat} entry={entry} query={query} onEnlarge={actions.enlarge} onExpand={actions.expand}>
             <Meta entry={entry} />
-          </div>
+          </Body>
         </div>
         {!(deleted && own) && (
           <button
             class="icon-button message-more"
             tabIndex={-1}
-            aria-label="Message actions"
+            aria-label={t('Message actions')}
             aria-haspopup="menu"
             onClick={openMenu}
           >
@@ -133,7 +121,10 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
       {entry.progress && <Sending chat={chat} id={entry.id} {...entry.progress} />}
       {entry.missedBy && (
         <div class="failure">
-          Not delivered to {formatList(entry.missedBy.map(nameOf))}, who had no device in this conversation.
+          {t('Not delivered to {names}, who {count, plural, one {had} other {had}} no device in this conversation.', {
+            names: formatList(entry.missedBy.map(nameOf)),
+            count: entry.missedBy.length,
+          })}
         </div>
       )}
       {entry.partlyMissedBy && !named && (
@@ -142,8 +133,8 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
           <span title={entry.error?.message}>{explainFailure(entry.error)}</span>
-          {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>Retry</button>}
-          <button onClick={() => void chat.discard(entry.id).catch(toast)}>Discard</button>
+          {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>{t('Retry')}</button>}
+          <button onClick={() => void chat.discard(entry.id).catch(toast)}>{t('Discard')}</button>
         </div>
       )}
     </article>
@@ -153,52 +144,18 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
 function Sending({ chat, id, done, total }: { chat: Conversation; id: string; done: number; total: number }) {
   return (
     <div class="sending">
-      <small>
-        {formatSize(done)} of {formatSize(total)}
-      </small>
-      <progress aria-label="Upload" value={done} max={total || 1} />
+      <small>{formatProgress(done, total)}</small>
+      <progress aria-label={t('Upload')} value={done} max={total || 1} />
       <button class="text-button" onClick={() => void chat.delete(id).catch(toast)}>
-        Cancel
+        {t('Cancel')}
       </button>
     </div>
   )
 }
 
-/** A long text is shown in steps, because a message can have megabytes. */
-function Text({ text, query, onExpand }: { text: string; query?: string; onExpand: () => void }) {
-  const [lines, setLines] = useState(FIRST_LINES)
-  const shown = excerpt(text, lines)
-  const hidden = matchesIn(text, query).find(({ end }) => end > shown.length)
-  const expand = () => {
-    onExpand()
-    setLines(lines * 8)
-  }
-  return (
-    <p class={isEmojiOnly(text) ? 'message-text emoji' : 'message-text'} dir="auto">
-      {toSpans(shown).map(({ text, href }) =>
-        href ? (
-          <a href={href} dir="ltr" target="_blank" rel="noopener noreferrer">
-            <Marked text={text} query={query} />
-          </a>
-        ) : (
-          <Marked text={text} query={query} />
-        ),
-      )}
-      {shown.length < text.length && (
-        <>
-          …{hidden && <Marked text={`\n${plain(around(text, hidden))}`} query={query} />}{' '}
-          <button class="text-button" onClick={expand}>
-            Show more
-          </button>
-        </>
-      )}
-    </p>
-  )
-}
-
 function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyTo']>; onClick: (id: string) => void }) {
   const { id, sender, text } = replyTo
-  const absent = sender ? 'This message is gone.' : 'This message is not on this device.'
+  const absent = sender ? t('This message is gone.') : t('This message is not on this device.')
   return (
     <button
       class="quote"
@@ -206,14 +163,14 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
         onClick(id)
       }}
     >
-      <span class="visually-hidden">In reply to</span>
+      <span class="visually-hidden">{t('In reply to')}</span>
       {sender && (
         <b class="ellipsis">
           <Name did={sender} short />
         </b>
       )}
       <span class="ellipsis" dir="auto">
-        {text === undefined ? <i>{absent}</i> : plain(text) || <i>Attachment</i>}
+        {text === undefined ? <i>{absent}</i> : <Summary of={replyTo} />}
       </span>
     </button>
   )
@@ -232,10 +189,10 @@ function Meta({ entry }: { entry: MessageEntry }) {
   )
   return (
     <small class="meta">
-      {entry.edited && !entry.deleted && <span>edited ·</span>}
-      {expiresAt && mark(`Disappears on ${formatMoment(expiresAt)}`, 'clock')}
+      {entry.edited && !entry.deleted && <span>{t('edited')} ·</span>}
+      {expiresAt && mark(t('Disappears on {date}', { date: formatMoment(expiresAt) }), 'clock')}
       {status === 'pending' ? (
-        'Sending…'
+        t('Sending…')
       ) : (
         <time dateTime={at} title={formatMoment(at)}>
           {formatTime(at)}
@@ -245,10 +202,10 @@ function Meta({ entry }: { entry: MessageEntry }) {
         status === 'sent' &&
         !entry.deleted &&
         (readers.length > 0
-          ? mark(`Read by ${formatList(readers.map(nameOf))}`, 'check', 'check')
+          ? mark(t('Read by {names}', { names: formatList(readers.map(nameOf)) }), 'check', 'check')
           : missedBy
-            ? mark('Not delivered to everybody', 'warning')
-            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(nameOf)) : 'Sent', 'check'))}
+            ? mark(t('Not delivered to everybody'), 'warning')
+            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(nameOf)) : t('Sent'), 'check'))}
     </small>
   )
 }
@@ -258,12 +215,16 @@ function Reactions({ chat, entry, writable }: Pick<Props, 'chat' | 'entry' | 'wr
   return (
     <div class="reactions">
       {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => {
-        const names = formatList(senders.map(did => (did === me.did ? 'you' : nameOf(did))))
+        const names = formatList(senders.map(did => (did === me.did ? t('you') : nameOf(did))))
         return (
           <button
             key={emoji}
-            aria-label={`${plain(emoji)} ${String(senders.length)} from ${names}`}
-            title={`${plain(emoji)} from ${names}`}
+            aria-label={t('{emoji} {count, number} from {names}', {
+              emoji: plain(emoji),
+              count: senders.length,
+              names,
+            })}
+            title={t('{emoji} from {names}', { emoji: plain(emoji), names })}
             aria-pressed={senders.includes(me.did)}
             disabled={!writable}
             onClick={() => {

@@ -4,8 +4,9 @@ import { EmojiPicker } from '../emoji/EmojiPicker.js'
 import { canWrite, isMember } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { formatList, formatMoment } from '../text/format.js'
+import { countOthers, formatList, formatMoment } from '../text/format.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 import { ForwardDialog } from './Forward.js'
@@ -39,22 +40,24 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   }
   const copy = async () => {
     await navigator.clipboard.writeText(entry.text)
-    toast('Copied.')
+    toast(t('Copied.'))
   }
   const remove = async () => {
-    const text = `${sent ? 'It is deleted for everybody' : 'It is not sent'}. You cannot undo this.`
-    if (await confirm({ title: 'Delete this message?', text, action: 'Delete' })) await chat.delete(entry.id)
+    const text = sent
+      ? t('It is deleted for everybody. You cannot undo this.')
+      : t('It is not sent. You cannot undo this.')
+    if (await confirm({ title: t('Delete this message?'), text, action: t('Delete') })) await chat.delete(entry.id)
   }
   return (
-    <Menu label="Message actions" anchor={anchor} onClose={onClose}>
+    <Menu label={t('Message actions')} anchor={anchor} onClose={onClose}>
       {writable && (
-        <div class="menu-emoji" role="group" aria-label="React">
+        <div class="menu-emoji" role="group" aria-label={t('React')}>
           {FAVORITES.map(emoji => (
             <button
               key={emoji}
               role="menuitem"
               class="icon-button"
-              aria-label={`React with ${emoji}`}
+              aria-label={t('React with {emoji}', { emoji })}
               onClick={() => {
                 react(emoji)
               }}
@@ -65,7 +68,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           <button
             role="menuitem"
             class="icon-button"
-            aria-label="More reactions"
+            aria-label={t('More reactions')}
             onClick={() => {
               show(<EmojiPicker onPick={react} onClose={hide} />)
             }}
@@ -81,7 +84,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
             draft.reply(entry)
           }}
         >
-          Reply
+          {t('Reply')}
         </MenuItem>
       )}
       {sent && !entry.deleted && !entry.unsupported && (
@@ -91,12 +94,12 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
             show(<ForwardDialog from={chat} entry={entry} />)
           }}
         >
-          Forward
+          {t('Forward')}
         </MenuItem>
       )}
       {entry.text && (
         <MenuItem icon="copy" onClick={() => void copy().catch(toast)}>
-          Copy text
+          {t('Copy text')}
         </MenuItem>
       )}
       {writable && entry.own && !entry.unsupported && (
@@ -106,17 +109,17 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
             draft.edit(entry)
           }}
         >
-          Edit
+          {t('Edit')}
         </MenuItem>
       )}
       {sent && (!entry.own || reactionsOfOthers(entry, me.did).length > 0) && (
         <MenuItem icon="flag" onClick={onReport}>
-          Report
+          {t('Report')}
         </MenuItem>
       )}
       {deletable && (
         <MenuItem icon="trash" danger onClick={() => void remove().catch(toast)}>
-          Delete
+          {t('Delete')}
         </MenuItem>
       )}
       <Facts entry={entry} />
@@ -128,15 +131,15 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
 function Facts({ entry }: { entry: MessageEntry }) {
   const { me, nameOf } = useSession()
   const names = (dids: string[]) => {
-    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? 'you' : nameOf(did)))
-    return formatList(dids.length > MAX_NAMES ? [...shown, `${String(dids.length - MAX_NAMES)} more`] : shown)
+    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? t('you') : nameOf(did)))
+    return formatList(dids.length > MAX_NAMES ? [...shown, countOthers(dids.length - MAX_NAMES)] : shown)
   }
   const readers = entry.readBy.filter(did => did !== me.did)
   return (
     <small class="menu-facts">
       <span>{formatMoment(entry.at)}</span>
-      {entry.expiresAt && <span>Disappears on {formatMoment(entry.expiresAt)}</span>}
-      {entry.own && readers.length > 0 && <span>Read by {names(readers)}</span>}
+      {entry.expiresAt && <span>{t('Disappears on {date}', { date: formatMoment(entry.expiresAt) })}</span>}
+      {entry.own && readers.length > 0 && <span>{t('Read by {names}', { names: names(readers) })}</span>}
       {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => (
         <span key={emoji}>
           <bdi>{plain(emoji)}</bdi> {names(senders)}

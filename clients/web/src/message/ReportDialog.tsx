@@ -1,10 +1,13 @@
-import type { Conversation, MessageEntry } from '@catbird/client'
+import { summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { Name } from '../people/Name.js'
 import { useSession } from '../session/session.js'
-import { excerpt, plain } from '../text/text.js'
+import { plain } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
 import { useToastAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
+import { Summary } from './Summary.js'
 
 export const reactionsOfOthers = ({ reactions }: MessageEntry, self: string) =>
   reactions.flatMap(({ emoji, senders }) => senders.filter(did => did !== self).map(sender => ({ sender, emoji })))
@@ -29,11 +32,11 @@ export function ReportDialog({
   const report = async () => {
     await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text, reaction })
     onClose()
-    toast('Your report was sent.')
+    toast(t('Your report was sent.'))
     if (block) await me.block(sender)
   }
   return (
-    <Dialog title={reaction ? 'Report this reaction' : 'Report this message'} onClose={onClose}>
+    <Dialog title={reaction ? t('Report this reaction') : t('Report this message')} onClose={onClose}>
       <form
         class="stack"
         onSubmit={event => {
@@ -43,7 +46,7 @@ export function ReportDialog({
       >
         {choices.length > 1 && (
           <label class="field">
-            What do you want to report?
+            {t('What do you want to report?')}
             <select
               value={chosen}
               onChange={event => {
@@ -52,7 +55,9 @@ export function ReportDialog({
             >
               {choices.map((choice, i) => (
                 <option key={i} value={i}>
-                  {choice ? `The reaction ${plain(choice.emoji)} from ${nameOf(choice.sender)}` : 'The message'}
+                  {choice
+                    ? t('The reaction {emoji} from {name}', { emoji: plain(choice.emoji), name: nameOf(choice.sender) })
+                    : t('The message')}
                 </option>
               ))}
             </select>
@@ -63,19 +68,20 @@ export function ReportDialog({
             <Name did={sender} />
           </b>
           <span class="ellipsis" dir="auto">
-            {plain(reaction?.emoji ?? excerpt(entry.text, 4)) || (
-              <i>{entry.deleted ? 'This message was deleted.' : 'Attachment'}</i>
+            {reaction ? (
+              plain(reaction.emoji)
+            ) : entry.deleted ? (
+              <i>{t('This message was deleted.')}</i>
+            ) : (
+              <Summary of={summarize(entry)} />
             )}
           </span>
         </blockquote>
         <p class="muted">
-          {entry.deleted
-            ? 'Its content is gone, so the operator of this service receives only its sender, your account and your reason, without proof. Describe what it said.'
-            : `The operator of this service receives this ${reaction ? 'reaction' : `message with its ${entry.edited ? 'earlier versions and ' : ''}files`}, its sender, and your account.`}{' '}
-          All other messages stay private.
+          {sentences(disclosureOf(entry, reaction !== undefined), t('All other messages stay private.'))}
         </p>
         <label class="field">
-          Reason (optional)
+          {t('Reason (optional)')}
           <textarea
             rows={3}
             maxLength={2000}
@@ -93,19 +99,30 @@ export function ReportDialog({
               setBlock(event.currentTarget.checked)
             }}
           />
-          <span>
-            Also block <Name did={sender} />
-          </span>
+          <span>{rich('Also block {name}', { name: <Name did={sender} /> })}</span>
         </label>
         <div class="dialog-actions">
           <button type="button" onClick={onClose}>
-            Cancel
+            {t('Cancel')}
           </button>
           <button class="primary danger" aria-disabled={busy}>
-            Report
+            {t('Report')}
           </button>
         </div>
       </form>
     </Dialog>
   )
+}
+
+function disclosureOf({ deleted, edited }: MessageEntry, isReaction: boolean): string {
+  if (deleted)
+    return t(
+      'Its content is gone, so the operator of this service receives only its sender, your account and your reason, without proof. Describe what it said.',
+    )
+  if (isReaction) return t('The operator of this service receives this reaction, its sender, and your account.')
+  return edited
+    ? t(
+        'The operator of this service receives this message with its earlier versions and files, its sender, and your account.',
+      )
+    : t('The operator of this service receives this message with its files, its sender, and your account.')
 }

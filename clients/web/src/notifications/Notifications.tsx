@@ -4,15 +4,16 @@ import type { Account } from '../session/account.js'
 import { preference, setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { currentLanguage, t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
-import { check, PROBLEMS } from './check.js'
+import { check, pushProblems } from './check.js'
 import { addRecipient, canNotify, removeRecipient } from './subscription.js'
 import { TestItem } from './TestItem.js'
 import { watchConversations } from './watch.js'
 
-const BLOCKED = 'Your browser blocks notifications. Allow them in its settings for this site.'
+const blockedText = () => t('Your browser blocks notifications. Allow them in its settings for this site.')
 
 function useIsOn(account: Account): boolean {
   return usePreference(account, 'notifications') === 'on' && canNotify() && Notification.permission === 'granted'
@@ -21,7 +22,7 @@ function useIsOn(account: Account): boolean {
 /** Call it from a click, or the browser does not ask. */
 async function turnOn(account: Account): Promise<void> {
   const permission = await Notification.requestPermission()
-  if (permission === 'denied') toast(BLOCKED)
+  if (permission === 'denied') toast(blockedText())
   setPreference(account, 'notifications', permission === 'granted' ? 'on' : 'off')
 }
 
@@ -32,16 +33,17 @@ function useNotifications(): void {
   const { storeName, url } = account
   const on = useIsOn(account)
   const hideText = usePreference(account, 'hideText') === 'on'
+  const language = currentLanguage()
   useEvents(me, 'online')
   useEffect(() => {
     if (!on) {
       removeRecipient(storeName).catch(console.warn)
       return undefined
     }
-    const recipient = { did: me.did, deviceId: me.deviceId, storeName, url, hideText }
+    const recipient = { did: me.did, deviceId: me.deviceId, storeName, url, hideText, language }
     addRecipient(recipient).catch(toast)
     return watchConversations(me, recipient)
-  }, [me, on, hideText])
+  }, [me, on, hideText, language])
   useLoaded(
     async signal => {
       if (!on && (await me.pushSubscribed())) await me.unsubscribePush()
@@ -68,11 +70,15 @@ export function NotificationOffer() {
     const retry = async () => {
       await turnOn(account)
       if (Notification.permission === 'granted') await check(me, account)
-      if (preference(account, 'pushProblem') === 'stopped') toast('That did not work. Try again later.')
+      if (preference(account, 'pushProblem') === 'stopped') toast(t('That did not work. Try again later.'))
     }
     return (
-      <Banner icon="warning" action={['Turn on', () => void retry().catch(toast)]} instead={['Turn off', dismiss]}>
-        Your notifications have stopped.
+      <Banner
+        icon="warning"
+        action={[t('Turn on'), () => void retry().catch(toast)]}
+        instead={[t('Turn off'), dismiss]}
+      >
+        {t('Your notifications have stopped.')}
       </Banner>
     )
   }
@@ -82,20 +88,20 @@ export function NotificationOffer() {
       <Banner
         icon="bell"
         action={[
-          'Show how',
+          t('Show how'),
           () => {
             show(<HomeScreen />)
           },
         ]}
         onDismiss={dismiss}
       >
-        To get notifications, add Catbird to your Home Screen.
+        {t('To get notifications, add Catbird to your Home Screen.')}
       </Banner>
     )
   if (!worker || Notification.permission === 'denied') return null
   return (
-    <Banner icon="bell" action={['Turn on', () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
-      Get a notification when somebody writes.
+    <Banner icon="bell" action={[t('Turn on'), () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
+      {t('Get a notification when somebody writes.')}
     </Banner>
   )
 }
@@ -105,17 +111,17 @@ export function NotifyMe() {
   const { account, show } = useShell()
   const on = useIsOn(account)
   const problem = usePreference(account, 'pushProblem')
-  if (on && !problem) return <p class="muted">Turning notifications on…</p>
-  if (on && problem === 'none') return <p class="muted">You can close Catbird. It notifies you.</p>
+  if (on && !problem) return <p class="muted">{t('Turning notifications on…')}</p>
+  if (on && problem === 'none') return <p class="muted">{t('You can close Catbird. It notifies you.')}</p>
   const showHow = () => {
     show(<HomeScreen />)
   }
-  if (needsHomeScreen()) return <button onClick={showHow}>How to get notified</button>
+  if (needsHomeScreen()) return <button onClick={showHow}>{t('How to get notified')}</button>
   if (on || !canNotify() || Notification.permission === 'denied')
-    return <p class="muted">Come back to this page later.</p>
+    return <p class="muted">{t('Come back to this page later.')}</p>
   return (
     <button class="primary" onClick={() => void turnOn(account).catch(toast)}>
-      Notify me
+      {t('Notify me')}
     </button>
   )
 }
@@ -124,15 +130,19 @@ export function NotifyMe() {
 export function NotifyOfRequests() {
   const { account } = useShell()
   if (useIsOn(account) || !canNotify() || Notification.permission === 'denied') return null
-  return <button onClick={() => void turnOn(account).catch(toast)}>Notify me when somebody asks</button>
+  return <button onClick={() => void turnOn(account).catch(toast)}>{t('Notify me when somebody asks')}</button>
 }
 
 function explain(on: boolean, problem: string, hasTestFailed: boolean): string {
   if (!canNotify())
-    return needsHomeScreen() ? 'Add Catbird to your Home Screen first.' : 'This browser cannot show notifications.'
-  if (Notification.permission === 'denied') return BLOCKED
-  if (on && problem && problem !== 'none') return PROBLEMS[problem as keyof typeof PROBLEMS]
-  return hasTestFailed ? 'The last test failed. Perhaps only while Catbird is open.' : 'Also when Catbird is closed.'
+    return needsHomeScreen()
+      ? t('Add Catbird to your Home Screen first.')
+      : t('This browser cannot show notifications.')
+  if (Notification.permission === 'denied') return blockedText()
+  if (on && problem && problem !== 'none') return pushProblems()[problem as keyof ReturnType<typeof pushProblems>]
+  return hasTestFailed
+    ? t('The last test failed. Perhaps only while Catbird is open.')
+    : t('Also when Catbird is closed.')
 }
 
 /** The section of the settings. */
@@ -148,11 +158,11 @@ export function NotificationSettings() {
   }, [])
   return (
     <>
-      <h3>Notifications</h3>
+      <h3>{t('Notifications')}</h3>
       <ul class="card">
         <li>
           <label for="notifications">
-            <strong>Notify me on this device</strong>
+            <strong>{t('Notify me on this device')}</strong>
             <small>{explain(on, problem, hasTestFailed)}</small>
           </label>
           <input
@@ -170,8 +180,8 @@ export function NotificationSettings() {
         {on && (
           <li>
             <label for="hide-text">
-              <strong>Hide the text</strong>
-              <small>Notifications show only who has written.</small>
+              <strong>{t('Hide the text')}</strong>
+              <small>{t('Notifications show only who has written.')}</small>
             </label>
             <input
               id="hide-text"

@@ -4,14 +4,15 @@ import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { describe } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { check } from './check.js'
 
-const TEST_RESULTS: Record<PushOutcome, string> = {
-  sent: 'Sent. If nothing appears within a minute, check the notification settings of this device.',
-  failed: 'The notification service of this browser did not take it. Try again later.',
-  refused: 'The notification service of this browser refused it. Tell whoever runs this chat.',
-  gone: 'It could not be sent. Turn notifications off and on, and try again.',
-}
+const testResults = (): Record<PushOutcome, string> => ({
+  sent: t('Sent. If nothing appears within a minute, check the notification settings of this device.'),
+  failed: t('The notification service of this browser did not take it. Try again later.'),
+  refused: t('The notification service of this browser refused it. Tell whoever runs this chat.'),
+  gone: t('It could not be sent. Turn notifications off and on, and try again.'),
+})
 
 /** The push takes the whole way, through the browser's push service. */
 export function TestItem() {
@@ -28,12 +29,12 @@ export function TestItem() {
   const onClick = () => {
     if (busy) return
     setBusy(true)
-    setResult('Sending…')
+    setResult(t('Sending…'))
     void send()
       .then(outcome => {
         // The server does not keep a device's refusals.
         setPreference(account, 'pushTest', outcome === 'sent' ? '' : 'failed')
-        return TEST_RESULTS[outcome]
+        return testResults()[outcome]
       }, describe)
       .then(text => {
         setResult(text)
@@ -43,11 +44,11 @@ export function TestItem() {
   return (
     <li>
       <div>
-        <strong>Test notification</strong>
-        <small aria-live="polite">{result ?? 'Checks that they reach this device.'}</small>
+        <strong>{t('Test notification')}</strong>
+        <small aria-live="polite">{result ?? t('Checks that they reach this device.')}</small>
       </div>
-      <button aria-label="Send a test notification" aria-disabled={busy} onClick={onClick}>
-        Send
+      <button aria-label={t('Send a test notification')} aria-disabled={busy} onClick={onClick}>
+        {t('Send')}
       </button>
     </li>
   )

@@ -1,11 +1,12 @@
 // Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
-import type { FileKind, Person } from '@catbird/client'
-import { countFiles, countOf } from '../text/format.js'
-import { excerpt, isolate, plain } from '../text/text.js'
+import type { MessageSummary, Person } from '@catbird/client'
+import { countUnread } from '../text/format.js'
+import { wordSummary } from '../text/summary.js'
+import { isolate } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { display } from './display.js'
 import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipients.js'
 
-const MAX_LINES = 4
 const MAX_ALERTED = 200
 /** A push service keeps a push for this long. */
 const REMEMBER_MS = 86_400_000
@@ -24,45 +25,40 @@ export interface Alert {
 /** The `data` of a notification. */
 export type AlertData = Pick<Recipient, 'url' | 'storeName'> & Pick<Alerted, 'convoId' | 'seq'> & { kind?: 'request' }
 
-interface Content {
+interface Content extends MessageSummary {
   /** The name of the conversation. */
   name: string
   direct: boolean
   invitation: boolean
-  text: string
-  files: number
   /** The unread messages of the conversation, of which this is the last. */
   unread: number
-  fileKind?: FileKind
   expiresAt?: string
   /** For a direct invitation, the name of a group that its sender is in. */
   sharedGroup?: string
 }
 
-export const countNew = (unread: number): string => (unread > 1 ? countOf(unread, 'new message') : 'New message')
+export const countNew = (unread: number): string => (unread > 1 ? countUnread(unread) : t('New message'))
 
 export function wordAlert(content: Content, sender: Person, { hideText }: Pick<Recipient, 'hideText'>): Alert {
-  const { name, direct, invitation, text, files, unread, fileKind, expiresAt, sharedGroup } = content
+  const { name, direct, invitation, text, files, unread, expiresAt, sharedGroup } = content
   // Anybody can choose any name, and a long title is cut off. So the handle comes first.
-  const who = (sender.handle ?? 'Somebody') + (sender.displayName ? ` (${isolate(sender.displayName)})` : '')
+  const who = (sender.handle ?? t('Somebody')) + (sender.displayName ? ` (${isolate(sender.displayName)})` : '')
   // The text of an invitation is not verified, so none of it is shown.
   if (invitation && sharedGroup !== undefined)
     return {
       title: who,
-      body: `Wants to chat with you. You are both in ${sharedGroup.trim() ? `“${isolate(sharedGroup)}”` : 'a group'}.`,
+      body: sharedGroup.trim()
+        ? t('Wants to chat with you. You are both in “{group}”.', { group: isolate(sharedGroup) })
+        : t('Wants to chat with you. You are both in a group.'),
     }
   if (invitation)
-    return { title: 'Catbird', body: direct ? 'Somebody wants to chat with you' : 'New invitation', once: true }
-  const title = direct || !name.trim() ? who : `${who} in ${isolate(name)}`
-  if (hideText) return { title, body: countNew(unread) }
-  // The end of a long text is cut off too.
-  const count = unread > 1 ? `(${unread.toLocaleString()} new) ` : ''
+    return { title: 'Catbird', body: direct ? t('Somebody wants to chat with you') : t('New invitation'), once: true }
+  const title = direct || !name.trim() ? who : t('{name} in {group}', { name: who, group: isolate(name) })
+  if (hideText || (!text.trim() && files === 0)) return { title, body: countNew(unread) }
   // A closed app cannot take a notification back in time.
-  if (expiresAt) return { title, body: `${count}Disappearing message` }
-  const start = excerpt(text, MAX_LINES)
-  const body = (plain(start) + (start.length < text.length ? '…' : '')).trim()
-  if (!body && files === 0) return { title, body: countNew(unread) }
-  return { title, body: count + (body || countFiles(files, fileKind)) }
+  const message = expiresAt ? t('Disappearing message') : wordSummary(content)
+  // The end of a long text is cut off too.
+  return { title, body: unread > 1 ? t('({count, number} new) {message}', { count: unread, message }) : message }
 }
 
 export const dataOf = (notification: Notification): Partial<AlertData> => ({

@@ -3,16 +3,17 @@ import { CatbirdError, type Catbird } from '@catbird/client'
 import type { Account } from '../session/account.js'
 import { setPreference } from '../session/preferences.js'
 import { codeOf } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { subscribe } from './subscription.js'
 
-export const PROBLEMS = {
-  server: 'Only while Catbird is open. Whoever runs this chat can change that.',
-  browser: 'Only while Catbird is open. Turn this off and on to try again, or use another browser.',
-  stopped: 'They have stopped, except while Catbird is open. Turn this off and on to try again.',
-  unchecked: 'Catbird could not check whether they work while it is closed.',
-}
+export const pushProblems = () => ({
+  server: t('Only while Catbird is open. Whoever runs this chat can change that.'),
+  browser: t('Only while Catbird is open. Turn this off and on to try again, or use another browser.'),
+  stopped: t('They have stopped, except while Catbird is open. Turn this off and on to try again.'),
+  unchecked: t('Catbird could not check whether they work while it is closed.'),
+})
 
-async function problemOf(me: Catbird, error: unknown): Promise<keyof typeof PROBLEMS> {
+async function problemOf(me: Catbird, error: unknown): Promise<keyof ReturnType<typeof pushProblems>> {
   if (codeOf(error) === 'PushUnavailable') return 'server'
   if (error instanceof CatbirdError && error.temporary && error.code !== 'PushNotRenewed') return 'unchecked'
   return (await me.pushSubscribed()) ? 'stopped' : 'browser'

@@ -8,6 +8,8 @@ export interface Recipient {
   /** The address of the app, without a route. */
   url: string
   hideText: boolean
+  /** The page's language. A worker cannot read the user's choice. Records of release 0.5 lack it. */
+  language?: string
 }
 
 /** The latest message of a conversation for which the user was alerted. An invitation has the seq 0. */

@@ -1,5 +1,5 @@
 // Alerts from an open page, which is faster than a push and also works without one.
-import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/client'
+import { summarize, type Catbird, type Conversation, type ConversationInfo, type Person } from '@catbird/client'
 import { isAttended } from '../platform/attention.js'
 import { isInvitation } from '../session/rights.js'
 import { closeAlerts, forgetAlerts, showAlert, wordAlert } from './alert.js'
@@ -29,9 +29,9 @@ async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): 
   const invitation = isInvitation(info)
   const entry = invitation ? undefined : info.lastMessage && (await chat.entry(info.lastMessage.id))
   if (!invitation && (entry?.convoId !== convoId || entry.own)) return
-  const content = { ...info, invitation, sharedGroup, text: entry?.text ?? '', files: entry?.files.length ?? 0 }
+  const summary = entry ? summarize(entry) : { text: '', files: 0 }
   const alert = wordAlert(
-    { ...content, fileKind: lastMessage?.fileKind, expiresAt: entry?.expiresAt },
+    { ...info, ...summary, invitation, sharedGroup, expiresAt: entry?.expiresAt },
     sender,
     recipient,
   )

@@ -1,4 +1,5 @@
 import { useRef, useState } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { Suggestions } from './Suggestions.js'
 
 interface Props {
@@ -13,7 +14,7 @@ interface Props {
 const split = (text: string) => text.split(/[\s,;]+/).filter(Boolean)
 
 /** A labeled field for accounts that are separated by commas or spaces. It suggests people for the last one. */
-export function AccountsInput({ value, onChange, label = 'People', members = [] }: Props) {
+export function AccountsInput({ value, onChange, label = t('People'), members = [] }: Props) {
   const [typed, setTyped] = useState('')
   const [isUsed, setUsed] = useState(false)
   const field = useRef<HTMLInputElement>(null)
@@ -35,7 +36,7 @@ export function AccountsInput({ value, onChange, label = 'People', members = [] 
         <input
           ref={field}
           value={text}
-          placeholder="Type handles, or pick by name"
+          placeholder={t('Type handles, or pick by name')}
           autocapitalize="none"
           autocomplete="off"
           spellcheck={false}

@@ -3,7 +3,9 @@ import { useEffect, useState } from 'preact/hooks'
 import { useInfo } from '../session/session.js'
 import { codeOf, describe } from '../text/errors.js'
 import { idName } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Dialog, Icon } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 import { Name } from './Name.js'
 
 export function SafetyDialog({ chat, did, onClose }: { chat: Conversation; did: string; onClose: () => void }) {
@@ -13,18 +15,22 @@ export function SafetyDialog({ chat, did, onClose }: { chat: Conversation; did: 
   useEffect(() => {
     Promise.all([chat.safetyNumber(did), chat.devices(did)]).then(setResult, (error: unknown) => {
       setResult(undefined)
-      setFailure(codeOf(error) === 'NotMember' ? 'None of their devices is in this conversation.' : describe(error))
+      setFailure(codeOf(error) === 'NotMember' ? t('None of their devices is in this conversation.') : describe(error))
     })
   }, [chat, did, info])
   return (
-    <Dialog title="Safety number" onClose={onClose}>
+    <Dialog title={t('Safety number')} onClose={onClose}>
       <p>
-        Compare this number with{' '}
-        <b>
-          <Name did={did} />
-        </b>
-        , in person or in a call. If you both see the same one, nobody is impersonating either of you. It changes when
-        one of you adds or removes a device.
+        {rich(
+          'Compare this number with {name}, in person or in a call. If you both see the same one, nobody is impersonating either of you. It changes when one of you adds or removes a device.',
+          {
+            name: (
+              <b>
+                <Name did={did} />
+              </b>
+            ),
+          },
+        )}
       </p>
       {result ? (
         <>
@@ -33,19 +39,19 @@ export function SafetyDialog({ chat, did, onClose }: { chat: Conversation; did: 
               <span>{group} </span>
             ))}
           </p>
-          <ul class="members" aria-label="Their devices">
+          <ul class="members" aria-label={t('Their devices')}>
             {result[1].map(({ deviceId, verified }) => (
               <li key={deviceId}>
                 <Icon name="device" />
                 <bdi class="ellipsis">{idName(deviceId)}</bdi>
-                {!verified && <small class="member-badge">Not verified yet</small>}
+                {!verified && <small class="member-badge">{t('Not verified yet')}</small>}
               </li>
             ))}
           </ul>
         </>
       ) : (
         <p class="muted" role="status">
-          {failure ?? 'Loading…'}
+          {failure ?? t('Loading…')}
         </p>
       )}
     </Dialog>

@@ -3,6 +3,7 @@ import { openDirect } from '../session/block.js'
 import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
 import { cannotInvite, codeOf } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
 import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
@@ -25,7 +26,7 @@ export function StartChat({ account, onBack }: { account: string; onBack: () => 
     if (chat && !signal.aborted) navigate(routeOf(chat.id))
   }
   return (
-    <Centered title={isOwn ? 'This is your link' : 'Start a chat'} onBack={onBack}>
+    <Centered title={isOwn ? t('This is your link') : t('Start a chat')} onBack={onBack}>
       {isDid ? <Face did={account} /> : <Avatar name={account} />}
       <h3>{isDid ? <Who did={account} stacked /> : account}</h3>
       {isOwn ? (
@@ -33,8 +34,8 @@ export function StartChat({ account, onBack }: { account: string; onBack: () => 
           <OwnLink />
         </ul>
       ) : (
-        <Form action={action} label="Start chat" onSubmit={start}>
-          <p class="muted">They get an invitation from you.</p>
+        <Form action={action} label={t('Start chat')} onSubmit={start}>
+          <p class="muted">{t('They get an invitation from you.')}</p>
         </Form>
       )}
     </Centered>

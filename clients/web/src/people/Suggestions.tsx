@@ -1,5 +1,6 @@
 import './people.css'
 import { useSession } from '../session/session.js'
+import { t } from '../text/translate.js'
 import { hasWords } from '../text/words.js'
 import { Face, Who } from './Person.js'
 
@@ -32,7 +33,7 @@ export function Suggestions({ typed, without = [], onPick }: Props) {
     })
   if (found.length === 0) return null
   return (
-    <ul class="suggestions" aria-label="Suggestions">
+    <ul class="suggestions" aria-label={t('Suggestions')}>
       {found.slice(0, MAX_SHOWN).map(({ did, handle }) => (
         <li key={did}>
           <button

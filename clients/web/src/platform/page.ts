@@ -1,4 +1,5 @@
 // What the page does by itself, with any account or none.
+import { followLocale } from './locale.js'
 import { repairWebCrypto } from './webkitgtk.js'
 
 declare global {
@@ -30,6 +31,7 @@ export async function preparePage(): Promise<boolean> {
   if ((await window.browserIsSupported) === false) return false
   if (isSecureContext) repairWebCrypto(crypto.subtle)
   if (visualViewport) followKeyboard(visualViewport)
+  await followLocale()
   return true
 }
 

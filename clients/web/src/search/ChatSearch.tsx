@@ -1,5 +1,6 @@
 import type { Conversation } from '@catbird/client'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { MAX_QUERY_LENGTH } from '../text/words.js'
 import { Icon } from '../ui/index.js'
 import { Results } from './Results.js'
@@ -27,20 +28,20 @@ export function ChatSearch({ chat, onClose }: { chat: Conversation; onClose: () 
     event.preventDefault()
   }
   return (
-    <div ref={panel} class="chat-search" role="search" aria-label="This conversation" onKeyDown={onKeyDown}>
+    <div ref={panel} class="chat-search" role="search" aria-label={t('This conversation')} onKeyDown={onKeyDown}>
       <div class="chat-search-field">
         <input
           type="search"
           dir="auto"
-          aria-label="Search this conversation"
-          placeholder="Search this conversation"
+          aria-label={t('Search this conversation')}
+          placeholder={t('Search this conversation')}
           maxLength={MAX_QUERY_LENGTH}
           value={query}
           onInput={({ currentTarget }) => {
             setQuery(currentTarget.value)
           }}
         />
-        <button class="icon-button" aria-label="Close the search" onClick={onClose}>
+        <button class="icon-button" aria-label={t('Close the search')} onClick={onClose}>
           <Icon name="close" />
         </button>
       </div>

@@ -8,7 +8,8 @@ import { routeOf } from '../platform/route.js'
 import { showResult } from '../session/jump.js'
 import { useSession } from '../session/session.js'
 import { describe } from '../text/errors.js'
-import { countOf, shortTime } from '../text/format.js'
+import { shortTime } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { Marked } from '../ui/Marked.js'
 import { Finder, MAX_RESULTS, type Result } from './finder.js'
 
@@ -17,10 +18,13 @@ const DELAY_MS = 150
 
 function statusOf({ state, results, failure }: Finder): string {
   if (failure !== undefined) return describe(failure)
-  if (state === 'searching') return 'Searching…'
-  if (results.length >= MAX_RESULTS) return 'There may be more. Add a word to find them.'
-  if (state === 'paused') return `The newest ${countOf(results.length, 'result')}`
-  return results.length > 0 ? countOf(results.length, 'result') : 'No message on this device has these words.'
+  if (state === 'searching') return t('Searching…')
+  if (results.length >= MAX_RESULTS) return t('There may be more. Add a word to find them.')
+  if (state === 'paused')
+    return t('The newest {count, plural, one {# result} other {# results}}', { count: results.length })
+  return results.length > 0
+    ? t('{count, plural, one {# result} other {# results}}', { count: results.length })
+    : t('No message on this device has these words.')
 }
 
 /** The messages that match, in one conversation or in all. */
@@ -40,7 +44,7 @@ export function Results({ chat, query }: { chat?: Conversation; query: string })
   return (
     <div class="results">
       {results.length > 0 && (
-        <ul aria-label="Search results">
+        <ul aria-label={t('Search results')}>
           {results.map(result => (
             <Row key={`${result.chat.id}/${result.key}`} result={result} query={query} titled={!chat} />
           ))}
@@ -56,7 +60,7 @@ export function Results({ chat, query }: { chat?: Conversation; query: string })
               if (state === 'paused') void finder.more()
             }}
           >
-            More results
+            {t('More results')}
           </button>
         )}
       </p>

@@ -1,6 +1,7 @@
 // "Confirm that it is you": what a device's own key cannot do takes a sign-in, and continues after it.
 import type { RemoveDeviceOptions } from '@catbird/client'
 import { codeOf } from '../text/errors.js'
+import { sentences, t } from '../text/translate.js'
 import { confirm } from '../ui/index.js'
 import type { Account } from './account.js'
 
@@ -23,11 +24,11 @@ export interface Pending<N extends Name = Name> {
 /** Resolves to false if the action has not happened, because the user is on the way to sign in, or has canceled. */
 export type Perform = <N extends Name>(name: N, ...args: Arguments[N]) => Promise<boolean>
 
-const PURPOSES: Record<Name, string> = {
-  removeDevice: 'removes the device',
-  exportAccount: 'exports your data',
-  deleteAccount: 'deletes your chat account',
-}
+const purposes = (): Record<Name, string> => ({
+  removeDevice: t('Catbird then removes the device.'),
+  exportAccount: t('Catbird then exports your data.'),
+  deleteAccount: t('Catbird then deletes your chat account.'),
+})
 
 export function withConfirmation(account: Account, actions: Actions): Perform {
   return async (name, ...args) => {
@@ -37,8 +38,8 @@ export function withConfirmation(account: Account, actions: Actions): Perform {
     } catch (error) {
       if (codeOf(error) !== 'SignedOut') throw error
     }
-    const text = `Sign in at your account’s own server. Catbird then ${PURPOSES[name]}.`
-    if (await confirm({ title: 'Confirm that it is you', text, action: 'Sign in', harmless: true }))
+    const text = sentences(t('Sign in at your account’s own server.'), purposes()[name])
+    if (await confirm({ title: t('Confirm that it is you'), text, action: t('Sign in'), harmless: true }))
       await account.signInAgain({ name, args })
     return false
   }

@@ -1,6 +1,7 @@
 import type { Catbird } from '@catbird/client'
 import { codeOf } from '../text/errors.js'
 import { isolate } from '../text/text.js'
+import { t } from '../text/translate.js'
 
 export const NOT_FOUND = ['HandleNotFound', 'InvalidRequest']
 
@@ -8,6 +9,6 @@ export const NOT_FOUND = ['HandleNotFound', 'InvalidRequest']
 export function resolveTyped(me: Catbird, typed: string): Promise<string> {
   return me.resolve(typed).catch((cause: unknown) => {
     if (!NOT_FOUND.includes(codeOf(cause) ?? '')) throw cause
-    throw new Error(`No account was found for “${isolate(typed)}”.`, { cause })
+    throw new Error(t('No account was found for “{name}”.', { name: isolate(typed) }), { cause })
   })
 }

@@ -1,5 +1,6 @@
 import type { ConversationInfo } from '@catbird/client'
 import { isolate, plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import type { Session } from './session.js'
 
 const NAMED_MEMBERS = 3
@@ -16,9 +17,12 @@ export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, sho
   if (info.directWith) return personOf(info.directWith).displayName ?? nameOf(info.directWith)
   if (info.name.trim()) return plain(info.name)
   const others = info.members.filter(did => did !== me.did)
-  if (others.length === 0) return 'Only you'
+  if (others.length === 0) return t('Only you')
   const names = others.slice(0, NAMED_MEMBERS).map(shortNameOf).map(isolate).join(', ')
-  const all = others.length > NAMED_MEMBERS ? `${names} and ${String(others.length - NAMED_MEMBERS)} more` : names
+  const all =
+    others.length > NAMED_MEMBERS
+      ? t('{names} and {count, number} more', { names, count: others.length - NAMED_MEMBERS })
+      : names
   // Until a member passes the name on, a group of two would look like a direct chat.
-  return info.profileMissing && info.accepted ? `Group with ${all}` : all
+  return info.profileMissing && info.accepted ? t('Group with {names}', { names: all }) : all
 }

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Avatar, Dialog } from '../ui/index.js'
@@ -21,12 +22,12 @@ export function Blocked() {
     reload()
   }
   return (
-    <Dialog title="Blocked accounts" onClose={hide}>
+    <Dialog title={t('Blocked accounts')} onClose={hide}>
       <p class="muted">
-        They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.
+        {t('They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.')}
       </p>
-      <ul class="card" aria-label="Blocked accounts">
-        {!dids?.length && <li class="muted">{dids ? 'You have not blocked anybody.' : 'Loading…'}</li>}
+      <ul class="card" aria-label={t('Blocked accounts')}>
+        {!dids?.length && <li class="muted">{dids ? t('You have not blocked anybody.') : t('Loading…')}</li>}
         {dids?.slice(0, limit).map(did => (
           <li key={did}>
             <Avatar name={nameOf(did)} />
@@ -34,12 +35,12 @@ export function Blocked() {
               <strong>{nameOf(did)}</strong>
             </div>
             <button
-              aria-label={`Unblock ${nameOf(did)}`}
+              aria-label={t('Unblock {name}', { name: nameOf(did) })}
               onClick={() => {
                 action.run(() => me.unblock(did).then(reload))
               }}
             >
-              Unblock
+              {t('Unblock')}
             </button>
           </li>
         ))}
@@ -50,12 +51,17 @@ export function Blocked() {
             setLimit(limit + PAGE)
           }}
         >
-          Show more
+          {t('Show more')}
         </button>
       )}
       <Problem text={error} />
-      <Form action={action} label="Block" onSubmit={block}>
-        <VerbatimField label="Handle to block" placeholder="name.bsky.social" value={handle} onChange={setHandle} />
+      <Form action={action} label={t('Block')} onSubmit={block}>
+        <VerbatimField
+          label={t('Handle to block')}
+          placeholder={t('name.bsky.social')}
+          value={handle}
+          onChange={setHandle}
+        />
       </Form>
     </Dialog>
   )

@@ -11,11 +11,13 @@ import { loadDevices, useDevices } from '../session/devices.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
+import { LanguageChoice } from './LanguageChoice.js'
 import { confirmSignOut } from './signout.js'
 
 /** The page for devices, history, privacy and the account. */
@@ -30,10 +32,10 @@ export function Settings({ onBack }: { onBack: () => void }) {
   return (
     <div class="settings">
       <header class="bar">
-        <button class="icon-button narrow-only" aria-label="Back" onClick={onBack}>
+        <button class="icon-button narrow-only" aria-label={t('Back')} onClick={onBack}>
           <Icon name="back" />
         </button>
-        <h2>Settings</h2>
+        <h2>{t('Settings')}</h2>
       </header>
       <div class="settings-body">
         <div class="settings-account">
@@ -44,66 +46,74 @@ export function Settings({ onBack }: { onBack: () => void }) {
             </strong>
           </div>
         </div>
-        <h3>Share</h3>
+        <h3>{t('Share')}</h3>
         <ul class="card">
           <OwnLink />
         </ul>
         <NotificationSettings />
-        <h3>Devices</h3>
+        <h3>{t('Devices')}</h3>
         <DeviceList
           devices={devices?.all}
           problem={error}
           own={me.deviceId}
           remove={(id, how) => perform('removeDevice', id, how)}
         />
-        <h3>Message history</h3>
+        <h3>{t('Message history')}</h3>
         <ul class="card">
           {backup && <backup.BackupItem />}
           {devices && devices.others.length > 0 && (
             <Item
-              label="Transfer"
-              title="Get history from another device"
+              label={t('Transfer')}
+              title={t('Get history from another device')}
               onClick={opens(<ReceiveHistory />)}
-              text="A new device starts without earlier messages."
+              text={t('A new device starts without earlier messages.')}
             />
           )}
           <Item
-            label="Back up"
-            title="Back up to a file"
+            label={t('Back up')}
+            title={t('Back up to a file')}
             onClick={opens(<CreateBackup />)}
-            text="The file is encrypted with a recovery code."
+            text={t('The file is encrypted with a recovery code.')}
           />
           <Item
-            label="Restore"
-            title="Restore from a file"
+            label={t('Restore')}
+            title={t('Restore from a file')}
             onClick={opens(<RestoreBackup />)}
-            text="Adds its messages to those on this device."
+            text={t('Adds its messages to those on this device.')}
           />
         </ul>
-        <h3>Storage</h3>
+        <h3>{t('Storage')}</h3>
         <ul class="card">
           <li>
             <FileSpace of={me} />
           </li>
         </ul>
-        <h3>Privacy</h3>
+        <h3>{t('Privacy')}</h3>
         <ul class="card">
           <ReadReceipts />
-          <Item label="Manage" title="Blocked accounts" text="They cannot invite you." onClick={opens(<Blocked />)} />
+          <Item
+            label={t('Manage')}
+            title={t('Blocked accounts')}
+            text={t('They cannot invite you.')}
+            onClick={opens(<Blocked />)}
+          />
         </ul>
-        <h3>Help</h3>
+        <h3>{t('Language')}</h3>
+        <LanguageChoice />
+
+        <h3>{t('Help')}</h3>
         <ul class="card">
           <li>
             <div>
-              <strong>Using the app</strong>
-              <small>Devices, messages, files and notifications.</small>
+              <strong>{t('Using the app')}</strong>
+              <small>{t('Devices, messages, files and notifications.')}</small>
             </div>
-            <a class="button" href="help.html" target="_blank" aria-label="Read: Using the app">
-              Read
+            <a class="button" href="help.html" target="_blank" aria-label={t('Read: Using the app')}>
+              {t('Read')}
             </a>
           </li>
         </ul>
-        <h3>Account</h3>
+        <h3>{t('Account')}</h3>
         <AccountItems />
       </div>
     </div>
@@ -144,8 +154,8 @@ function ReadReceipts() {
   return (
     <li>
       <label for="read-receipts">
-        <strong>Send read receipts</strong>
-        <small>Others see which messages you have read on this device.</small>
+        <strong>{t('Send read receipts')}</strong>
+        <small>{t('Others see which messages you have read on this device.')}</small>
       </label>
       <input
         id="read-receipts"
@@ -179,27 +189,27 @@ function AccountItems() {
     <>
       <ul class="card">
         <Item
-          label="Export"
-          title="Export your data"
-          text="Everything that the server holds about you."
+          label={t('Export')}
+          title={t('Export your data')}
+          text={t('Everything that the server holds about you.')}
           busy={busy}
           onClick={() => {
             run(() => perform('exportAccount'))
           }}
         />
         <Item
-          label="Sign out"
-          title="Leave this browser"
-          text="Removes this device, and erases its messages and keys."
+          label={t('Sign out')}
+          title={t('Leave this browser')}
+          text={t('Removes this device, and erases its messages and keys.')}
           busy={signingOut.busy}
           onClick={() => {
             signingOut.run(askToSignOut)
           }}
         />
         <Item
-          label="Delete"
-          title="Delete your chat account"
-          text="Erases you from this service, on all devices."
+          label={t('Delete')}
+          title={t('Delete your chat account')}
+          text={t('Erases you from this service, on all devices.')}
           danger
           onClick={() => {
             show(<DeleteAccount onDelete={() => perform('deleteAccount')} onClose={hide} />)

@@ -10,6 +10,7 @@ import { DeleteAccount } from '../settings/DeleteAccount.js'
 import { confirmErasing, confirmSignOut } from '../settings/signout.js'
 import { noteDevices } from '../text/devicenames.js'
 import { codeOf, describe } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
@@ -17,40 +18,47 @@ import { Screen } from '../ui/Screen.js'
 
 export const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
 
-const EXPLANATIONS: Partial<Record<string, [title: string, text?: string]>> = {
-  SignedOut: ['Confirm that it is you', 'Sign in to set up this browser.'],
-  PdsTooOld: ['Your account’s server is too old'],
-  TooManyDevices: ['You have too many devices', 'Remove one that you no longer use, to make room for this one.'],
+const explanations = (): Partial<Record<string, [title: string, text?: string]>> => ({
+  SignedOut: [t('Confirm that it is you'), t('Sign in to set up this browser.')],
+  PdsTooOld: [t('Your account’s server is too old')],
+  TooManyDevices: [t('You have too many devices'), t('Remove one that you no longer use, to make room for this one.')],
   DeviceRemoved: [
-    'This device was removed',
-    'It no longer sends or receives messages, but keeps those that it has. To chat here again, erase it and sign in. If you did not remove it, change your password, and remove any device that is not yours.',
+    t('This device was removed'),
+    t(
+      'It no longer sends or receives messages, but keeps those that it has. To chat here again, erase it and sign in. If you did not remove it, change your password, and remove any device that is not yours.',
+    ),
   ],
   AccountBanned: [
-    'Your account is banned',
-    'The operator of this service has banned it. Contact them if that is a mistake.',
+    t('Your account is banned'),
+    t('The operator of this service has banned it. Contact them if that is a mistake.'),
   ],
-  AccountNotAllowed: ['This service is private'], // The server's message says whom to ask.
+  AccountNotAllowed: [t('This service is private')], // The server's message says whom to ask.
   AccountInactive: [
-    'Your account is not active',
-    'Its server reports it as deactivated, suspended or deleted. Activate it there, and then try again.',
+    t('Your account is not active'),
+    t('Its server reports it as deactivated, suspended or deleted. Activate it there, and then try again.'),
   ],
-  StoreLocked: ['Another tab does not respond', 'Close the other tabs of Catbird, and try again.'],
-  StoreTooNew: ['This page is out of date', 'A newer version of Catbird has stored your messages. Reload the page.'],
+  StoreLocked: [t('Another tab does not respond'), t('Close the other tabs of Catbird, and try again.')],
+  StoreTooNew: [
+    t('This page is out of date'),
+    t('A newer version of Catbird has stored your messages. Reload the page.'),
+  ],
   StoreFailed: [
-    'Messages cannot be stored',
-    'The browser has cut off this site from its storage. Try again. If that does not help, restart the browser, and let this site store data.',
+    t('Messages cannot be stored'),
+    t(
+      'The browser has cut off this site from its storage. Try again. If that does not help, restart the browser, and let this site store data.',
+    ),
   ],
-  DiskFull: ['Messages cannot be stored', 'The disk is full. Free some space, and try again.'],
-  AppFailed: ['Catbird has stopped'],
-  Closed: ['Catbird has stopped', 'You may have signed out in another tab.'],
-}
+  DiskFull: [t('Messages cannot be stored'), t('The disk is full. Free some space, and try again.')],
+  AppFailed: [t('Catbird has stopped')],
+  Closed: [t('Catbird has stopped'), t('You may have signed out in another tab.')],
+})
 
 /** An error from another tab has only a code and a message. */
 const isDiskFull = (error: unknown) => codeOf(error) === 'StoreFailed' && String(error).includes('QuotaExceededError')
 
 const kindOf = (error: unknown) => (isDiskFull(error) ? 'DiskFull' : (codeOf(error) ?? ''))
 
-export const titleOf = (error: unknown) => EXPLANATIONS[kindOf(error)]?.[0] ?? 'Catbird cannot start'
+export const titleOf = (error: unknown) => explanations()[kindOf(error)]?.[0] ?? t('Catbird cannot start')
 
 interface Props {
   error: unknown
@@ -74,13 +82,13 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
       shell.show(<CreateBackup />)
     })
   const restart = async () => {
-    if (await confirmErasing('Erase', backUp)) onRestart()
+    if (await confirmErasing(t('Erase'), backUp)) onRestart()
   }
   const signOut = async () => {
     const others = async () => othersAmong(noteDevices(await Catbird.listDevices(await account.options())), account)
     const asked =
       code === 'DeviceRemoved'
-        ? confirmErasing('Sign out and erase', backUp)
+        ? confirmErasing(t('Sign out and erase'), backUp)
         : confirmSignOut(others(), undefined, backUp)
     if (await asked) onSignOut()
   }
@@ -88,24 +96,24 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
     action.run(() => account.signInAgain())
   }
   const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {
-    SignedOut: ['Sign in', signIn],
-    PdsTooOld: ['Sign in again', signIn],
-    DeviceRemoved: ['Erase and start again', () => void restart()],
+    SignedOut: [t('Sign in'), signIn],
+    PdsTooOld: [t('Sign in again'), signIn],
+    DeviceRemoved: [t('Erase and start again'), () => void restart()],
   }
   const [label, onClick] = remedies[code] ?? [
-    'Try again',
+    t('Try again'),
     () => {
       location.reload()
     },
   ]
   const content = (
     <>
-      <p class="muted">{EXPLANATIONS[code]?.[1] ?? describe(error)}</p>
+      <p class="muted">{explanations()[code]?.[1] ?? describe(error)}</p>
       {onClose && (
         <div class="dialog-actions">
-          <button onClick={backUp}>Back up</button>
+          <button onClick={backUp}>{t('Back up')}</button>
           <button class="primary" autofocus onClick={onClose}>
-            Read your messages
+            {t('Read your messages')}
           </button>
         </div>
       )}
@@ -115,7 +123,7 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
         <button class={onClose ? undefined : 'primary'} aria-disabled={action.busy} onClick={onClick}>
           {label}
         </button>
-        <button onClick={() => void signOut()}>Sign out</button>
+        <button onClick={() => void signOut()}>{t('Sign out')}</button>
       </div>
       {REFUSALS.includes(code) && <OwnData perform={perform} />}
     </>
@@ -134,7 +142,9 @@ function OwnData({ perform }: Pick<Props, 'perform'>) {
   const [deleting, setDeleting] = useState(false)
   return (
     <>
-      <p class="muted">If you have used this service before, you can still export or delete what it holds about you.</p>
+      <p class="muted">
+        {t('If you have used this service before, you can still export or delete what it holds about you.')}
+      </p>
       <Problem text={error} />
       <div class="dialog-actions">
         <button
@@ -143,14 +153,14 @@ function OwnData({ perform }: Pick<Props, 'perform'>) {
             run(() => perform('exportAccount'))
           }}
         >
-          Export your data
+          {t('Export your data')}
         </button>
         <button
           onClick={() => {
             setDeleting(true)
           }}
         >
-          Delete your data
+          {t('Delete your data')}
         </button>
       </div>
       {deleting && (

@@ -1,6 +1,7 @@
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { codeOf } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { toast } from '../ui/index.js'
 import { titleOf } from './Failure.js'
@@ -11,13 +12,15 @@ export function Trouble({ error, onExplain }: { error: unknown; onExplain: () =>
   const { account } = useShell()
   if (codeOf(error) !== 'SignedOut')
     return (
-      <Banner icon="warning" urgent action={['Details', onExplain]}>
-        {titleOf(error)}. You can still read your messages.
+      <Banner icon="warning" urgent action={[t('Details'), onExplain]}>
+        {t('{problem}. You can still read your messages.', { problem: titleOf(error) })}
       </Banner>
     )
   return (
-    <Banner icon="warning" urgent={me.signedOut} action={['Sign in', () => void account.signInAgain().catch(toast)]}>
-      Confirm that it is you, {me.signedOut ? 'to send and receive messages again' : 'to update your list of devices'}.
+    <Banner icon="warning" urgent={me.signedOut} action={[t('Sign in'), () => void account.signInAgain().catch(toast)]}>
+      {me.signedOut
+        ? t('Confirm that it is you, to send and receive messages again.')
+        : t('Confirm that it is you, to update your list of devices.')}
     </Banner>
   )
 }

@@ -3,6 +3,7 @@ import { forgetDrafts } from '../drafts/draft.js'
 import { setBadge } from '../notifications/badge.js'
 import { removeRecipient } from '../notifications/subscription.js'
 import type { Account } from '../session/account.js'
+import { t } from '../text/translate.js'
 import { pushStoreName } from './stores.js'
 
 /** Deletes what this browser stores for the account, except its session. */
@@ -24,7 +25,7 @@ async function deleteDatabase(storeName: string): Promise<void> {
     request.onsuccess = resolve
     request.onblocked = resolve // The browser deletes the database when the other tab has closed it.
     request.onerror = () => {
-      reject(new Error('The browser could not delete the messages. Clear the data of this site.'))
+      reject(new Error(t('The browser could not delete the messages. Clear the data of this site.')))
     }
   })
 }

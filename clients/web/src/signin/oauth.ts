@@ -15,7 +15,8 @@ import { CatbirdError } from '@catbird/client'
 import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
 import type { Account } from '../session/account.js'
 import type { Pending } from '../session/confirm.js'
-import { describe, PDS_TOO_OLD } from '../text/errors.js'
+import { describe, pdsTooOld } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { fetchObject, type Config, type Source } from './config.js'
 import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
 import { deviceOptions } from './stores.js'
@@ -27,20 +28,22 @@ const TIMEOUT_MS = 30_000
 /** The URL of the app's folder, to which the account's server sends the user back. */
 const home = new URL('.', location.href).href
 
+const wrongMetadata = (name: string, value: string) =>
+  new Error(t('In {file}, set "{name}" to {value}.', { file: METADATA_FILE, name, value }))
+
 async function clientMetadata({ serviceDid }: Config, source?: Source) {
   const scope = oauthScope(serviceDid, { removeDevice: true })
   if (location.hostname === '127.0.0.1') {
     const query = new URLSearchParams({ redirect_uri: home, scope })
     return atprotoLoopbackClientMetadata(`http://localhost?${query.toString()}`)
   }
-  if (location.protocol !== 'https:') throw new Error('Open this page with HTTPS, or at 127.0.0.1.')
+  if (location.protocol !== 'https:') throw new Error(t('Open this page with HTTPS, or at 127.0.0.1.'))
   const file = await fetchObject(METADATA_FILE, source)
-  if (file.client_id !== home + METADATA_FILE)
-    throw new Error(`In ${METADATA_FILE}, set "client_id" to ${home + METADATA_FILE}.`)
+  if (file.client_id !== home + METADATA_FILE) throw wrongMetadata('client_id', home + METADATA_FILE)
   const metadata = oauthClientMetadataSchema.parse(file)
-  if (metadata.redirect_uris[0] !== home) throw new Error(`In ${METADATA_FILE}, set "redirect_uris" to ["${home}"].`)
+  if (metadata.redirect_uris[0] !== home) throw wrongMetadata('redirect_uris', `["${home}"]`)
   if (!decodeURIComponent(metadata.scope ?? '').includes(serviceDid.replace(/#.*/, '')))
-    throw new Error(`In ${METADATA_FILE}, set "scope" to "${scope}".`)
+    throw wrongMetadata('scope', `"${scope}"`)
   return metadata
 }
 
@@ -114,10 +117,10 @@ function explain(error: unknown, params: URLSearchParams): string {
   // The library forgets a sign-in after ten minutes, and the reference PDS one that has been idle for five.
   const isForgotten = error instanceof OAuthCallbackError && error.state === undefined
   if (isForgotten || params.get('error_description')?.includes('expired'))
-    return 'That took too long. Sign in again. If you have just created an account, use its handle.'
-  if (params.get('error') === 'invalid_scope') return PDS_TOO_OLD
-  if (params.get('error') === 'access_denied') return 'The sign-in was canceled.'
-  return `The sign-in has failed. ${describe(error)}`
+    return t('That took too long. Sign in again. If you have just created an account, use its handle.')
+  if (params.get('error') === 'invalid_scope') return pdsTooOld()
+  if (params.get('error') === 'access_denied') return t('The sign-in was canceled.')
+  return t('The sign-in has failed. {reason}', { reason: describe(error) })
 }
 
 /** Signs in at the account's own server. A browser has one account at a time. */
@@ -157,10 +160,10 @@ export class OAuth {
     } catch (cause) {
       if (!(cause instanceof OAuthResolverError)) throw cause
       const text = errand.did
-        ? 'The service where you sign in cannot be reached. Try again later.'
+        ? t('The service where you sign in cannot be reached. Try again later.')
         : isUnknown(cause)
-          ? `No account was found for “${account}”. Check the spelling.`
-          : `“${account}” cannot be looked up at the moment. Check your connection, and try again.`
+          ? t('No account was found for “{name}”. Check the spelling.', { name: account })
+          : t('“{name}” cannot be looked up at the moment. Check your connection, and try again.', { name: account })
       throw new Error(text, { cause })
     }
   }
@@ -168,7 +171,10 @@ export class OAuth {
   /** Goes to the page of a server that creates an account, and then signs in with it. */
   async signUp(server: string): Promise<void> {
     await this.authorize(server, {}, { prompt: 'create' }).catch((cause: unknown) => {
-      throw new Error(`${new URL(server).host} cannot create an account at the moment. Try again later.`, { cause })
+      throw new Error(
+        t('{host} cannot create an account at the moment. Try again later.', { host: new URL(server).host }),
+        { cause },
+      )
     })
   }
 
@@ -176,7 +182,7 @@ export class OAuth {
     const client = await this.client()
     const url = await client.authorize(name, { ...options, state: JSON.stringify(errand) }).catch((cause: unknown) => {
       const isTooOld = cause instanceof OAuthResponseError && cause.error === 'invalid_scope'
-      throw isTooOld ? new Error(PDS_TOO_OLD, { cause }) : cause
+      throw isTooOld ? new Error(pdsTooOld(), { cause }) : cause
     })
     keepLink()
     location.assign(url)
@@ -198,7 +204,7 @@ export class OAuth {
     // A PDS leaves out the scopes that it does not know.
     if (!/(^| )rpc[:?]/.test((await session.getTokenInfo(false)).scope)) {
       await this.revoke(session.did)
-      return { problem: PDS_TOO_OLD }
+      return { problem: pdsTooOld() }
     }
     localStorage.setItem(ACCOUNT_KEY, session.did)
     const { did, pending } = (state?.startsWith('{') ? JSON.parse(state) : {}) as Errand // Release 0.4 has sent a link.

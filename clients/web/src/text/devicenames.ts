@@ -1,6 +1,7 @@
 // The names of the account's devices. Events and transfers identify a device only by its id.
 import type { DeviceInfo } from '@catbird/client'
 import { isolate } from './text.js'
+import { dateLocale, t } from './translate.js'
 
 let listed: DeviceInfo[] = []
 
@@ -14,7 +15,10 @@ export function listedName(deviceId: string, nameOfId: (deviceId: string) => str
   const twins = listed.filter(other => other !== device && nameOf(other) === nameOf(device))
   if (twins.length === 0 || !device.registeredAt) return nameOf(device)
   const added = ({ registeredAt = '' }: DeviceInfo, timeStyle?: 'short' | 'medium') =>
-    new Date(registeredAt).toLocaleString(undefined, { dateStyle: 'medium', timeStyle })
+    new Date(registeredAt).toLocaleString(dateLocale(), { dateStyle: 'medium', timeStyle })
   const isShared = (timeStyle?: 'short') => twins.some(twin => added(twin, timeStyle) === added(device, timeStyle))
-  return `${nameOf(device)} (added ${added(device, isShared('short') ? 'medium' : isShared() ? 'short' : undefined)})`
+  return t('{device} (added {date})', {
+    device: nameOf(device),
+    date: added(device, isShared('short') ? 'medium' : isShared() ? 'short' : undefined),
+  })
 }

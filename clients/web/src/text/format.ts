@@ -1,77 +1,102 @@
-// Times, sizes and lists in words.
-import type { FileKind } from '@catbird/client'
+// Times, sizes and lists in the current language.
 import { listedName } from './devicenames.js'
 import { isolate } from './text.js'
+import { currentLanguage, dateLocale, t } from './translate.js'
 
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' })
-const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'long', timeStyle: 'short' })
-const dayOfYear = new Intl.DateTimeFormat(undefined, { weekday: 'long', month: 'long', day: 'numeric' })
-const date = new Intl.DateTimeFormat(undefined, { dateStyle: 'long' })
-const list = new Intl.ListFormat('en')
+const DAY_MS = 86_400_000
+const STYLES = {
+  clock: { timeStyle: 'short' },
+  moment: { dateStyle: 'long', timeStyle: 'short' },
+  weekday: { weekday: 'short' },
+  dayOfMonth: { month: 'long', day: 'numeric' },
+  dayOfYear: { weekday: 'long', month: 'long', day: 'numeric' },
+  short: { dateStyle: 'short' },
+  medium: { dateStyle: 'medium' },
+  long: { dateStyle: 'long' },
+} satisfies Record<string, Intl.DateTimeFormatOptions>
 
-export const formatTime = (at: string): string => clock.format(new Date(at))
-export const formatMoment = (at: string): string => moment.format(new Date(at))
-export const formatList = (items: string[]): string => list.format(items)
-export const count = (n: number, noun: string): string => `${n.toLocaleString()} ${noun}${n === 1 ? '' : 's'}`
+/** A formatter is slow to make, and keeps the time zone in which it was made. */
+const formatters = new Map<string, Intl.DateTimeFormat>()
+let zone = ''
+
+/** Makes later times follow the device's time zone, of whose change no event tells. */
+export function checkTimeZone(): void {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
+  if (timeZone !== zone) formatters.clear()
+  zone = timeZone
+}
+
+/** Changes whenever the same text or time would be worded differently. */
+export const wordingKey = (): string => [currentLanguage(), dateLocale(), zone, dayOf(new Date())].join()
+
+export function formatDate(at: string | number, style: keyof typeof STYLES): string {
+  const key = [dateLocale(), style].join()
+  const formatter = formatters.get(key) ?? new Intl.DateTimeFormat(dateLocale(), STYLES[style])
+  formatters.set(key, formatter)
+  return formatter.format(new Date(at))
+}
+
+export const formatTime = (at: string): string => formatDate(at, 'clock')
+export const formatMoment = (at: string): string => formatDate(at, 'moment')
 
 /** Identifies the day in the user's time zone. */
 export const dayOf = (at: string | Date): string => new Date(at).toDateString()
 
 export function formatDay(at: string): string {
   const now = new Date()
-  if (dayOf(at) === dayOf(now)) return 'Today'
-  if (dayOf(at) === dayOf(new Date(now.getFullYear(), now.getMonth(), now.getDate() - 1))) return 'Yesterday'
-  const day = new Date(at)
-  return (day.getFullYear() === now.getFullYear() ? dayOfYear : date).format(day)
+  if (dayOf(at) === dayOf(now)) return t('Today')
+  if (dayOf(at) === dayOf(new Date(now.getFullYear(), now.getMonth(), now.getDate() - 1))) return t('Yesterday')
+  return formatDate(at, new Date(at).getFullYear() === now.getFullYear() ? 'dayOfYear' : 'long')
 }
-
-export function formatSize(bytes: number): string {
-  if (bytes < 1000) return count(bytes, 'byte')
-  if (bytes < 999_500) return `${(bytes / 1e3).toFixed()} kB`
-  return bytes < 999_950_000 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`
-}
-
-const TIMER_UNITS = { week: 604_800, day: 86_400, hour: 3600, minute: 60, second: 1 }
-
-/** Uses the largest unit that fits exactly, as in "90 minutes". */
-export function formatTimer(seconds: number): string {
-  if (seconds === 0) return 'Off'
-  const [unit, size] = Object.entries(TIMER_UNITS).find(([, size]) => seconds % size === 0) ?? ['second', 1]
-  return `${String(seconds / size)} ${unit}${seconds === size ? '' : 's'}`
-}
-
-const DAY_MS = 86_400_000
-
-const weekday = new Intl.DateTimeFormat(undefined, { weekday: 'short' })
-const shortDate = new Intl.DateTimeFormat(undefined, { dateStyle: 'short' })
-const full = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' })
 
 /** Returns the time for today, the weekday for the last week, and otherwise the date. */
 export function shortTime(time: string): string {
   const at = Date.parse(time)
   const midnight = new Date().setHours(0, 0, 0, 0)
   if (Number.isNaN(at)) return ''
-  return (at >= midnight ? clock : at >= midnight - 6 * DAY_MS ? weekday : shortDate).format(at)
+  return formatDate(at, at >= midnight ? 'clock' : at >= midnight - 6 * DAY_MS ? 'weekday' : 'short')
 }
 
 /** Returns the date, or for today the time. */
-export function dayOrTime(time: string): string {
-  const at = new Date(time)
-  return at.toDateString() === new Date().toDateString() ? `today, ${clock.format(at)}` : full.format(at)
+export const dayOrTime = (at: string): string =>
+  dayOf(at) === dayOf(new Date()) ? t('today, {time}', { time: formatTime(at) }) : formatDate(at, 'medium')
+
+export const listFormat = (options?: Intl.ListFormatOptions) => new Intl.ListFormat(currentLanguage(), options)
+export const formatList = (items: string[]): string => listFormat().format(items)
+
+/** The last item of a list that names only some people. */
+export const countOthers = (count: number): string => t('{count, plural, one {# other} other {# others}}', { count })
+export const countMembers = (count: number): string => t('{count, plural, one {# member} other {# members}}', { count })
+export const countUnread = (count: number): string =>
+  t('{count, plural, one {# new message} other {# new messages}}', { count })
+export const askToJoin = (count: number): string =>
+  t('{count, plural, one {# person asks} other {# people ask}} to join', { count })
+
+const withUnit = (value: number, unit: string, options: Intl.NumberFormatOptions) =>
+  value.toLocaleString(currentLanguage(), { style: 'unit', unit, ...options })
+
+export function formatSize(bytes: number): string {
+  if (bytes < 1000) return withUnit(bytes, 'byte', { unitDisplay: 'long' })
+  if (bytes < 999_500) return withUnit(bytes / 1e3, 'kilobyte', { maximumFractionDigits: 0 })
+  const tenths = { minimumFractionDigits: 1, maximumFractionDigits: 1 }
+  return bytes < 999_950_000 ? withUnit(bytes / 1e6, 'megabyte', tenths) : withUnit(bytes / 1e9, 'gigabyte', tenths)
 }
 
-export const countOf = (count: number, noun: string) => `${count.toLocaleString()} ${noun}${count === 1 ? '' : 's'}`
+export const formatProgress = (done: number, total: number): string =>
+  t('{done} of {total}', { done: formatSize(done), total: formatSize(total) })
 
-const FILE_NOUNS = { image: 'photo', video: 'video', audio: 'recording' }
+const TIMER_UNITS = { week: 604_800, day: 86_400, hour: 3600, minute: 60, second: 1 }
 
-export const countFiles = (count: number, kind?: FileKind): string => countOf(count, kind ? FILE_NOUNS[kind] : 'file')
+/** Uses the largest unit that fits exactly, as in "90 minutes". */
+export function formatTimer(seconds: number): string {
+  if (seconds === 0) return t('Off')
+  const [unit, size] = Object.entries(TIMER_UNITS).find(([, size]) => seconds % size === 0) ?? ['second', 1]
+  return withUnit(seconds / size, unit, { unitDisplay: 'long' })
+}
 
 /** Keeps the id of a device if an app has chosen it. A random one means nothing to people. */
 export const idName = (deviceId: string): string =>
-  /^([\da-f-]{24,})?$/.test(deviceId) ? 'Unnamed device' : isolate(deviceId)
+  /^([\da-f-]{24,})?$/.test(deviceId) ? t('Unnamed device') : isolate(deviceId)
 
 /** Names a device of the user's account. */
 export const deviceName = (deviceId: string): string => listedName(deviceId, idName)
-
-export const askToJoin = (people: number): string =>
-  people === 1 ? '1 person asks to join' : `${people.toLocaleString()} people ask to join`

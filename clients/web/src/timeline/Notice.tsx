@@ -1,35 +1,56 @@
 import type { Gap, MessageEntry } from '@catbird/client'
 import { Name } from '../people/Name.js'
+import { useSession } from '../session/session.js'
 import { formatMoment, formatTimer } from '../text/format.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 import type { Line } from './lines.js'
 import { PeopleLine } from './PeopleLine.js'
 
-const GAPS: Record<Gap['reason'], string> = {
-  expired: 'Some messages expired before this device received them.',
-  keysLost: 'Some messages were sent while this device was out of the conversation.',
-  newDevice: 'Some messages from before you signed in here are not on this device.',
-  undecryptable: 'Some messages could not be decrypted.',
-  untrusted: 'Messages from a device that failed verification are hidden.',
-  unverified: 'Messages from a device that could not be verified are missing.',
-  restored: 'Some messages were lost when the server was restored. They may still arrive.',
-  withheld: 'The server has not delivered something that was sent earlier.',
-}
+const gaps = (): Record<Gap['reason'], string> => ({
+  expired: t('Some messages expired before this device received them.'),
+  keysLost: t('Some messages were sent while this device was out of the conversation.'),
+  newDevice: t('Some messages from before you signed in here are not on this device.'),
+  undecryptable: t('Some messages could not be decrypted.'),
+  untrusted: t('Messages from a device that failed verification are hidden.'),
+  unverified: t('Messages from a device that could not be verified are missing.'),
+  restored: t('Some messages were lost when the server was restored. They may still arrive.'),
+  withheld: t('The server has not delivered something that was sent earlier.'),
+})
 
 function Renamed({ did, name }: { did?: string; name: string }) {
-  return (
-    <>
-      <Icon name="edit" /> {did ? <Name did={did} short /> : 'A member'}{' '}
-      {name.trim() ? (
-        <>
-          renamed the group to “<bdi>{plain(name)}</bdi>”
-        </>
-      ) : (
-        'removed the group’s name'
-      )}
-    </>
-  )
+  const { me } = useSession()
+  const group = <bdi>{plain(name)}</bdi>
+  if (did === me.did)
+    return name.trim() ? rich('You renamed the group to “{group}”', { group }) : rich('You removed the group’s name')
+  const values = { group, name: did ? <Name did={did} short /> : t('A member') }
+  return name.trim()
+    ? rich('{name} renamed the group to “{group}”', values)
+    : rich('{name} removed the group’s name', values)
+}
+
+function TimerSet({ did, seconds }: { did?: string; seconds: number }) {
+  const { me } = useSession()
+  const duration = formatTimer(seconds)
+  if (did === me.did)
+    return seconds > 0
+      ? rich('You set messages to disappear after {duration}', { duration })
+      : rich('You turned off disappearing messages')
+  const name = did ? <Name did={did} short /> : t('Somebody')
+  return seconds > 0
+    ? rich('{name} set messages to disappear after {duration}', { name, duration })
+    : rich('{name} turned off disappearing messages', { name })
+}
+
+function Withheld({ did }: { did: string }) {
+  return did === useSession().me.did
+    ? rich('You sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.')
+    : rich(
+        '{name} sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.',
+        { name: <Name did={did} /> },
+      )
 }
 
 /** An entry that is not a message. */
@@ -38,22 +59,20 @@ export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry
     <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
       {entry.kind === 'missing' && entry.gap.sender !== undefined ? (
         <>
-          <Icon name="warning" /> <Name did={entry.gap.sender} /> sent something earlier that the server has not
-          delivered. It may be a message, an edit or a reaction.
+          <Icon name="warning" /> <Withheld did={entry.gap.sender} />
         </>
       ) : entry.kind === 'missing' ? (
         <>
-          <Icon name="warning" /> {GAPS[entry.gap.reason]}
+          <Icon name="warning" /> {gaps()[entry.gap.reason]}
         </>
       ) : entry.kind === 'timer' ? (
         <>
-          <Icon name="clock" /> {entry.unverified ? 'Somebody' : <Name did={entry.did} short />}{' '}
-          {entry.seconds > 0
-            ? `set messages to disappear after ${formatTimer(entry.seconds)}`
-            : 'turned off disappearing messages'}
+          <Icon name="clock" /> <TimerSet did={entry.unverified ? undefined : entry.did} seconds={entry.seconds} />
         </>
       ) : entry.kind === 'renamed' ? (
-        <Renamed did={entry.did} name={entry.name} />
+        <>
+          <Icon name="edit" /> <Renamed did={entry.did} name={entry.name} />
+        </>
       ) : (
         <PeopleLine entries={entry.entries} />
       )}

@@ -1,68 +1,89 @@
-import { Fragment } from 'preact'
+import type { VNode } from 'preact'
 import { Name } from '../people/Name.js'
 import { useSession } from '../session/session.js'
-import { count } from '../text/format.js'
+import { countOthers } from '../text/format.js'
+import type { Values } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
+import { rich, richList } from '../ui/rich.js'
 import { statementsOf, type PeopleEntry, type Statement } from './lines.js'
 
 /** Each name that is shown costs a lookup. */
 const MAX_NAMES = 15
-const BEFORE = 'before you signed in here'
 
-/** What a sentence says about one other account, about the user, and about several accounts. */
-const PREDICATES: Record<Statement['verb'], [string, string, string]> = {
-  added: ['was added', 'were added', 'were added'],
-  addedBefore: [`was added ${BEFORE}`, `were added ${BEFORE}`, `were added ${BEFORE}`],
-  removed: ['is no longer a member', 'are no longer a member', 'are no longer members'],
-  left: ['left', 'left', 'left'],
-  newDevice: ['has a new device', 'have a new device', 'have new devices'],
+function Names({ dids, max }: { dids: string[]; max: number }) {
+  const named = dids.length > max ? dids.slice(0, max - 1) : dids
+  const names = named.map(did => <Name key={did} did={did} short />)
+  return richList(named === dids ? names : [...names, countOthers(dids.length - named.length)])
 }
 
-function Names({ dids, startsSentence }: { dids: string[]; startsSentence?: boolean }) {
-  const named = dids.length > MAX_NAMES ? dids.slice(0, MAX_NAMES - 1) : dids
-  const parts = named.map((did, i) => (
-    <Name key={did} did={did} you={startsSentence && i === 0 ? 'You' : 'you'} short />
-  ))
-  const all = named === dids ? parts : [...parts, count(dids.length - named.length, 'other')]
-  return all.map((part, i) => (
-    <Fragment key={i}>
-      {i === 0 ? '' : i === all.length - 1 ? ' and ' : ', '}
-      {part}
-    </Fragment>
-  ))
-}
-
+/** The user is never one of the names, because "you" changes the grammar of a sentence. */
 function Sentence({ verb, by, dids }: Statement) {
   const { me } = useSession()
-  return by === undefined ? (
-    <>
-      <Names dids={dids} startsSentence /> {PREDICATES[verb][dids.length > 1 ? 2 : dids[0] === me.did ? 1 : 0]}
-    </>
-  ) : (
-    <>
-      <Name did={by} short /> {verb} <Names dids={dids} />
-    </>
-  )
+  const others = dids.filter(did => did !== me.did)
+  const withYou = others.length < dids.length
+  const who = { count: others.length, names: <Names dids={others} max={MAX_NAMES - Number(withYou)} /> }
+  if (by === undefined || verb === 'addedBefore') return withYou ? aboutYou(verb, who) : aboutOthers(verb, who)
+  if (by === me.did) return verb === 'added' ? rich('You added {names}', who) : rich('You removed {names}', who)
+  const both = { ...who, name: <Name did={by} short /> }
+  if (!withYou) return verb === 'added' ? rich('{name} added {names}', both) : rich('{name} removed {names}', both)
+  return verb === 'added'
+    ? rich('{name} added {count, plural, =0 {you} =1 {you and {names}} other {you, {names}}}', both)
+    : rich('{name} removed {count, plural, =0 {you} =1 {you and {names}} other {you, {names}}}', both)
+}
+
+function aboutOthers(verb: Statement['verb'], who: Values<VNode>): VNode {
+  switch (verb) {
+    case 'added':
+      return rich('{names} {count, plural, one {was} other {were}} added', who)
+    case 'addedBefore':
+      return rich('{names} {count, plural, one {was} other {were}} added before you signed in here', who)
+    case 'removed':
+      return rich('{names} {count, plural, one {is no longer a member} other {are no longer members}}', who)
+    case 'left':
+      return rich('{names} {count, plural, one {left} other {left}}', who)
+    case 'newDevice':
+      return rich('{names} {count, plural, one {has a new device} other {have new devices}}', who)
+  }
+}
+
+function aboutYou(verb: Statement['verb'], who: Values<VNode>): VNode {
+  switch (verb) {
+    case 'added':
+      return rich('{count, plural, =0 {You} =1 {You and {names}} other {You, {names}}} were added', who)
+    case 'addedBefore':
+      return rich(
+        '{count, plural, =0 {You} =1 {You and {names}} other {You, {names}}} were added before you signed in here',
+        who,
+      )
+    case 'removed':
+      return rich(
+        '{count, plural, =0 {You are no longer a member} =1 {You and {names} are no longer members} other {You, {names} are no longer members}}',
+        who,
+      )
+    case 'left':
+      return rich('{count, plural, =0 {You} =1 {You and {names}} other {You, {names}}} left', who)
+    case 'newDevice':
+      return rich(
+        '{count, plural, =0 {You have a new device} =1 {You and {names} have new devices} other {You, {names} have new devices}}',
+        who,
+      )
+  }
 }
 
 /** The text of the changes of members and devices that stand in a row. */
 export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
   const statements = statementsOf(entries)
   const { me } = useSession()
-  const isLate = entries.some(entry => entry.kind === 'joined' && entry.earlierMessages)
+  const all = statements.map(statement => <Sentence {...statement} />)
+  if (entries.some(entry => entry.kind === 'joined' && entry.earlierMessages))
+    all.push(rich('Messages from before you were added are not shown.'))
   // The first addition of the user has an entry only if it is late.
-  const isBack = entries.some(entry => entry.kind === 'joined' && entry.did === me.did && !entry.earlierMessages)
+  else if (entries.some(entry => entry.kind === 'joined' && entry.did === me.did))
+    all.push(rich('Anything written while you were not a member is not shown.'))
   return (
     <>
       <Icon name={statements[0]?.verb === 'newDevice' ? 'device' : 'group'} />{' '}
-      {statements.map((statement, i) => (
-        <Fragment key={i}>
-          {i > 0 && '. '}
-          <Sentence {...statement} />
-        </Fragment>
-      ))}
-      {isLate && '. Messages from before you were added are not shown.'}
-      {isBack && !isLate && '. Anything written while you were not a member is not shown.'}
+      {all.reduce((sentence, nextSentence) => rich('{sentence}. {nextSentence}', { sentence, nextSentence }))}
     </>
   )
 }

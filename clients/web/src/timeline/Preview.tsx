@@ -4,18 +4,26 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import { useDevices } from '../session/devices.js'
 import { useSession } from '../session/session.js'
 import { describe } from '../text/errors.js'
-import { count, formatMoment, shortTime } from '../text/format.js'
+import { formatMoment, shortTime } from '../text/format.js'
 import { plain } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
 import { useEvents } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
 
 /** Only a device that is older than this one can have keys that this one lacks. */
 function Unreadable() {
   const older = useDevices().value?.older ?? []
   return (
     <>
-      This device cannot show their messages. If you signed in here after they wrote,{' '}
-      {older.length > 0 && 'read them on another device, or '}accept and ask them to send the messages again.
+      {sentences(
+        t('This device cannot show their messages.'),
+        older.length > 0
+          ? t(
+              'If you signed in here after they wrote, read them on another device, or accept and ask them to send the messages again.',
+            )
+          : t('If you signed in here after they wrote, accept and ask them to send the messages again.'),
+      )}
     </>
   )
 }
@@ -54,20 +62,24 @@ export function Preview({ chat }: { chat: Conversation }) {
   const { preview, error } = usePreview(chat)
   if (!preview)
     return (
-      <p class="chat-notice">{error ?? (me.online ? 'Looking for messages…' : 'Go online to read their messages.')}</p>
+      <p class="chat-notice">
+        {error ?? (me.online ? t('Looking for messages…') : t('Go online to read their messages.'))}
+      </p>
     )
   if (preview.messages.length === 0)
-    return <p class="chat-notice">{preview.more ? <Unreadable /> : 'There is no message to show yet.'}</p>
+    return <p class="chat-notice">{preview.more ? <Unreadable /> : t('There is no message to show yet.')}</p>
   return (
-    <section class="unverified" aria-label="Not yet verified">
+    <section class="unverified" aria-label={t('Not yet verified')}>
       <p class="chat-notice">
-        <Icon name="warning" /> <b>Not yet verified.</b> Catbird checks who wrote this when you accept. They cannot see
-        that you read it.
+        <Icon name="warning" />{' '}
+        {rich(
+          '<b>Not yet verified.</b> Catbird checks who wrote this when you accept. They cannot see that you read it.',
+        )}
       </p>
       {preview.messages.map(message => (
         <Unverified key={message.id} {...message} />
       ))}
-      {preview.more && <p class="chat-notice">Accept to read more.</p>}
+      {preview.more && <p class="chat-notice">{t('Accept to read more.')}</p>}
     </section>
   )
 }
@@ -77,13 +89,15 @@ function Unverified({ at, text, files, edited }: UnverifiedMessage) {
     <div class="bubble">
       {files > 0 && (
         <p class="message-text absent">
-          <Icon name="attach" /> {count(files, 'file')}, available after you accept
+          <Icon name="attach" />{' '}
+          {t('{count, plural, one {# file} other {# files}}, available after you accept', { count: files })}
         </p>
       )}
       <div class="bubble-text">
         {text && <p class="message-text">{plain(text)}</p>}
         <small class="meta">
-          {edited && 'edited · '}not verified ·
+          {edited && `${t('edited')} · `}
+          {t('not verified')} ·
           <time dateTime={at} title={formatMoment(at)}>
             {shortTime(at)}
           </time>

@@ -8,7 +8,8 @@ import { useRefresh } from '../platform/refresh.js'
 import { canWrite, isInvitation } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
 import { describe } from '../text/errors.js'
-import { count, dayOf, formatDay } from '../text/format.js'
+import { countUnread, dayOf, formatDay, wordingKey } from '../text/format.js'
+import { t } from '../text/translate.js'
 import { useLoaded } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
 import { linesOf, type Line } from './lines.js'
@@ -31,7 +32,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
   // Loading it before the first click also keeps it for use without a connection.
   const { value: viewer, error: viewerError } = useLoaded(loadViewer, [enlarged])
   useLayoutEffect(() => {
-    if (enlarged && viewerError) toast('The viewer cannot be loaded. Check your connection, and reload the page.')
+    if (enlarged && viewerError) toast(t('The viewer cannot be loaded. Check your connection, and reload the page.'))
   }, [enlarged, viewerError])
   useLayoutEffect(() => (view.current ? viewport.attach(view.current, refresh) : undefined), [viewport])
   useLayoutEffect(() => {
@@ -71,7 +72,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
     named: !info.direct,
     writable: canWrite(info),
     accepted: info.accepted,
-    today: dayOf(new Date()),
+    wording: wordingKey(),
   }
   return (
     <div class="timeline">
@@ -79,7 +80,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
         ref={view}
         class="timeline-view"
         role="log"
-        aria-label="Messages"
+        aria-label={t('Messages')}
         aria-live="off"
         aria-busy={!timeline}
         tabIndex={0}
@@ -88,7 +89,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
         <div class="timeline-entries">
           {timeline && !timeline.hasOlder && (
             <p class="chat-notice timeline-start">
-              <Icon name="lock" /> Messages are end-to-end encrypted.
+              <Icon name="lock" /> {t('Messages are end-to-end encrypted.')}
             </p>
           )}
           {lines.map(({ content: entry, at }, i) => (
@@ -107,7 +108,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
             <p class="chat-notice" role="alert">
               {describe(failure)}{' '}
               <button class="text-button" onClick={toNewest}>
-                Try again
+                {t('Try again')}
               </button>
             </p>
           )}
@@ -116,10 +117,14 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
       {away && (
         <button
           class="to-newest"
-          aria-label={info.unread > 0 ? `Go to ${count(info.unread, 'new message')}` : 'Go to the newest message'}
+          aria-label={
+            info.unread > 0
+              ? t('Go to {count, plural, one {# new message} other {# new messages}}', { count: info.unread })
+              : t('Go to the newest message')
+          }
           onClick={toNewest}
         >
-          {info.unread > 0 && <span>{count(info.unread, 'new message')}</span>}
+          {info.unread > 0 && <span>{countUnread(info.unread)}</span>}
           <Icon name="down" />
         </button>
       )}
@@ -169,7 +174,7 @@ interface RowProps {
   named: boolean
   writable: boolean
   accepted: boolean
-  today: string
+  wording: string
   actions: MessageActions
 }
 
@@ -179,13 +184,13 @@ const continues = (entry: MessageEntry, previous: Line['content']) =>
   Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
 
 /** An entry with the separators above it. It renders again only when one of its properties changes. */
-function Row({ entry, at, previous, unread, accepted, today, ...rest }: RowProps) {
+function Row({ entry, at, previous, unread, accepted, wording, ...rest }: RowProps) {
   return useMemo(() => {
     const startsDay = !previous || dayOf(previous.at) !== dayOf(at)
     return (
       <>
         {startsDay && <h3 class="day">{formatDay(at)}</h3>}
-        {unread && <h3 class="day unread-line">New messages</h3>}
+        {unread && <h3 class="day unread-line">{t('New messages')}</h3>}
         {entry.kind === 'message' ? (
           <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
         ) : (
@@ -193,5 +198,5 @@ function Row({ entry, at, previous, unread, accepted, today, ...rest }: RowProps
         )}
       </>
     )
-  }, [entry, at, previous?.content, previous?.at, unread, accepted, today, rest.query, rest.named, rest.writable])
+  }, [entry, at, previous?.content, previous?.at, unread, accepted, wording, rest.query, rest.named, rest.writable])
 }

@@ -1,6 +1,7 @@
 // The part of a conversation that is on the screen: which entries are loaded, where the view is, and what is read.
 import type { Conversation, MessageEntry, Timeline } from '@catbird/client'
 import { isAttended, onReturn } from '../platform/attention.js'
+import { t } from '../text/translate.js'
 import { toast } from '../ui/index.js'
 import { Scroller } from './scroller.js'
 import { findFirstUnread, unreadIn } from './unread.js'
@@ -94,7 +95,7 @@ export class Viewport {
     const entry = await this.chat.entry(id)
     if (entry) this.#stay()
     if (entry && query) this.found = { key: entry.key, query }
-    if (!entry) toast('This message is not on this device.')
+    if (!entry) toast(t('This message is not on this device.'))
     else if (!this.#rowOf(entry.key)) await this.#open(entry)
     else {
       this.#arrival = { key: entry.key, highlight: true }

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { t } from '../text/translate.js'
 import { Icon, type IconName } from './Icon.js'
 
 interface Props {
@@ -21,7 +22,7 @@ export function Banner({ icon, action, instead, urgent, onDismiss, children }: P
       {action && <button onClick={action[1]}>{action[0]}</button>}
       {instead && <button onClick={instead[1]}>{instead[0]}</button>}
       {onDismiss && (
-        <button class="icon-button" aria-label="Dismiss" onClick={onDismiss}>
+        <button class="icon-button" aria-label={t('Dismiss')} onClick={onDismiss}>
           <Icon name="close" />
         </button>
       )}

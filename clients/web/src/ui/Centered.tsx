@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { t } from '../text/translate.js'
 import { Icon } from './Icon.js'
 
 /** A pane with one thing in its middle. */
@@ -14,7 +15,7 @@ export function Centered({
   return (
     <div class="start-chat">
       <header class="bar">
-        <button class="icon-button narrow-only" aria-label="Back" onClick={onBack}>
+        <button class="icon-button narrow-only" aria-label={t('Back')} onClick={onBack}>
           <Icon name="back" />
         </button>
         <h2>{title}</h2>

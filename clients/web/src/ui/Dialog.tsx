@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { Icon } from './Icon.js'
 
 interface Props {
@@ -37,7 +38,7 @@ export function Dialog({ title, onClose, focusField = true, children }: Props) {
     >
       <header class="dialog-header">
         <h2 id={id}>{title}</h2>
-        <button type="button" class="icon-button" aria-label="Close" onClick={onClose}>
+        <button type="button" class="icon-button" aria-label={t('Close')} onClick={onClose}>
           <Icon name="close" />
         </button>
       </header>

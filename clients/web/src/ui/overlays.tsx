@@ -1,6 +1,7 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
 import { describe } from '../text/errors.js'
+import { t } from '../text/translate.js'
 import { Dialog } from './Dialog.js'
 
 const TOAST_MS = 6000
@@ -70,7 +71,7 @@ export function Overlays() {
           <p>{question.text}</p>
           <div class="dialog-actions">
             <button autofocus onClick={cancel}>
-              {question.decline ?? 'Cancel'}
+              {question.decline ?? t('Cancel')}
             </button>
             {instead && (
               <button

@@ -7,6 +7,8 @@ import { inTurn, recipients, type Recipient } from '../notifications/recipients.
 import { LIST, routeOf } from '../platform/route.js'
 import { askToJoin } from '../text/format.js'
 import { plain } from '../text/text.js'
+import { t } from '../text/translate.js'
+import { loadCachedLanguage } from './offline.js'
 import { worker } from './scope.js'
 import { resubscribe, tidy, type OptionsOf } from './upkeep.js'
 
@@ -53,8 +55,9 @@ async function appPages() {
 }
 
 function generalText({ kind = 'message', unread = 1 }: Partial<Push> = {}): string {
-  if (kind === 'test') return 'Notifications work on this device.'
-  return kind === 'message' ? countNew(unread) : `New ${kind}`
+  if (kind === 'test') return t('Notifications work on this device.')
+  if (kind === 'message') return countNew(unread)
+  return kind === 'invitation' ? t('New invitation') : t('New request')
 }
 
 const routeTo = (convoId?: string) => (convoId ? routeOf(convoId) : LIST)
@@ -80,11 +83,17 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
 /** It shows something in time whatever goes wrong: Safari cancels a subscription whose pushes show nothing. */
 async function onPush(push: Push | undefined, optionsOf: OptionsOf, navigate: Navigate): Promise<void> {
   const route = routeTo(push?.convoId)
-  const options = { body: generalText(push), tag: 'general', renotify: true }
+  const options = { tag: 'general', renotify: true }
   const showGeneral = () =>
-    display(worker.registration, 'Catbird', { ...options, navigate: navigate(worker.registration.scope + route) })
+    display(worker.registration, 'Catbird', {
+      ...options,
+      body: generalText(push),
+      navigate: navigate(worker.registration.scope + route),
+    })
   const show = async () => {
-    const recipient = (await recipients()).find(({ did }) => did === push?.did)
+    const all = await recipients()
+    const recipient = all.find(({ did }) => did === push?.did)
+    await loadCachedLanguage((recipient ?? all[0])?.language).catch(console.warn)
     if (push && push.kind !== 'test' && recipient)
       return showPush(push, recipient, optionsOf, navigate(recipient.url + route))
     await tidy(optionsOf)

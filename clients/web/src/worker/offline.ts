@@ -1,13 +1,26 @@
 // Serves the app from a cache, so that it starts without its host. Each version has a cache of its own.
+import { catalogFile, emojiFile, ENGLISH, LANGUAGES } from '../text/languages.js'
+import { currentLanguage, setLanguage, type Catalog } from '../text/translate.js'
 import { worker, type ExtendableEvent, type FetchEvent } from './scope.js'
 
 /** Set by the build. `files` has the hash that each file must have, or '' if a host may change the file. */
-declare const BUILD: { version: string; files: Record<string, string>; onDemand: string[] }
+declare const BUILD: {
+  version: string
+  files: Record<string, string>
+  catalogs: Record<string, string>
+  onDemand: string[]
+}
 
 /** The operator edits these without a new version. */
 const SETTINGS = ['config.json', 'oauth-client-metadata.json']
 /** These are cached when they are first used. */
-const OPTIONAL = ['emoji.json', 'icon-512.png', 'icon-maskable.png', ...BUILD.onDemand]
+const OPTIONAL = [
+  ...LANGUAGES.map(({ tag }) => emojiFile(tag)),
+  ...Object.keys(BUILD.catalogs),
+  'icon-512.png',
+  'icon-maskable.png',
+  ...BUILD.onDemand,
+]
 /** How long a start waits for the settings before it uses the cached ones. */
 const PATIENCE_MS = 2000
 const TIMEOUT_MS = 120_000
@@ -34,7 +47,11 @@ async function refresh(name: string, event: ExtendableEvent): Promise<Response> 
 
 /** Fails while the host has files of two versions. The browser then keeps the old worker, and tries again later. */
 async function install(event: ExtendableEvent): Promise<void> {
-  const required = Object.entries(BUILD.files).map(async ([name, integrity]) => {
+  const files = Object.entries(BUILD.files)
+  // The languages of the previous version must work offline and in notifications before any page has asked for them.
+  for (const [name, integrity] of Object.entries(BUILD.catalogs))
+    if (await caches.match(name, { ignoreVary: true })) files.push([name, integrity])
+  const required = files.map(async ([name, integrity]) => {
     const response = await download(name, integrity)
     if (!response.ok) throw new Error(`the file ${name} cannot be loaded`)
     await keep(name, response)
@@ -69,6 +86,26 @@ function respond(event: FetchEvent): Promise<Response> | undefined {
 
 /** Returns a file of the settings. A request for each push would tell the host when the user gets messages. */
 export const cachedSetting = async (name: string): Promise<Response> => (await cached(name)) ?? download(name)
+
+/** Sets the language of notifications. Like `cachedSetting`, it avoids the host: without the catalog, they are English. */
+export async function loadCachedLanguage(tag = ENGLISH): Promise<void> {
+  if (tag === currentLanguage()) return
+  const catalog = (await (await cached(catalogFile(tag)))?.json()) as Catalog | undefined
+  setLanguage(catalog ? { tag, catalog } : { tag: ENGLISH, catalog: {} })
+}
+
+/** Caches the catalog of each language that a page reports. */
+export function keepCatalogs(): void {
+  worker.addEventListener('message', event => {
+    const name = catalogFile(event.data?.language ?? '')
+    if (name in BUILD.catalogs)
+      event.waitUntil(
+        cached(name)
+          .then(response => response ?? refresh(name, event))
+          .catch(console.warn),
+      )
+  })
+}
 
 export function serveOffline(): void {
   worker.addEventListener('install', event => {

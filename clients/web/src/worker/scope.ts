@@ -13,6 +13,8 @@ interface Events {
   install: ExtendableEvent
   activate: ExtendableEvent
   fetch: FetchEvent
+  /** A page has loaded a language. */
+  message: ExtendableEvent & { data: { language?: string } | null }
   /** Safari passes a declarative push as a notification. */
   push: ExtendableEvent & { data: { text(): string } | null; notification?: Notification | null }
   pushsubscriptionchange: ExtendableEvent

@@ -1,0 +1,46 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import type { ComponentChildren } from 'preact'
+import { Files } from '../media/Files.js'
+import type { Slide } from '../media/gallery.js'
+import { t } from '../text/translate.js'
+import { Text } from './Text.js'
+
+interface Props {
+  chat: Conversation
+  entry: MessageEntry
+  /** The search whose words are marked. */
+  query?: string
+  onEnlarge: (slide: Slide) => void
+  /** The message is about to grow. */
+  onExpand: () => void
+  /** What follows on the last line. */
+  children: ComponentChildren
+}
+
+/** What a message says. */
+export function Body(props: Props) {
+  const { chat, entry, query, onEnlarge, children } = props
+  return (
+    <>
+      <Files
+        chat={chat}
+        files={entry.files}
+        query={query}
+        onEnlarge={file => {
+          onEnlarge({ entry, file, index: entry.files.indexOf(file) })
+        }}
+      />
+      <div class="bubble-text">
+        <Content {...props} />
+        {children}
+      </div>
+    </>
+  )
+}
+
+/** The one place that chooses a component for a type of content. An unknown custom type shows its text. */
+function Content({ entry, query, onExpand }: Props) {
+  if (entry.deleted) return <p class="message-text absent">{t('This message was deleted.')}</p>
+  if (entry.unsupported) return <p class="message-text absent">{t('This app cannot show this message.')}</p>
+  return entry.text ? <Text text={entry.text} query={query} onExpand={onExpand} /> : null
+}

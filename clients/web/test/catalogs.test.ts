@@ -1,0 +1,136 @@
+// The texts in the source, their translations, and the formats of each language.
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { afterEach, test } from 'node:test'
+import { CatbirdError } from '@catbird/client'
+import ts from 'typescript'
+import { describe } from '../src/text/errors.js'
+import { countMembers, formatDate, formatList, formatSize, formatTimer } from '../src/text/format.js'
+import { ENGLISH, LANGUAGES, pickLanguage } from '../src/text/languages.js'
+import { wordSummary } from '../src/text/summary.js'
+import { setLanguage, t } from '../src/text/translate.js'
+import { isTextCall, nodesOf, placeholdersOf, problemsIn, sourceFiles, sourceTexts } from '../texts-check.js'
+
+/** Strings that look like texts, and are the same in every language. */
+const UNTRANSLATED = [
+  'Catbird',
+  'Device ',
+  'Recovery code of ',
+  'Enter',
+  'Escape',
+  'End',
+  'Files',
+  'Notification',
+  ...LANGUAGES.map(({ name }) => name),
+]
+
+afterEach(() => setLanguage({ tag: ENGLISH, catalog: {} }))
+
+function looksLikeText(node: ts.Node): boolean {
+  if (!(ts.isJsxText(node) || ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node))) return false
+  if (isTextCall(node.parent) || UNTRANSLATED.includes(node.text)) return false
+  const isLabel = ts.isJsxAttribute(node.parent) && /label$|title|placeholder|alt/.test(node.parent.name.getText())
+  return (ts.isJsxText(node) || isLabel ? /\p{L}/u : /^[ .“]*([A-Z][a-z]+\b|A )|[a-z] [a-z]+[.?…]$/).test(node.text)
+}
+
+/** A text must be a literal, get its values, and wait until a language is set. */
+function isBadCall(node: ts.Node): boolean {
+  if (!isTextCall(node)) return false
+  const [text, values] = node.arguments
+  if (!text || !ts.isStringLiteral(text)) return true
+  if (!ts.findAncestor(node, ts.isFunctionLike) && node.getSourceFile().fileName !== 'src/main.tsx') return true
+  const { shown, choosing } = placeholdersOf(text.text)
+  if (values && !ts.isObjectLiteralExpression(values)) return false
+  const given = [
+    node.expression.getText() === 'rich' && 'b',
+    ...(values?.properties.map(({ name }) => name?.getText()) ?? []),
+  ]
+  return [...shown, ...choosing].some(name => !given.includes(name.replace(/[<>]/g, '')))
+}
+
+const faultsIn = (file: string, source?: string) =>
+  nodesOf(file, source)
+    .filter(node => looksLikeText(node) || isBadCall(node))
+    .map(node => `${file}: ${node.getText()}`)
+
+test('every text in the source goes through a catalog', () => {
+  assert.deepEqual(
+    sourceFiles().flatMap(file => faultsIn(file)),
+    [],
+  )
+  for (const source of [
+    '<p>edited</p>',
+    '<a title="more" />',
+    'toast("Not sent.")',
+    'toast(`${name} has left.`)',
+    '() => t(text)',
+    '() => t("Hello {name}", { who })',
+    'const EARLY = t("Hello")',
+  ])
+    assert.equal(faultsIn('example.tsx', source).length, 1, source)
+})
+
+test('each language has a catalog with the right placeholders, which may lack texts', context => {
+  const files = LANGUAGES.filter(({ tag }) => tag !== ENGLISH).map(({ tag }) => `${tag}.json`)
+  assert.deepEqual(readdirSync('src/text/catalogs').sort(), files.sort())
+  const texts = [...sourceTexts()]
+  for (const file of files) {
+    const catalog = JSON.parse(readFileSync(`src/text/catalogs/${file}`, 'utf8')) as Record<string, string>
+    assert.deepEqual(problemsIn(catalog), [], file)
+    context.diagnostic(`${file} lacks ${texts.filter(text => !catalog[text]).length} of ${texts.length} texts`)
+  }
+})
+
+test('a translation may drop a plural, but no placeholder or tag', () => {
+  const text = '<b>{name}</b> has {count, plural, one {# file} other {# files}}'
+  assert.deepEqual(problemsIn({ [text]: '{count} <b>{name}</b>' }), [])
+  for (const wrong of [
+    '<b>{name}</b>',
+    '{name} {count}',
+    '<b>{nom}</b> {count}',
+    "<b>{name}</b> d'{count}",
+    '<b>{name} {count}',
+    '<b>{name}</b> {n, plural, other {{count}}}',
+  ])
+    assert.equal(problemsIn({ [text]: wrong }).length, 1, wrong)
+})
+
+test('a missing or broken translation is English, with English plurals', context => {
+  context.mock.method(console, 'warn', () => undefined)
+  setLanguage({ tag: 'ja', catalog: { Yes: 'はい', No: '', 'Hi {name}': '{nom}' } })
+  assert.deepEqual([t('Yes'), t('No'), countMembers(1)], ['はい', 'No', '1 member'])
+  assert.equal(t('Hi {name}', { name: "<b>{x}'" }), "Hi <b>{x}'")
+})
+
+test('the choice goes before the browser’s languages, and dates keep their region', () => {
+  assert.deepEqual(pickLanguage('', ['nl', 'de-AT', 'en']), { tag: 'de', dates: 'de-AT' })
+  assert.deepEqual(pickLanguage('', ['pt-PT']), { tag: 'pt-BR', dates: 'pt-PT' })
+  assert.deepEqual(pickLanguage('ja', ['de']), { tag: 'ja', dates: 'ja' })
+  assert.deepEqual(pickLanguage('en', ['de', 'en-US@posix', 'en-GB']), { tag: 'en', dates: 'en-GB' })
+  for (const preferred of [[], ['nl'], ['en-GB', 'de']]) assert.deepEqual(pickLanguage('xx', preferred), { tag: 'en' })
+})
+
+test('dates, lists, sizes and durations follow the language', () => {
+  const inLanguage = (tag: string) => {
+    setLanguage({ tag, dates: tag, catalog: {} })
+    return [formatDate('2026-03-01T12:00', 'long'), formatList(['a', 'b']), formatSize(1_500_000), formatTimer(5400)]
+      .join('|')
+      .replace(/\s/g, ' ')
+  }
+  assert.equal(inLanguage('en'), 'March 1, 2026|a and b|1.5 MB|90 minutes')
+  assert.equal(inLanguage('de'), '1. März 2026|a und b|1,5 MB|90 Minuten')
+  assert.equal(inLanguage('fr'), '1 mars 2026|a et b|1,5 Mo|90 minutes')
+})
+
+test('an error is translated by its code', () => {
+  const error = new CatbirdError('NotAuthorized', 'only an admin can do that')
+  assert.equal(describe(error), 'Only an admin can do that.')
+  setLanguage({ tag: 'ja', catalog: { 'You are not allowed to do that.': 'できません。' } })
+  assert.deepEqual([error, new Error('できません。')].map(describe), ['できません。', 'できません。'])
+})
+
+test('a summary has the start of the text, or else the files', () => {
+  assert.equal(wordSummary({ text: '\n1\n2\n3\n4\n5', files: 1 }), '1\n2\n3\n4…')
+  assert.equal(wordSummary({ text: ' ', files: 2, fileKind: 'image' }), '2 photos')
+  assert.equal(wordSummary({ text: '' }), 'A message')
+})

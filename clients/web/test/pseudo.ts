@@ -1,0 +1,67 @@
+// Two made-up languages, and what they reveal on a screen.
+import { IntlMessageFormat } from 'intl-messageformat'
+import type { Page } from 'playwright-core'
+import { sourceTexts } from '../texts-check.js'
+
+type Elements = ReturnType<IntlMessageFormat['getAst']>
+
+/** Returns a catalog in which `change` has altered the words, and no placeholder. */
+function catalogOf(change: (words: string) => string): Record<string, string> {
+  const print = (elements: Elements): string =>
+    elements
+      .map(element => {
+        if (!('value' in element)) return '#'
+        const { type, value } = element
+        if ('children' in element) return `<${value}>${print(element.children)}</${value}>`
+        if (!('options' in element)) return type ? `{${value}}` : change(value)
+        const forms = Object.entries(element.options).map(([name, form]) => `${name} {${print(form.value)}}`)
+        return `{${value}, ${'pluralType' in element ? 'plural' : 'select'}, ${forms.join(' ')}}`
+      })
+      .join('')
+  return Object.fromEntries([...sourceTexts()].map(text => [text, print(new IntlMessageFormat(text).getAst())]))
+}
+
+/** Has no Latin letter, so any on the screen is from outside the catalog. */
+export const cyrillic = () =>
+  catalogOf(words => words.replace(/[a-z]/gi, letter => String.fromCharCode(letter.charCodeAt(0) + 0x3cf)))
+
+/** As in real translations, short texts grow most. */
+export const longer = () =>
+  catalogOf(words =>
+    words.replace(
+      /[a-z]+/gi,
+      word => word + word.toLowerCase().slice(0, Math.ceil(word.length * (words.length < 15 ? 0.8 : 0.4))),
+    ),
+  )
+
+/** Returns the Latin words that the page shows, or tells a screen reader. */
+export const latinWords = (page: Page) =>
+  page.evaluate(() => {
+    const texts = [
+      ...document.body.querySelectorAll(':not(noscript, [lang], .secret, .emoji-list *, .emoji-categories *)'),
+    ].flatMap(element => [
+      ...[...element.childNodes].filter(node => node instanceof Text).map(node => node.data),
+      ...['aria-label', 'title', 'placeholder', 'alt'].map(name => element.getAttribute(name)),
+    ])
+    return [...new Set(texts.join(' ').match(/[a-z]{2,}/gi))]
+  })
+
+/** Returns the controls that cut off their label, stick out sideways, or leave the text beside them no room. */
+export const clippedControls = (page: Page) =>
+  page.evaluate(() => {
+    const isClipped = (control: Element) => {
+      const { left, right } = control.getBoundingClientRect()
+      const frame = (control.closest('dialog, .card, .chat-bar') ?? document.body).getBoundingClientRect()
+      const beside = control.parentElement?.querySelector(':scope > :is(p, div, label)')
+      return (
+        control.scrollWidth > control.clientWidth + 1 ||
+        control.scrollHeight > control.clientHeight + 2 ||
+        left < frame.left - 1 ||
+        right > frame.right + 1 ||
+        (beside && beside.clientWidth < 90 && beside.clientHeight > 40)
+      )
+    }
+    return [...document.querySelectorAll('button, .button, select')]
+      .filter(control => control.checkVisibility() && /\p{L}/u.test(control.textContent) && isClipped(control))
+      .map(control => control.textContent)
+  })

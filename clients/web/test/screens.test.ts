@@ -1,0 +1,161 @@
+// Walks through the app on a phone, and checks each screen in two made-up languages, in German and in Japanese.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { list, openSettings, press, row } from './actions.js'
+import { box, button, choose, createGroup, drawPicture, log, message, say, show } from './chat-support.js'
+import { clippedControls, cyrillic, latinWords, longer } from './pseudo.js'
+import { Demo } from './support.js'
+
+/** What people have written, names, and the units of Japanese. */
+const DATA = /^(Catbird|alice|bob|carol|laptop|phone|Choir|Hello|Wow|hill|png|kB|KB|byte)$/
+
+/** Does what a choice in another tab does. */
+async function switchTo(page: Page, tag: string, catalog?: object): Promise<void> {
+  if (catalog) await page.route(`**/texts-${tag}.json`, route => route.fulfill({ json: catalog }), { times: 1 })
+  await page.evaluate(tag => {
+    localStorage.setItem('catbird/language', tag)
+    dispatchEvent(new StorageEvent('storage', { key: 'catbird/language' }))
+  }, tag)
+  await page.locator(`html[lang=${tag}]`).waitFor()
+}
+
+test('no screen has a text from outside the catalog, or a clipped button', async t => {
+  const demo = await Demo.start({ HISTORY_QUOTA_BYTES: '100000000' })
+  t.after(() => demo.close())
+  const [foreign, long] = [cyrillic(), longer()]
+  const faults: string[] = []
+
+  /** A question keeps the words with which it was asked, so `open` runs in each language. */
+  async function check(page: Page, name: string, open?: () => Promise<unknown>) {
+    // Japanese dates have no Latin letters either.
+    for (const [label, tag, catalog] of [
+      ['foreign', 'ja', foreign],
+      ['long', 'fr', long],
+      ['de', 'de'],
+      ['ja', 'ja'],
+    ] as const) {
+      await switchTo(page, tag, catalog)
+      await open?.()
+      const found =
+        catalog === foreign ? (await latinWords(page)).filter(word => !DATA.test(word)) : await clippedControls(page)
+      if (found.length > 0) faults.push(`${name}, ${label}: ${found.join(' | ')}`)
+      if (!catalog || found.length > 0) await page.screenshot({ path: `build/shots/language-${label}-${name}.png` })
+      if (open) await page.keyboard.press('Escape')
+    }
+    await switchTo(page, 'en')
+  }
+  async function checkDialog(page: Page, name: string, opener: string | RegExp) {
+    const control = await page.getByRole('button', { name: opener, exact: true }).last().elementHandle()
+    const depth = await page.locator('dialog[open]').count()
+    await check(page, name, async () => {
+      await control!.press('Enter')
+      await page.locator('dialog[open]').nth(depth).waitFor()
+    })
+  }
+
+  const alice = await demo.open('alice', { size: 'phone' })
+  const bob = await demo.open('bob', { size: 'phone' })
+  await check(alice, 'empty')
+  await checkDialog(alice, 'new-chat', 'New chat')
+  await checkDialog(alice, 'new-group', 'New group')
+  const id = await createGroup(alice, 'Choir', ['bob'])
+  await show(bob, id)
+  await button(bob, 'Accept').waitFor()
+  await check(bob, 'invitation')
+  await press(bob, 'Accept')
+  await say(bob, 'Hello')
+
+  await alice
+    .locator('input[type=file]')
+    .setInputFiles({ name: 'hill.png', mimeType: 'image/png', buffer: await drawPicture(alice) })
+  await alice.getByText('no metadata').waitFor()
+  await choose(alice, 'Hello', 'Reply')
+  await check(alice, 'composer')
+  await box(alice).press('Enter')
+  await t.test('a screen reader, the list and a quote have the same summary', async () => {
+    await bob.getByText('New message from alice. 1 photo').waitFor({ state: 'attached' })
+    await bob.locator('.inbox-preview').getByText('1 photo').waitFor({ state: 'attached' })
+    await bob.evaluate(
+      id => me.conversation(id).post({ text: 'Wow', replyTo: me.conversation(id).info.lastMessage?.id }),
+      id,
+    )
+    await message(alice, 'Wow').getByRole('button', { name: '1 photo' }).waitFor()
+  })
+  await choose(alice, 'Wow', 'React with 👍')
+  await bob.evaluate(id => me.conversation(id).setTimer(86_400), id)
+  await log(alice).getByText('disappear after 1 day').waitFor()
+
+  const carol = await demo.open('carol', { size: 'phone' })
+  const link = await alice.evaluate(id => me.conversation(id).link(location.origin), id)
+  await carol.evaluate(hash => (location.hash = hash), new URL(link.url).hash)
+  await button(carol, 'Ask to join').waitFor()
+  await check(carol, 'join')
+  await press(carol, 'Ask to join')
+  await carol.getByText('You have asked to join').waitFor()
+  await check(carol, 'waiting')
+  await carol.close()
+  await button(alice, 'Let in: carol').waitFor()
+  await check(alice, 'request')
+  await press(alice, 'Let in: carol')
+  await log(alice).getByText('You added carol').waitFor()
+
+  await checkDialog(alice, 'message-menu', 'Message actions')
+  await checkDialog(alice, 'chat-menu', 'Conversation actions')
+  await checkDialog(alice, 'timer', /^Disappearing messages/)
+  await checkDialog(alice, 'viewer', /^Enlarge/)
+  for (const item of ['Forward', 'Report', 'More reactions']) {
+    await choose(alice, 'Wow', item)
+    await check(alice, item.toLowerCase().replace(' ', '-'))
+    await press(alice, 'Close')
+  }
+  await press(alice, 'Search')
+  await alice.getByRole('searchbox').fill('Hello')
+  await alice.getByText('1 result').waitFor()
+  await check(alice, 'search')
+  await press(alice, 'Details')
+  await check(alice, 'details')
+  await checkDialog(alice, 'profile', 'Edit group')
+  await checkDialog(alice, 'member', 'Actions for bob')
+  await checkDialog(alice, 'leave', 'Leave')
+  await press(alice, 'Invite with a link')
+  await button(alice, 'Copy link').waitFor()
+  await check(alice, 'link')
+  await alice.close()
+
+  await press(bob, 'Back')
+  await row(bob, 'Choir').waitFor()
+  const phone = await demo.open('bob', { size: 'phone', device: 'phone' })
+  await button(phone, 'Get history').waitFor()
+  await check(phone, 'new-device')
+  await phone.close()
+  await bob.getByText('Is it yours?').waitFor()
+  await check(bob, 'list')
+  await press(bob, 'Yes')
+  await openSettings(bob)
+  await check(bob, 'settings')
+  await bob.getByLabel('Language').scrollIntoViewIfNeeded()
+  await check(bob, 'choice')
+  const dialogs = {
+    remove: /^Remove phone/,
+    backup: /Automatic backup/,
+    save: /^Back up:/,
+    restore: /^Restore:/,
+    blocked: /^Manage:/,
+    'sign-out': /^Sign out:/,
+    delete: /^Delete:/,
+  }
+  for (const [name, opener] of Object.entries(dialogs)) await checkDialog(bob, name, opener)
+  assert.deepEqual(faults, [])
+
+  await press(bob, 'Back')
+  await list(bob).evaluate(nav => {
+    const planted = nav.appendChild(Object.assign(document.createElement('button'), { textContent: 'Planted' }))
+    planted.style.width = '1rem'
+  })
+  await check(bob, 'planted')
+  assert.deepEqual(
+    faults,
+    ['foreign', 'long', 'de', 'ja'].map(label => `planted, ${label}: Planted`),
+  )
+})
