@@ -1,5 +1,4 @@
-import './style.css'
-import './layout.css'
+import './main.css'
 import { Catbird, CatbirdError, readJoinLink } from '@catbird/client'
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks'
 import { App } from './App.js'

@@ -1,6 +1,3 @@
-import './chat.css'
-import '../message/message.css'
-import '../details/details.css'
 import type { Conversation, ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'

@@ -1,4 +1,3 @@
-import './emoji.css'
 import { useState } from 'preact/hooks'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useShell } from '../session/shell.js'

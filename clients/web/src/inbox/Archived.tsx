@@ -1,4 +1,3 @@
-import './archived.css'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { t } from '../text/translate.js'

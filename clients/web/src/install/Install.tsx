@@ -1,4 +1,3 @@
-import './install.css'
 import { useRefresh } from '../platform/refresh.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'

@@ -1,5 +1,4 @@
 // What the visitor of an invitation link sees. Any site can open a link, so nothing is sent before a click.
-import '../people/people.css'
 import { Catbird, readJoinLink, type Identity, type JoinLink } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'

@@ -1,4 +1,3 @@
-import './join.css'
 import type { Conversation } from '@catbird/client'
 import { NotifyOfRequests } from '../notifications/Notifications.js'
 import { useShell } from '../session/shell.js'

@@ -1,4 +1,3 @@
-import './join.css'
 import type { Conversation } from '@catbird/client'
 import { Name } from '../people/Name.js'
 import { useInfo, useSession } from '../session/session.js'

@@ -1,4 +1,3 @@
-import './media.css'
 import type { Attachment, Conversation } from '@catbird/client'
 import { wasAccepted } from '../session/ended.js'
 import { isInvitation } from '../session/rights.js'

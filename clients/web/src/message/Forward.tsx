@@ -1,4 +1,3 @@
-import './forward.css'
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { ChatFace, ChatName } from '../people/Person.js'

@@ -1,4 +1,3 @@
-import './people.css'
 import type { ConversationInfo } from '@catbird/client'
 import { useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'

@@ -1,4 +1,3 @@
-import './people.css'
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { hasWords } from '../text/words.js'

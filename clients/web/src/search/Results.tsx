@@ -1,4 +1,3 @@
-import './search.css'
 import type { Conversation } from '@catbird/client'
 import { useEffect, useMemo } from 'preact/hooks'
 import { Name } from '../people/Name.js'

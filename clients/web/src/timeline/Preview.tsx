@@ -1,4 +1,3 @@
-import '../people/people.css'
 import type { Conversation, InvitationPreview, UnverifiedMessage } from '@catbird/client'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { useDevices } from '../session/devices.js'
