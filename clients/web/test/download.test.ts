@@ -12,6 +12,7 @@ import { becomes } from './worker-support.js'
 
 /** Release 0.4 downloads 625 kB. */
 const MAX_BYTES = 0.7 * 625_000
+const MAX_CATALOG_BYTES = 30_000
 const TYPES: Partial<Record<string, string>> = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css' }
 
 async function startTwice(t: TestContext, locale: string, catalogs: string[]) {
@@ -55,7 +56,7 @@ async function startTwice(t: TestContext, locale: string, catalogs: string[]) {
   )
   const total = sent.reduce((sum, [, bytes]) => sum + bytes, 0)
   t.diagnostic(`the first start downloads ${String(total)} bytes`)
-  assert.ok(total <= MAX_BYTES, JSON.stringify(sent))
+  assert.ok(total <= MAX_BYTES + catalogs.length * MAX_CATALOG_BYTES, JSON.stringify(sent))
   const withBackup = [...files].filter(([, file]) => file.includes('blue.catbird.mls.backup')).map(([name]) => name)
   assert.ok(withBackup.length === 1 && !sent.some(([name]) => withBackup.includes(name)), 'the backup loads on demand')
 

@@ -46,14 +46,23 @@ export const latinWords = (page: Page) =>
     return [...new Set(texts.join(' ').match(/[a-z]{2,}/gi))]
   })
 
-/** Returns the controls that cut off their label, stick out sideways, or leave the text beside them no room. */
+/** Returns the controls that cut off their label or break its words, stick out sideways, or leave the text beside them no room. */
 export const clippedControls = (page: Page) =>
   page.evaluate(() => {
+    const breaksWord = (node: Node) =>
+      node instanceof Text &&
+      [...node.data.matchAll(/\p{sc=Latin}+/gu)].some(({ index, 0: word }) => {
+        const range = new Range()
+        range.setStart(node, index)
+        range.setEnd(node, index + word.length)
+        return range.getClientRects().length > 1
+      })
     const isClipped = (control: Element) => {
       const { left, right } = control.getBoundingClientRect()
       const frame = (control.closest('dialog, .card, .chat-bar') ?? document.body).getBoundingClientRect()
       const beside = control.parentElement?.querySelector(':scope > :is(p, div, label)')
       return (
+        [...control.childNodes].some(breaksWord) ||
         control.scrollWidth > control.clientWidth + 1 ||
         control.scrollHeight > control.clientHeight + 2 ||
         left < frame.left - 1 ||

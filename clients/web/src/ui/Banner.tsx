@@ -19,12 +19,16 @@ export function Banner({ icon, action, instead, urgent, onDismiss, children }: P
     <div class={urgent ? 'app-notice urgent' : 'app-notice'}>
       <Icon name={icon} />
       <p>{children}</p>
-      {action && <button onClick={action[1]}>{action[0]}</button>}
-      {instead && <button onClick={instead[1]}>{instead[0]}</button>}
-      {onDismiss && (
-        <button class="icon-button" aria-label={t('Dismiss')} onClick={onDismiss}>
-          <Icon name="close" />
-        </button>
+      {(action ?? onDismiss) && (
+        <div class="app-notice-actions">
+          {action && <button onClick={action[1]}>{action[0]}</button>}
+          {instead && <button onClick={instead[1]}>{instead[0]}</button>}
+          {onDismiss && (
+            <button class="icon-button" aria-label={t('Dismiss')} onClick={onDismiss}>
+              <Icon name="close" />
+            </button>
+          )}
+        </div>
       )}
     </div>
   )
