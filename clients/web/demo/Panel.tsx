@@ -1,9 +1,9 @@
 import './demo.css'
 import { useEffect, useState } from 'preact/hooks'
 import type { DevServer } from '../../typescript/test/support/dev.js'
-import { routeOf, useRoute } from '../src/platform/route.js'
+import { routeOf } from '../src/platform/route.js'
 import { Problem } from '../src/ui/Form.js'
-import { useAction, useLoaded } from '../src/ui/hooks.js'
+import { useAction, useLoaded, useRoute } from '../src/ui/hooks.js'
 
 const REFRESH_MS = 500
 const WINDOWS = [

@@ -1,23 +1,8 @@
-import { useLayoutEffect } from 'preact/hooks'
-import { useRefresh } from './refresh.js'
-
 // The route is in the URL's fragment, so the host needs no rewrites and never sees a conversation's id.
 export const LIST = ''
 export const SETTINGS = '#/settings'
 export const WAITING = '#/waiting'
 export const routeOf = (convoId: string) => `#/chat/${convoId}`
-
-/** Returns the current route, and renders the component again when it changes. */
-export function useRoute(): string {
-  const refresh = useRefresh()
-  useLayoutEffect(() => {
-    addEventListener('popstate', refresh)
-    return () => {
-      removeEventListener('popstate', refresh)
-    }
-  }, [])
-  return location.hash
-}
 
 /** Shows a route. The history holds the list and at most one pane, so the back button always leads to the list. */
 export function navigate(route: string): void {

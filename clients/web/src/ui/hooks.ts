@@ -105,3 +105,15 @@ export function useToastAction(): [busy: boolean, run: (action: () => Promise<un
 
 /** Whether the device has no mouse, and so probably an on-screen keyboard. */
 export const isTouch = (): boolean => matchMedia('(hover: none)').matches
+
+/** Returns the current route, and renders the component again when it changes. */
+export function useRoute(): string {
+  const refresh = useRefresh()
+  useLayoutEffect(() => {
+    addEventListener('popstate', refresh)
+    return () => {
+      removeEventListener('popstate', refresh)
+    }
+  }, [])
+  return location.hash
+}
