@@ -11,7 +11,8 @@ import { isDeserted } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
-import { useEvents, useToastAction } from '../ui/hooks.js'
+import { useAction, useEvents } from '../ui/hooks.js'
+import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
 /** Takes the composer's place in a conversation whose members are only the server's word. */
@@ -29,7 +30,7 @@ export function UnprotectedBar() {
 export function ClosedBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const info = useInfo(chat)
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   const button = (label: string, next: () => Promise<Conversation | undefined>) => (
     <button
       class="primary"
@@ -112,7 +113,7 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
 /** Takes the composer's place in a direct conversation that the other account has left. */
 export function AloneBar({ did }: { did: string }) {
   const { me } = useSession()
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   useEvents(me, 'change')
   const hasNew = me.inbox().some(({ info }) => info.directWith === did && !isDeserted(info))
   const invite = async () => {

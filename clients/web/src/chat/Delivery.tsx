@@ -5,7 +5,8 @@ import { useInfo, useSession } from '../session/session.js'
 import { countOthers, formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
+import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
 const MAX_NAMED = 3
@@ -13,7 +14,7 @@ const MAX_NAMED = 3
 export function DeliveryBar({ chat }: { chat: Conversation }) {
   const { nameOf } = useSession()
   const { unreachable, toSendAgain, directWith } = useInfo(chat)
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   if (unreachable) {
     const more = unreachable.length - MAX_NAMED
     const names = [...unreachable.slice(0, MAX_NAMED).map(nameOf), ...(more > 0 ? [countOthers(more)] : [])]

@@ -7,8 +7,8 @@ import { useInfo, useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
 import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
-import { useLoaded, useToastAction } from '../ui/hooks.js'
-import { confirm } from '../ui/index.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
+import { confirm, toast } from '../ui/index.js'
 import { rich, richList } from '../ui/rich.js'
 
 const unseenPermissions = (): Record<keyof Policy, string> => ({
@@ -20,7 +20,7 @@ const unseenPermissions = (): Record<keyof Policy, string> => ({
 type Choice = [label: string, action: () => Promise<unknown>, style?: 'primary' | 'danger']
 
 function Question({ label, choices, children }: { label: string; choices: Choice[]; children: ComponentChildren }) {
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   return (
     <Bar label={label} text={children}>
       {choices.map(([name, action, style]) => (

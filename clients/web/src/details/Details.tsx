@@ -7,7 +7,7 @@ import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
@@ -22,7 +22,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   const session = useSession()
   const info = useInfo(chat)
   const [editing, setEditing] = useState(false)
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   const title = shortTitleOf(info, session)
   const clear = async () => {
     const text = t('The messages are erased from this device. Other devices and members keep theirs.')

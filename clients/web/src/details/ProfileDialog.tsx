@@ -2,14 +2,14 @@ import { prepareGroupPicture, type Conversation, type ProfileChange } from '@cat
 import { useRef, useState } from 'preact/hooks'
 import { useInfo } from '../session/session.js'
 import { t } from '../text/translate.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { Avatar, Dialog, toast } from '../ui/index.js'
 
 /** Edits a group's profile. It sends only the changed fields, so that it undoes nobody else's change. */
 export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
   const chooser = useRef<HTMLInputElement>(null)
   const [change, setChange] = useState<ProfileChange>({})
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   const [agreed, setAgreed] = useState(false)
   const info = useInfo(chat)
   const replacesAll = info.profileMissing && agreed

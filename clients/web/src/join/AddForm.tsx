@@ -4,7 +4,8 @@ import { AccountsInput } from '../people/AccountsInput.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
+import { toast } from '../ui/index.js'
 import { inviteTyped } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
 
@@ -13,7 +14,7 @@ export function AddForm({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const { show } = useShell()
   const [accounts, setAccounts] = useState<string[]>([])
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   const add = async () => {
     const added: string[] = []
     const { foundAny, missing, reasons } = await inviteTyped(me, accounts, dids => {

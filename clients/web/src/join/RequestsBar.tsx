@@ -4,7 +4,7 @@ import { useInfo, useSession } from '../session/session.js'
 import { formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { cannotAdd } from './invite.js'
 import { useRequests, useRequestsFor } from './requests.js'
@@ -14,7 +14,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const { nameOf } = useSession()
   const requests = useRequestsFor(useInfo(chat))
   const { reload } = useRequests()
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   if (requests.length === 0) return null
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {

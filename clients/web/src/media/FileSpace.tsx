@@ -3,8 +3,8 @@ import { useEffect } from 'preact/hooks'
 import { useSession } from '../session/session.js'
 import { formatSize } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { useLoaded, useToastAction } from '../ui/hooks.js'
-import { confirm } from '../ui/index.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
+import { confirm, toast } from '../ui/index.js'
 
 /** Files also arrive in the background, which no event reports. */
 const REFRESH_MS = 5000
@@ -15,7 +15,7 @@ const describeUsage = ({ files, bytes }: FileUsage) =>
 /** The space that the files of a device or a conversation take, and a button that frees it. */
 export function FileSpace({ of }: { of: Catbird | Conversation }) {
   const { value, error, reload } = useLoaded(() => of.fileUsage(), [of])
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   useEffect(() => {
     const timer = setTimeout(reload, REFRESH_MS)
     return () => {

@@ -4,7 +4,7 @@ import { Name } from '../people/Name.js'
 import { useSession } from '../session/session.js'
 import { plain } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
-import { useToastAction } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 import { Summary } from './Summary.js'
@@ -28,7 +28,7 @@ export function ReportDialog({
   const sender = reaction?.sender ?? entry.sender
   const [reason, setReason] = useState('')
   const [block, setBlock] = useState(false)
-  const [busy, run] = useToastAction()
+  const { busy, run } = useAction(toast)
   const report = async () => {
     await chat.report(entry.id, { reason: reason.trim() || undefined, text: entry.text, reaction })
     onClose()

@@ -2,7 +2,6 @@ import type { Catbird, Events } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
 import { describe } from '../text/errors.js'
-import { toast } from './overlays.js'
 
 /** Renders the component again after each of the events. */
 export function useEvents(me: Catbird, ...events: (keyof Events)[]): void {
@@ -22,8 +21,8 @@ export interface Action {
   run: (work: (signal: AbortSignal) => Promise<unknown>) => void
 }
 
-/** Tracks what a button has started. */
-export function useAction(): Action {
+/** Tracks what a button has started. With `toast` as `onError`, an error also shows if the component is gone by then. */
+export function useAction(onError?: (error: unknown) => void): Action {
   const [state, setState] = useState({ busy: false, error: '' })
   const running = useRef<AbortController | undefined>(undefined)
   useLayoutEffect(() => () => running.current?.abort(), [])
@@ -40,6 +39,7 @@ export function useAction(): Action {
         finish('')
       },
       (error: unknown) => {
+        onError?.(error)
         finish(describe(error))
       },
     )
@@ -86,21 +86,6 @@ export function useObjectUrl(blob: Blob | undefined): string | undefined {
     }
   }, [blob])
   return url
-}
-
-/** Returns whether an action is running, and a function that runs one and shows its error. */
-export function useToastAction(): [busy: boolean, run: (action: () => Promise<unknown>) => void] {
-  const [busy, setBusy] = useState(false)
-  const run = (action: () => Promise<unknown>) => {
-    if (busy) return
-    setBusy(true)
-    action()
-      .catch(toast)
-      .finally(() => {
-        setBusy(false)
-      })
-  }
-  return [busy, run]
 }
 
 /** Whether the device has no mouse, and so probably an on-screen keyboard. */
