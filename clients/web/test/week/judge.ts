@@ -1,9 +1,10 @@
 // The judge compares what the devices show with what has really happened. It needs no browser.
-import { personIn, type Viewer } from './lines.js'
+import type { Viewer } from './lines.js'
+import { isTitleOf, judgeList, judgeNotices, type LastOpen } from './news.js'
 import { ABOUT_MEMBERS, GOOD_NEWS, isBannerCalledFor, isPromptCalledFor } from './questions.js'
-import type { Screen } from './screen.js'
+import type { Notice, Row, Screen } from './screen.js'
 import { missingFrom, readTimeline } from './timeline.js'
-import type { Chat, Device, Fact } from './truth.js'
+import { labelOf, type Chat, type Device, type Fact, type Said } from './truth.js'
 
 const FAULTS = [
   'missing message',
@@ -15,12 +16,22 @@ const FAULTS = [
   'banner too many',
   'needless question',
   'question about members',
+  'stale message',
+  'vanished',
+  'wrong list',
+  'wrong unread count',
+  'missing notification',
+  'false notification',
 ] as const
+/** Known shortcomings of the app. They are counted, and fail nothing. */
+const COUNTED = ['late name', 'handle for a name', 'invitation for a text'] as const
 
 export interface Finding {
-  kind: (typeof FAULTS)[number]
+  kind: (typeof FAULTS | typeof COUNTED)[number]
   detail: string
 }
+
+export const isFault = ({ kind }: Finding) => FAULTS.some(fault => fault === kind)
 
 const RAW_ID = /\bdid:[a-z]+:[\w.%:-]*|\b[\da-f]{8,}\b|Unknown account \(.*?\)/g
 
@@ -48,16 +59,34 @@ export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
   ]
 }
 
+function messagesOn({ chat: shown }: Screen, { truth }: Viewer): Said[] {
+  const chat = shown && truth.chatAt(shown.route)
+  if (!chat) return []
+  const labels = shown.entries.flatMap(entry => (entry.kind === 'message' ? [labelOf(entry)] : []))
+  return truth.in(chat, 'said').filter(said => truth.versionsOf(said).some(text => labels.includes(text)))
+}
+
+/** Returns what has left the screen between two frames without a reason. No chat of the week is too long to stay whole. */
+function vanished(before: Screen, after: Screen, viewer: Viewer): string[] {
+  const { truth, device } = viewer
+  if (after.blank) return (before.chat ?? before.rows?.length) ? ['the whole page'] : []
+  const left = messagesOn(after, viewer)
+  const messages = before.chat?.route === after.chat?.route ? messagesOn(before, viewer) : []
+  const lists = ({ rows }: Screen, chat: Chat) => rows?.some(({ route }) => route === chat.route)
+  const rows = truth.chatsOf(device.person).filter(chat => lists(before, chat) && !lists(after, chat))
+  return [
+    ...messages.filter(said => !left.includes(said) && !truth.mayBeGone(said)).map(labelOf),
+    ...rows.map(chat => `the row of ${truth.nameOf(chat) ?? 'a direct chat'}`),
+  ]
+}
+
 /** Judges the header and the member list. They may be out of date until the device has caught up. */
 function judgeState({ chat: shown, members: rows }: Screen, chat: Chat, viewer: Viewer): string[] {
   const { truth, device } = viewer
   const [name, members] = [truth.nameOf(chat), truth.members(chat)]
   if (!shown || !members.includes(device.person)) return []
   const wrong = readTimeline(shown.entries, chat, viewer).unnamed
-  const isTitleTrue = name
-    ? shown.title === name
-    : personIn(shown.title, viewer) === members.find(person => person !== device.person)
-  if (!isTitleTrue) wrong.push(`the title ${shown.title}`)
+  if (!isTitleOf(chat, shown.title, viewer)) wrong.push(`the title ${shown.title}`)
   if (name && !new RegExp(`\\b${members.length} member`).test(shown.subtitle)) wrong.push(shown.subtitle)
   if (rows) {
     const mark = (person = 'nobody', invited: boolean) => (invited ? `${person} (invited)` : person)
@@ -75,23 +104,51 @@ export class Judge {
   visits = 0
   readonly #findings = new Map<string, Finding & { device: Device }>()
   readonly #shown = new Map<Device, Map<Chat, Set<Fact | string>>>()
+  /** The latest frame of each visit. */
+  readonly #latest = new WeakMap<Viewer, Screen>()
+  /** When a person last had a chat open, by name and route. */
+  readonly #openedAt = new Map<string, number>()
 
   see(screen: Screen, viewer: Viewer): void {
     this.frames++
     this.record(viewer.device, judgeFrame(screen, viewer))
+    const gone = vanished(this.#latest.get(viewer) ?? screen, screen, viewer)
+    this.record(
+      viewer.device,
+      gone.map(detail => ({ kind: 'vanished', detail })),
+    )
+    this.#latest.set(viewer, screen)
     const chat = screen.chat && viewer.truth.chatAt(screen.chat.route)
     if (!screen.chat || !chat) return
     const shown = this.#shownOn(viewer.device, chat)
-    for (const item of readTimeline(screen.chat.entries, chat, viewer).shown) shown.add(item)
+    const reading = readTimeline(screen.chat.entries, chat, viewer)
+    for (const item of reading.shown) shown.add(item)
+    if (reading.unnamed.length > 0)
+      this.record(viewer.device, [{ kind: 'late name', detail: chat.name ?? 'a direct chat' }])
+    this.#openedAt.set(viewer.device.person + screen.chat.route, viewer.truth.now)
   }
 
   /** Returns what is not yet right in an open chat, and not yet recorded. It is a fault if it stays. */
   outstanding(screen: Screen, chat: Chat, viewer: Viewer): Finding[] {
+    const { shown, stale } = readTimeline(screen.chat?.entries ?? [], chat, viewer)
+    // An earlier frame counts only for what the person would have to scroll up for.
+    const top = messagesOn(screen, viewer)[0]?.start ?? 0
+    for (const item of this.#shownOn(viewer.device, chat))
+      if (typeof item === 'string' || item.kind !== 'said' || item.start < top) shown.add(item)
     const findings: Finding[] = [
-      ...missingFrom(this.#shownOn(viewer.device, chat), chat, viewer),
+      ...missingFrom(shown, chat, viewer),
+      ...stale.map(detail => ({ kind: 'stale message' as const, detail })),
       ...judgeState(screen, chat, viewer).map(detail => ({ kind: 'false line' as const, detail })),
     ]
     return findings.filter(finding => !this.#findings.has(keyOf(viewer.device, finding)))
+  }
+
+  ofList(rows: Row[], viewer: Viewer): Finding[] {
+    return judgeList(rows, viewer, this.#lastOpen(viewer))
+  }
+
+  ofNotices(notices: Notice[], viewer: Viewer): Finding[] {
+    return judgeNotices(notices, viewer, this.#lastOpen(viewer))
   }
 
   /** Makes a device show the whole chat again. */
@@ -105,17 +162,21 @@ export class Judge {
 
   /** The findings that fail the week. */
   get faults(): string[] {
-    return [...this.#findings.keys()]
+    return [...this.#findings].filter(([, finding]) => isFault(finding)).map(([key]) => key)
   }
 
-  /** Returns the count of each kind of finding, and then all findings. */
+  /** Returns the count of each kind of finding, and then all faults. */
   report(): string[] {
-    const counts = FAULTS.map(kind => {
+    const counts = [...FAULTS, ...COUNTED].map(kind => {
       const found = [...this.#findings.values()].filter(finding => finding.kind === kind)
       const devices = new Set(found.map(({ device }) => device)).size
       return `${kind.padEnd(24)}${String(found.length).padStart(4)}${devices ? ` on ${devices} of the devices` : ''}`
     })
-    return [...counts, ...[...this.#findings.keys()].sort()]
+    return [...counts, ...this.faults.sort()]
+  }
+
+  #lastOpen({ device }: Viewer): LastOpen {
+    return chat => this.#openedAt.get(device.person + chat.route) ?? 0
   }
 
   #shownOn(device: Device, chat: Chat): Set<Fact | string> {

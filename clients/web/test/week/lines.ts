@@ -27,6 +27,7 @@ const SENTENCES: [RegExp, ...Fact['kind'][]][] = [
   [/^(?<who>.+) (?:has|have) (?:a new device|new devices)$/, 'signedIn'],
 ]
 const RENAMED = /^(?<by>.+) renamed the group to “(?<name>.*)”$/
+const TIMER = /^(?<by>.+) (?:set messages to disappear after (?<name>.+)|turned off disappearing messages)$/
 
 export const EARLIER_MESSAGES = 'Messages from before you were added are not shown.'
 export const WHILE_AWAY = 'Anything written while you were not a member is not shown.'
@@ -35,6 +36,8 @@ export const WHILE_AWAY = 'Anything written while you were not a member is not s
 export function claimsOf(line: string): Claim[] | undefined {
   const renamed = RENAMED.exec(line)?.groups
   if (renamed) return [{ kinds: ['renamed'], ...renamed }]
+  const timer = TIMER.exec(line)?.groups
+  if (timer) return [{ kinds: ['setTimer'], ...timer }]
   const claims: Claim[] = []
   for (const sentence of line.replace(/\.$/, '').split('. ')) {
     const [pattern, ...kinds] = SENTENCES.find(([pattern]) => pattern.test(sentence)) ?? []
@@ -64,9 +67,9 @@ export function factsFor({ kinds, by, who, name }: Claim, chat: Chat, viewer: Vi
       .laterDevices()
       .filter(({ device, start }) => is(who, device.person) && haveMet([device.person, viewer.device.person], start))
   return truth
-    .in(chat, 'added', 'left', 'removed', 'renamed')
+    .in(chat, 'added', 'left', 'removed', 'renamed', 'setTimer')
     .filter(fact => kinds.includes(fact.kind) && (fact.kind === 'left' || is(by, fact.by)))
-    .filter(fact => (fact.kind === 'renamed' ? fact.name === name : is(who, fact.who)))
+    .filter(fact => ('who' in fact ? is(who, fact.who) : fact.name === name))
 }
 
 /** Reports whether there were messages before the viewer was first added. */

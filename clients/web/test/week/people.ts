@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { list, openSettings, row } from '../actions.js'
-import { box, button, dialog, drawPicture, log } from '../chat-support.js'
+import { box, button, dialog, drawPicture, log, message } from '../chat-support.js'
 import type { Judge } from './judge.js'
+import { receivePushes, type Pushes } from './lockscreen.js'
 import { ABOUT_MEMBERS, BANNERS } from './questions.js'
 import type { Screen } from './screen.js'
-import { labelOf } from './timeline.js'
-import type { Chat, Device, Truth } from './truth.js'
+import { labelOf, type Chat, type Device, type Said, type Truth } from './truth.js'
 import { Visit } from './visit.js'
 
 export interface Account {
@@ -26,6 +26,7 @@ type Named = { person: string; account: Pick<Account, 'handle'> }
 export interface World {
   truth: Truth
   judge: Judge
+  pushService: Promise<{ subscribe(): Pushes }>
   /** The directory of the browser profiles. */
   profiles: string
 }
@@ -35,6 +36,7 @@ export class Person implements Device {
   /** The clicks in the app during the visits that have ended. */
   taps = 0
   #visit?: Visit
+  #pushes?: Pushes
 
   constructor(
     readonly person: string,
@@ -53,7 +55,13 @@ export class Person implements Device {
     if (this.#visit) return action(this.#visit)
     const { truth, judge, profiles } = this.world
     const viewer = { truth, device: this, since: truth.now }
-    const visit = await Visit.start(join(profiles, `${this.person}-${this.kind}`), url, viewer, judge)
+    const visit = await Visit.start(
+      join(profiles, `${this.person}-${this.kind}`),
+      url,
+      viewer,
+      judge,
+      this.#pushes?.subscription,
+    )
     this.#visit = visit
     try {
       return await action(visit)
@@ -94,15 +102,117 @@ export class Person implements Device {
     })
   }
 
-  /** Reads each chat from its start. */
+  /** Looks at the list, and reads each chat from its start. */
   rereads(...chats: Chat[]): Promise<void> {
     for (const chat of chats) this.world.judge.forget(this, chat)
-    return this.reads(...chats)
+    return this.visits(async () => {
+      await this.checksList()
+      await this.reads(...chats)
+    })
+  }
+
+  checksList(): Promise<void> {
+    return this.visits(async visit => {
+      await this.#toList(visit)
+      await this.#awaitList(visit)
+    })
+  }
+
+  /** Scrolls through a chat to its end. Its unread count must go, also on the person's `other` device. */
+  catchesUp(chat: Chat, other?: Person): Promise<void> {
+    return this.#in(chat, async visit => {
+      for (const device of other ? [this, other] : [this]) this.world.truth.begin({ kind: 'read', chat, device })()
+      await log(visit.page).hover()
+      await log(visit.page).evaluate(view => view.scrollTo(0, view.scrollHeight))
+      await this.#awaitList(visit)
+      await other?.checksList()
+    })
+  }
+
+  /** The app must be closed before. */
+  async turnsOnNotifications(): Promise<void> {
+    this.#pushes = (await this.world.pushService).subscribe()
+    await this.visits(async ({ page }) => {
+      const end = this.world.truth.begin({ kind: 'subscribed', device: this })
+      await openSettings(page)
+      const stored = page.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
+      await page.getByRole('switch', { name: 'Notify me on this device' }).click()
+      await stored
+      end()
+    })
+  }
+
+  /** Looks at the notifications, without opening the app. */
+  checksNotifications(): Promise<void> {
+    return this.visits(visit => receivePushes(visit, this.account.url, this.#pushes!, this.world.judge), 'about:blank')
   }
 
   says(chat: Chat, ...texts: string[]): Promise<void> {
     return this.#in(chat, async visit => {
       for (const text of texts) await this.#send(visit, chat, text, 0)
+    })
+  }
+
+  replies(chat: Chat, to: string, text: string): Promise<void> {
+    return this.#onMessage(chat, to, async (visit, replyTo) => {
+      await menuItem(visit.page, 'Reply').click()
+      await this.#send(visit, chat, text, 0, replyTo)
+    })
+  }
+
+  reacts(chat: Chat, to: string, emoji: string): Promise<void> {
+    return this.#onMessage(chat, to, async ({ page }, message) => {
+      const end = this.world.truth.begin({ kind: 'reacted', chat, message, emoji })
+      await sending(page, () => menuItem(page, `React with ${emoji}`).click())
+      end()
+    })
+  }
+
+  edits(chat: Chat, earlier: string, text: string): Promise<void> {
+    return this.#onMessage(chat, earlier, async ({ page }, message) => {
+      const end = this.world.truth.begin({ kind: 'edited', chat, message, text })
+      await menuItem(page, 'Edit').click()
+      await box(page).fill(text)
+      await sending(page, async () => {
+        await button(page, 'Save').click()
+        if (this.world.truth.hasNewcomersSince(message)) await button(page.getByRole('dialog'), 'Edit anyway').click()
+      })
+      end()
+    })
+  }
+
+  deletes(chat: Chat, text: string): Promise<void> {
+    return this.#onMessage(chat, text, async ({ page }, message) => {
+      const end = this.world.truth.begin({ kind: 'deleted', chat, message })
+      await menuItem(page, 'Delete').click()
+      await sending(page, () => button(dialog(page, 'Delete this message?'), 'Delete').click())
+      end()
+    })
+  }
+
+  /** Without a time, it turns the timer off. */
+  setsTimer(chat: Chat, time?: string): Promise<void> {
+    return this.#in(chat, async visit => {
+      const { page } = visit
+      const end = this.world.truth.begin({ kind: 'setTimer', chat, by: this.person, name: time })
+      await page.getByRole('button', { name: /^Disappearing messages/ }).click()
+      await sending(page, () => page.getByRole('menuitemradio', { name: time ?? 'Off' }).click())
+      end()
+      await this.#read(visit, chat)
+    })
+  }
+
+  /** Writes with the shortest timer, and watches the message go after `meanwhile`. */
+  whispers(chat: Chat, text: string, meanwhile: () => Promise<void>): Promise<void> {
+    return this.visits(async ({ page }) => {
+      const { truth } = this.world
+      await this.setsTimer(chat, '30 seconds')
+      await this.says(chat, text)
+      const end = truth.begin({ kind: 'expired', chat, message: truth.message(chat, text) })
+      await meanwhile()
+      await this.setsTimer(chat)
+      await message(page, text).waitFor({ state: 'detached' })
+      end()
     })
   }
 
@@ -329,11 +439,11 @@ export class Person implements Device {
     })
   }
 
-  async #send(visit: Visit, chat: Chat, text: string, photos: number): Promise<void> {
+  async #send(visit: Visit, chat: Chat, text: string, photos: number, replyTo?: Said): Promise<void> {
     const { truth } = this.world
     const label = labelOf({ text, photos })
     assert.ok(!truth.in(chat, 'said').some(fact => labelOf(fact) === label), `the story repeats “${label}”`)
-    const end = truth.begin({ kind: 'said', chat, by: this.person, text, photos })
+    const end = truth.begin({ kind: 'said', chat, by: this.person, text, photos, replyTo })
     await box(visit.page).fill(text)
     await button(visit.page, 'Send').click()
     await this.#open(visit, chat, screen =>
@@ -347,6 +457,24 @@ export class Person implements Device {
       await this.#read(visit, chat)
       return action(visit)
     })
+  }
+
+  /** Opens the menu of a message for `action`. */
+  #onMessage(chat: Chat, text: string, action: (visit: Visit, said: Said) => Promise<void>): Promise<void> {
+    return this.#in(chat, async visit => {
+      await message(visit.page, text)
+        .locator('.message-text')
+        .click({ button: this.kind === 'laptop' ? 'right' : 'left' })
+      await action(visit, this.world.truth.message(chat, text))
+      await this.#read(visit, chat)
+    })
+  }
+
+  async #awaitList(visit: Visit): Promise<void> {
+    const findings = () => this.world.judge.ofList(visit.screen.rows ?? [], visit.viewer)
+    if (await visit.until(() => findings().length === 0)) return
+    this.world.judge.record(this, findings())
+    await visit.photograph()
   }
 
   #inDetails(chat: Chat, action: (visit: Visit) => Promise<void>): Promise<void> {
@@ -405,6 +533,12 @@ export class Person implements Device {
 }
 
 const isStart = (entry: { kind: string; text?: string }) => entry.text === 'Messages are end-to-end encrypted.'
+
+const menuItem = (page: Page, name: string) => page.getByRole('menuitem', { name, exact: true })
+
+/** Waits until the server has a change for which the app shows no tick. */
+const sending = (page: Page, click: () => Promise<void>) =>
+  Promise.all([page.waitForResponse(response => response.url().endsWith('sendMessage') && response.ok()), click()])
 
 const handlesOf = (people: Person[]) => people.map(({ account }) => account.handle).join(', ')
 

@@ -15,7 +15,7 @@ export const ABOUT_MEMBERS = [
 
 /** The alerts that are no errors. */
 export const GOOD_NEWS =
-  /^(Sign in to Catbird|Join a group|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\.|Your messages are back\.)$/
+  /^(Sign in to Catbird|Join a group|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
 
 /** Reports whether a deed had not ended when the visit began. */
 const isOpen = ({ end }: { end: number }, { since }: Viewer) => end > since
@@ -24,7 +24,11 @@ const backupsOf = ({ truth, device }: Viewer) =>
   truth.all('backedUp').filter(fact => fact.device.person === device.person)
 
 export const BANNERS = {
-  notifications: { pattern: /notification/, isCalledFor: () => true },
+  notifications: {
+    pattern: /notification/,
+    isCalledFor: viewer =>
+      !viewer.truth.all('subscribed').some(fact => fact.device === viewer.device && !isOpen(fact, viewer)),
+  },
   backup: {
     pattern: /Keep an? (encrypted )?backup/,
     isCalledFor: viewer => !backupsOf(viewer).some(fact => !isOpen(fact, viewer)),
@@ -116,6 +120,15 @@ const PROMPTS: Question[] = [
     pattern: /^Leave this conversation\?$/,
     isCalledFor: viewer =>
       viewer.truth.all('left').some(fact => fact.who === viewer.device.person && isOpen(fact, viewer)),
+  },
+  {
+    pattern: /^Send this edit to new members too/,
+    isCalledFor: viewer =>
+      viewer.truth.all('edited').some(fact => isOpen(fact, viewer) && viewer.truth.hasNewcomersSince(fact.message)),
+  },
+  {
+    pattern: /^Delete this message\?$/,
+    isCalledFor: viewer => viewer.truth.all('deleted').some(fact => isOpen(fact, viewer)),
   },
   {
     pattern: /^Remove .+\?$/,

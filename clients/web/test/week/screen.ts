@@ -1,9 +1,26 @@
 // Reads the app's screen. This is the only file of the judge that depends on the app's markup.
 
-export type Entry =
-  | { kind: 'message'; sender: string; text: string; photos: number; loaded: number; sent: boolean }
-  | { kind: 'line'; text: string }
-  | { kind: 'separator' }
+export interface Message {
+  kind: 'message'
+  sender: string
+  text: string
+  photos: number
+  loaded: number
+  sent: boolean
+  quote?: string
+  edited?: boolean
+  disappears?: boolean
+  /** The count of each emoji. */
+  reactions?: Record<string, number>
+}
+
+/** A chat in the list, with its last message. */
+export type Row = { route: string; title: string; sender: string; text: string; unread: number }
+
+/** A notification. */
+export type Notice = { route: string; title: string; body: string }
+
+export type Entry = Message | { kind: 'line'; text: string } | { kind: 'separator' }
 
 /** What is visible in one frame, including what scrolling would reveal. */
 export interface Screen {
@@ -16,6 +33,10 @@ export interface Screen {
   chat?: { route: string; title: string; subtitle: string; entries: Entry[]; writable: boolean }
   /** The rows of the member list. */
   members?: string[]
+  /** The list of chats, also while a phone shows a chat in its place. */
+  rows?: Row[]
+  /** The page has no text at all. */
+  blank?: boolean
 }
 
 declare global {
@@ -41,6 +62,25 @@ export function watchScreen(origin: string): void {
       photos: visible('.pictures button', element).length,
       loaded: [...element.querySelectorAll<HTMLImageElement>('.pictures img')].filter(img => img.naturalWidth).length,
       sent: visible('time', element).length > 0,
+      quote: textOf(visible('.quote > :last-child', element)[0]) || undefined,
+      edited: textOf(visible('.meta', element)[0]).includes('edited'),
+      disappears: visible('[aria-label^=Disappears]', element).length > 0,
+      reactions: Object.fromEntries(
+        visible('.reactions button', element)
+          .map(button => textOf(button).split(' '))
+          .map(([emoji, count]) => [emoji, Number(count)]),
+      ),
+    }
+  }
+
+  function rowOf(link: HTMLAnchorElement): Row {
+    const part = (selector: string) => textOf(link.querySelector<HTMLElement>(selector) ?? undefined)
+    return {
+      route: link.hash,
+      title: part('strong'),
+      sender: part('.inbox-preview > span bdi'),
+      text: part('.inbox-preview > bdi'),
+      unread: parseInt(part('.inbox-badge:last-child')) || 0,
     }
   }
 
@@ -52,6 +92,8 @@ export function watchScreen(origin: string): void {
       prompts: texts('.chat-bar, dialog h2'),
       alerts: texts('[role=alert], .toast, .failure, .screen h1'),
       members: members.length > 0 ? members : undefined,
+      rows: [...document.querySelectorAll<HTMLAnchorElement>('.inbox li a[href^="#/chat/"]')].map(rowOf),
+      blank: !textOf(document.body),
       chat: visible('.chat')[0] && {
         route: location.hash,
         title: texts('.chat-title h2').join(),
@@ -81,4 +123,11 @@ export function watchScreen(origin: string): void {
   })
   document.addEventListener('click', () => document.querySelector('.app') && void reportTap(), true)
   document.addEventListener('load', changed, true) // A picture has loaded.
+}
+
+/** Runs in a page of the app's origin. */
+export async function readNotices(): Promise<Notice[]> {
+  const registration = await navigator.serviceWorker.ready
+  const all = await navigator.locks.request('catbird-recipients', () => registration.getNotifications())
+  return all.map(({ tag, title, body }) => ({ route: `#/chat/${tag}`, title: title.replace(/\p{Cf}/gu, ''), body }))
 }

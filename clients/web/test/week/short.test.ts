@@ -4,7 +4,7 @@ import { Cluster } from '../../../typescript/test/support/cluster.js'
 import { each, Stage } from './stage.js'
 import type { Chat, Device } from './truth.js'
 
-const cluster = await Cluster.start({}, 1, 'build/demo')
+const cluster = await Cluster.start({ WEB_PUSH_ALLOW_HOSTS: '127.0.0.1' }, 1, 'build/demo')
 after(() => cluster.close())
 const stage = new Stage()
 const cast = (name: string, kind: Device['kind']) =>
@@ -41,6 +41,25 @@ stage.play({
       await carol.accepts(club, 'Good to be here')
       await carol.sendsPhotos(club, 2)
     })
+  },
+
+  async 'Alice changes her mind, and Bob hears of it'() {
+    await bob.turnsOnNotifications()
+    await bob.visits(async () => {
+      await bob.reacts(club, 'Good to be here', '👍')
+      await bob.replies(club, 'Welcome!', 'When do we meet?')
+      await bob.catchesUp(club)
+    })
+    await alice.visits(async () => {
+      await alice.edits(club, 'Welcome!', 'Welcome, both of you!')
+      await alice.deletes(club, 'Say hello to Carol')
+      await alice.setsTimer(club, '1 day')
+      await alice.says(club, 'The door code is 1234')
+      await alice.setsTimer(club)
+      await alice.replies(club, 'When do we meet?', 'At seven')
+    })
+    await bob.checksNotifications()
+    await bob.checksList()
   },
 
   async 'Bob gets a laptop, and Carol leaves'() {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { Judge } from './judge.js'
 import { Person, type Account, type World } from './people.js'
 import { Truth, type Device } from './truth.js'
@@ -11,6 +12,7 @@ import { Truth, type Device } from './truth.js'
 export class Stage implements World {
   readonly truth = new Truth()
   readonly judge = new Judge()
+  readonly pushService = startPushService()
   readonly profiles = mkdtempSync(join(tmpdir(), 'catbird-week-'))
 
   /** Returns a person at a first device, which is not signed in yet. */
@@ -23,6 +25,7 @@ export class Stage implements World {
   play(scenes: Record<string, () => Promise<unknown>>): void {
     let isStuck = false
     after(() => rmSync(this.profiles, { recursive: true, force: true }))
+    after(async () => (await this.pushService).close())
     for (const [title, scene] of Object.entries(scenes))
       test(title, async t => {
         if (isStuck) return t.skip('an earlier scene has failed')

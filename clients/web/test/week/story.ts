@@ -7,7 +7,7 @@ import { each } from './stage.js'
 import type { Chat } from './truth.js'
 
 export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<unknown>>> {
-  const { scenes, club, alice, bob, carol, dave, erin, farid, grace, mona, nils, olga, quentin } =
+  const { scenes, club, alice, bob, carol, dave, erin, farid, grace, mona, nils, olga, pete, quentin } =
     await theFounding(cast)
   const hugo = await cast.withAccount('hugo', 'phone')
   const ines = await cast.withAccount('ines', 'phone', 'Inês Costa')
@@ -25,6 +25,7 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
 
     async 'Monday: most accept, and five more people sign in'() {
       await each([hugo, ines, jonas, kenji, lena], person => person.signsIn())
+      await each([mona, pete], person => person.turnsOnNotifications())
       await alice.visits(async () => {
         await alice.says(club, 'Welcome, everybody!', 'We climb on Tuesdays at seven.')
         await bob.accepts(club, 'Hello all', 'Is there a bike rack?')
@@ -36,10 +37,32 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       await each([mona, nils, olga], person => person.accepts(club))
       await Promise.all([dave.accepts(club, 'hi'), erin.accepts(club, 'Do I need my own shoes?')])
       await bob.visits(async () => {
-        await bob.says(club, 'You can rent them')
+        await bob.replies(club, 'Do I need my own shoes?', 'You can rent them')
+        await bob.reacts(club, 'We climb on Tuesdays at seven.', '👍')
         await bob.dismisses('notifications')
         await bob.dismisses('backup')
       })
+    },
+
+    async 'Monday evening: Alice corrects the time, and the closed apps ring'() {
+      await mona.visits(async () => {
+        await mona.reacts(club, 'We climb on Tuesdays at seven.', '👍')
+        await mona.replies(club, 'We climb on Tuesdays at seven.', 'Could we start later?')
+        await mona.says(club, 'Love you, see you at home')
+        await mona.catchesUp(club)
+      })
+      await nils.replies(club, 'Love you, see you at home', 'Wrong chat?')
+      await alice.visits(async () => {
+        await alice.edits(club, 'We climb on Tuesdays at seven.', 'We climb on Tuesdays at eight.')
+        await alice.says(club, 'Eight it is')
+        await alice.reacts(club, 'Wrong chat?', '😂')
+      })
+      await each([mona, pete], person => person.checksNotifications())
+      await mona.visits(async () => {
+        await mona.checksList()
+        await mona.deletes(club, 'Love you, see you at home')
+      })
+      await each([carol, nils], person => person.checksList())
     },
 
     async 'Tuesday: people are added while the other apps are closed'() {
@@ -94,6 +117,20 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       await farid.says(direct, 'Thanks!')
     },
 
+    async 'Thursday evening: two secrets get a timer, and Bob reads on one of his devices'() {
+      await farid.whispers(direct, 'My locker is number 42', () => carol.reads(direct))
+      await farid.turnsOnNotifications()
+      await carol.says(direct, 'Found it')
+      await bob.visits(async () => {
+        await bob.catchesUp(club, bobsLaptop)
+        await bob.setsTimer(trip, '1 day')
+        await bob.says(trip, 'The key is under the mat')
+        await bob.setsTimer(trip)
+      })
+      await each([farid, mona], person => person.checksNotifications())
+      await farid.checksList()
+    },
+
     async 'Friday: Alice gets a phone, and removes somebody who never answered'() {
       await alice.visits(async () => {
         await alicesPhone.signsIn(club)
@@ -138,7 +175,7 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
 
     async 'Sunday: everybody reads the whole week again'() {
       await quentin.says(club, 'Still here')
-      await each([alice, alicesPhone, dave, erin, hugo, ines, kenji, lena, olga], person => person.rereads(club))
+      await each([alice, alicesPhone, dave, erin, hugo, ines, kenji, lena, nils, olga], person => person.rereads(club))
       await each([bob, bobsLaptop, jonas], person => person.rereads(club, trip))
       await each([carolsNewPhone, farid], person => person.rereads(club, trip, direct))
       await lena.checksMembers(club)

@@ -1,4 +1,5 @@
 // Compares the messages and lines of a conversation with the truth.
+import { DELETED, falseIn, staleIn } from './amendments.js'
 import type { Finding } from './judge.js'
 import {
   claimsOf,
@@ -11,34 +12,37 @@ import {
   type Viewer,
 } from './lines.js'
 import type { Entry } from './screen.js'
-import type { Chat, Fact } from './truth.js'
-
-/** A message without a text is known by the number of its photos. */
-export const labelOf = ({ text, photos }: { text: string; photos: number }) => text || `${photos} photos`
+import { labelOf, type Chat, type Fact } from './truth.js'
 
 export interface Reading {
   faults: Finding[]
   /** The entries with a name that means nobody. It may be a placeholder while the name loads. */
   unnamed: string[]
+  /** What is out of date about the messages. */
+  stale: string[]
   /** The facts that are shown in full, and the remarks. */
   shown: Set<Fact | string>
 }
 
 export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Reading {
   const { truth, device } = viewer
-  const reading: Reading = { faults: [], unnamed: [], shown: new Set() }
-  const said = new Map(truth.in(chat, 'said').map(fact => [labelOf(fact), fact]))
+  const reading: Reading = { faults: [], unnamed: [], stale: [], shown: new Set() }
+  const said = new Map(truth.in(chat, 'said').flatMap(fact => truth.versionsOf(fact).map(text => [text, fact])))
+  let deletions = truth.in(chat, 'deleted').length
   const messages = entries.map(entry => (entry.kind === 'message' ? said.get(labelOf(entry)) : undefined))
   const fail = (kind: Finding['kind'], detail: string) => void reading.faults.push({ kind, detail })
 
   function readMessage(entry: Entry & { kind: 'message' }, i: number) {
     const [fact, label, sender] = [messages[i], labelOf(entry), personIn(entry.sender, viewer)]
+    if (label === DELETED && deletions-- > 0) return
     if (!fact) return fail('false line', `nobody wrote: ${label}`)
     if (messages.indexOf(fact) < i) return fail('doubled line', label)
     if (!truth.members(chat, fact.start).includes(device.person)) return fail('false line', `for others: ${label}`)
     if (messages.slice(0, i).some(other => other && other.start > fact.end)) fail('false line', `too late: ${label}`)
     if (!sender) reading.unnamed.push(`${entry.sender}: ${label}`)
     else if (sender !== fact.by) fail('false line', `${entry.sender} did not write: ${label}`)
+    for (const what of falseIn(entry, fact, viewer)) fail('false line', `${label}: ${what}`)
+    reading.stale.push(...staleIn(entry, fact, viewer).map(what => `${label}: ${what}`))
     if (entry.sent && entry.loaded === fact.photos) reading.shown.add(fact)
   }
 
@@ -88,12 +92,12 @@ export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewe
   const missing: Finding[] = messages
     .filter(fact => !shown.has(fact))
     .map(fact => ({ kind: 'missing message', detail: labelOf(fact) }))
-  for (const fact of truth.in(chat, 'added', 'left', 'removed', 'renamed')) {
+  for (const fact of truth.in(chat, 'added', 'left', 'removed', 'renamed', 'setTimer')) {
     // A departure reaches the log with another member's commit, at the latest before the next message.
     const isDue = fact.kind === 'left' ? messages.some(({ start }) => start > fact.end) : fact.end <= truth.now
-    const isOwn = fact.kind !== 'renamed' && fact.who === device.person
+    const isOwn = 'who' in fact && fact.who === device.person
     if (isDue && !isOwn && !shown.has(fact) && truth.witnessed(device, chat, fact))
-      missing.push({ kind: 'missing line', detail: `${fact.kind} ${fact.kind === 'renamed' ? fact.name : fact.who}` })
+      missing.push({ kind: 'missing line', detail: `${fact.kind} ${'who' in fact ? fact.who : (fact.name ?? 'off')}` })
   }
   const isFirstDevice = !truth.laterDevices().some(fact => fact.device === device)
   if (isFirstDevice && joinedLate(chat, viewer) && !shown.has(EARLIER_MESSAGES))

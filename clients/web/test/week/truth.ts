@@ -17,15 +17,27 @@ type Deed =
   | { kind: 'signedIn'; device: Device }
   /** With `backup`, the history is as of that backup. */
   | { kind: 'gotHistory'; device: Device; from: Device; backup?: { start: number } }
-  | { kind: 'backedUp'; device: Device }
+  | { kind: 'backedUp' | 'subscribed'; device: Device }
   | { kind: 'dismissed'; device: Device; banner: string }
   | { kind: 'asked' | 'accepted' | 'left'; chat: Chat; who: string }
   | { kind: 'added' | 'removed'; chat: Chat; by: string; who: string }
   | { kind: 'renamed'; chat: Chat; by: string; name: string }
-  | { kind: 'said'; chat: Chat; by: string; text: string; photos: number }
+  | { kind: 'said'; chat: Chat; by: string; text: string; photos: number; replyTo?: Said }
+  | { kind: 'edited'; chat: Chat; message: Said; text: string }
+  | { kind: 'reacted'; chat: Chat; message: Said; emoji: string }
+  | { kind: 'deleted' | 'expired'; chat: Chat; message: Said }
+  /** `name` is the time in the app's words. Without it, the timer is off. */
+  | { kind: 'setTimer'; chat: Chat; by: string; name?: string }
+  /** The person has read the chat to its end, and this device must know. */
+  | { kind: 'read'; chat: Chat; device: Device }
 
 /** A deed may be on a screen from `start`, and must be from `end`. The times are those of `Truth.now`. */
 export type Fact<K = Deed['kind']> = Deed & { kind: K; start: number; end: number }
+
+export type Said = Fact<'said'>
+
+/** A message without a text is known by the number of its photos. */
+export const labelOf = ({ text, photos }: { text: string; photos: number }) => text || `${photos} photos`
 
 export class Truth {
   /** A logical clock, which advances when a deed starts or ends. */
@@ -57,6 +69,10 @@ export class Truth {
     return this.all('added').find(({ chat }) => chat.route === route)?.chat
   }
 
+  chatsOf(person: string): Chat[] {
+    return [...new Set(this.all('added').map(({ chat }) => chat))].filter(chat => this.members(chat).includes(person))
+  }
+
   nameOf(chat: Chat): string | undefined {
     return this.in(chat, 'renamed').at(-1)?.name ?? chat.name
   }
@@ -85,17 +101,51 @@ export class Truth {
     return isSignedIn && this.members(chat, start).includes(device.person)
   }
 
-  /** Returns the messages that a device must have: those that it witnessed, and those of a history that it got. */
-  messagesFor(device: Device, chat: Chat): Fact<'said'>[] {
+  /** Reports whether a device must know of a deed: it has witnessed it, or got the history of one that has. */
+  hasReached(device: Device, deed: Fact & { chat: Chat }): boolean {
     const histories = this.all('gotHistory').filter(fact => fact.device === device && fact.end <= this.now)
-    return this.in(chat, 'said').filter(
-      said =>
-        said.end <= this.now &&
-        (this.witnessed(device, chat, said) ||
-          histories.some(
-            ({ from, start, backup }) => said.end < (backup?.start ?? start) && this.witnessed(from, chat, said),
-          )),
+    const sources = histories.filter(({ start, backup }) => deed.end < (backup?.start ?? start)).map(({ from }) => from)
+    return deed.end <= this.now && [device, ...sources].some(witness => this.witnessed(witness, deed.chat, deed))
+  }
+
+  /** Returns the messages that a device must have. */
+  messagesFor(device: Device, chat: Chat): Said[] {
+    return this.in(chat, 'said').filter(said => this.hasReached(device, said) && !this.mayBeGone(said))
+  }
+
+  /** Returns the message that has or had a text. */
+  message(chat: Chat, text: string): Said {
+    const said = this.in(chat, 'said').find(said => this.versionsOf(said).includes(text))
+    if (!said) throw new Error(`nobody has written “${text}”`)
+    return said
+  }
+
+  about<K extends Deed['kind']>(said: Said, ...kinds: K[]): Fact<K>[] {
+    return this.all(...kinds).filter(fact => 'message' in fact && fact.message === said)
+  }
+
+  mayBeGone(said: Said): boolean {
+    return this.about(said, 'deleted', 'expired').length > 0
+  }
+
+  versionsOf(said: Said): string[] {
+    return [labelOf(said), ...this.about(said, 'edited').map(({ text }) => text)]
+  }
+
+  /** Returns the texts that a device which has caught up may show for a message. There are none once it is gone. */
+  currentVersions(device: Device, said: Said): string[] {
+    if (this.about(said, 'deleted', 'expired').some(({ end }) => end <= this.now)) return []
+    return this.versionsOf(said).slice(
+      1 + this.about(said, 'edited').findLastIndex(edit => this.hasReached(device, edit)),
     )
+  }
+
+  hasNewcomersSince({ chat, start }: Said): boolean {
+    return this.members(chat).some(person => !this.members(chat, start).includes(person))
+  }
+
+  timerOf({ chat, start }: Said): string | undefined {
+    return this.in(chat, 'setTimer').findLast(fact => fact.start < start)?.name
   }
 
   /** Returns the sign-ins of people who already had a device. */

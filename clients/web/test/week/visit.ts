@@ -4,13 +4,14 @@ import { chromium, type BrowserContextOptions, type Page } from 'playwright-core
 import { LOOPBACK_ONLY } from '../../../typescript/test/pds/network.js'
 import { launchOptions } from '../../../typescript/test/support/browser.js'
 import { SIZES } from '../support.js'
+import { usePushService } from '../worker-support.js'
 import type { Judge } from './judge.js'
 import type { Viewer } from './lines.js'
 import { watchScreen, type Screen } from './screen.js'
 import type { Device } from './truth.js'
 
 /** How long a person waits, in milliseconds. */
-const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
+export const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
 
 const PHONE = {
   viewport: SIZES.phone,
@@ -43,7 +44,13 @@ export class Visit {
     private readonly judge: Judge,
   ) {}
 
-  static async start(profile: string, url: string, viewer: Viewer, judge: Judge): Promise<Visit> {
+  static async start(
+    profile: string,
+    url: string,
+    viewer: Viewer,
+    judge: Judge,
+    subscription?: object,
+  ): Promise<Visit> {
     const options = { ...launchOptions([LOOPBACK_ONLY]), ...HARDWARE[viewer.device.kind] }
     const context = await chromium.launchPersistentContext(profile, options)
     const visit = new Visit(context.pages()[0] ?? (await context.newPage()), viewer, judge)
@@ -59,6 +66,10 @@ export class Visit {
       })
       await context.exposeFunction('reportTap', () => visit.taps++)
       await context.addInitScript(watchScreen, origin)
+      if (subscription) {
+        await context.grantPermissions(['notifications'])
+        await usePushService(context, subscription)
+      }
       // Safari on an iPhone has this property, and it is false in a tab.
       if (viewer.device.kind === 'iPhone')
         await context.addInitScript(() => Object.assign(navigator, { standalone: false }))

@@ -1,0 +1,89 @@
+// Judges how people learn of news: the list of chats with its unread counts, and the notifications.
+import type { Finding } from './judge.js'
+import { personIn, type Viewer } from './lines.js'
+import type { Notice, Row } from './screen.js'
+import type { Chat, Said } from './truth.js'
+
+/** Returns when a chat was last on any screen of the viewer. */
+export type LastOpen = (chat: Chat) => number
+
+/** Returns the messages that may be the last one. There are several if they were written at the same time. */
+const newest = (messages: Said[]) => messages.filter(said => !messages.some(({ start }) => start > said.end))
+
+/** Returns the messages of others that the person cannot have seen. */
+const unseen = (chat: Chat, { truth, device }: Viewer, lastOpen: LastOpen) =>
+  truth
+    .messagesFor(device, chat)
+    .filter(said => said.by !== device.person && said.start > lastOpen(chat) && truth.witnessed(device, chat, said))
+
+/** Returns the highest unread count that can be true. A short look at a chat need not mark anything. */
+function mostUnread(chat: Chat, { truth, device }: Viewer): number {
+  const read = truth.in(chat, 'read').findLast(fact => fact.device === device)?.start ?? 0
+  return truth
+    .in(chat, 'said')
+    .filter(said => said.by !== device.person && said.end > read && truth.witnessed(device, chat, said))
+    .filter(said => truth.currentVersions(device, said).length > 0).length
+}
+
+export function isTitleOf(chat: Chat, title: string, viewer: Viewer): boolean {
+  const { truth, device } = viewer
+  const name = truth.nameOf(chat)
+  return name ? title === name : personIn(title, viewer) === truth.members(chat).find(other => other !== device.person)
+}
+
+/** Judges the list of a device that has caught up. */
+export function judgeList(rows: Row[], viewer: Viewer, lastOpen: LastOpen): Finding[] {
+  const { truth, device } = viewer
+  const findings: Finding[] = []
+  const wrong = (detail: string) => findings.push({ kind: 'wrong list', detail })
+  for (const [i, { route, title }] of rows.entries())
+    if (!truth.chatAt(route) || rows.findIndex(row => row.route === route) < i) wrong(`a row too many: ${title}`)
+  for (const chat of truth.chatsOf(device.person)) {
+    const row = rows.find(({ route }) => route === chat.route)
+    if (!row) wrong(`no row for ${truth.nameOf(chat) ?? 'a direct chat'}`)
+    if (!row || truth.isInvited(chat, device.person)) continue
+    if (!isTitleOf(chat, row.title, viewer)) wrong(`the title ${row.title}`)
+    const last = newest(truth.messagesFor(device, chat))
+    const isShown = (said: Said) =>
+      truth.currentVersions(device, said).includes(row.text) && personIn(row.sender || row.title, viewer) === said.by
+    if (last.length > 0 && !last.some(isShown)) wrong(`${row.title} ends with ${row.sender}: ${row.text}`)
+    const [least, most] = [unseen(chat, viewer, lastOpen).length, mostUnread(chat, viewer)]
+    if (row.unread < least || row.unread > most)
+      findings.push({ kind: 'wrong unread count', detail: `${row.unread} in ${row.title}, not ${least} to ${most}` })
+  }
+  return findings
+}
+
+/** Judges the notifications of a device whose app is closed, and which has received its pushes. */
+export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOpen): Finding[] {
+  const { truth, device } = viewer
+  const findings: Finding[] = []
+  const since = truth.all('subscribed').find(fact => fact.device === device)?.end ?? Infinity
+  const labelsOf = (person: string) => [...truth.names].flatMap(([label, named]) => (named === person ? [label] : []))
+  const isAbout = ({ route, title, body }: Notice, said: Said) =>
+    route === said.chat.route &&
+    said.by !== device.person &&
+    labelsOf(said.by).some(label => title.startsWith(label)) &&
+    title.endsWith(truth.nameOf(said.chat) ?? '') &&
+    (truth.timerOf(said) ? ['Disappearing message'] : truth.versionsOf(said)).includes(
+      body.replace(/^\(\d+ new\) /, ''),
+    )
+
+  for (const notice of notices) {
+    const [chat, detail] = [truth.chatAt(notice.route), `${notice.title}: ${notice.body}`]
+    const said =
+      chat && truth.in(chat, 'said').find(said => truth.witnessed(device, chat, said) && isAbout(notice, said))
+    const isInvitation = chat && truth.isInvited(chat, device.person) && /invitation|wants to chat/i.test(notice.body)
+    if (!said && !isInvitation) findings.push({ kind: 'false notification', detail })
+    if (said && !notice.title.startsWith(labelsOf(said.by).at(-1)!))
+      findings.push({ kind: 'handle for a name', detail })
+  }
+  for (const chat of truth.chatsOf(device.person)) {
+    const last = newest(unseen(chat, viewer, lastOpen).filter(({ start }) => start > since))
+    const shown = notices.filter(({ route }) => route === chat.route)
+    if (!last[0] || shown.some(notice => last.some(said => isAbout(notice, said)))) continue
+    const isInvitation = shown.length > 0 && truth.isInvited(chat, device.person)
+    findings.push({ kind: isInvitation ? 'invitation for a text' : 'missing notification', detail: last[0].text })
+  }
+  return findings
+}
