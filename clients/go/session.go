@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"catbird/conversation"
 )
 
 const (
@@ -15,6 +17,9 @@ const (
 	// the local clock is wrong.
 	renewBefore   = 5 * time.Minute
 	minSessionUse = time.Minute
+	// maxIssuerLag is how far the clock of the tokens' issuer may be behind the server's. After a revocation, its new
+	// tokens are refused for that long.
+	maxIssuerLag = 5 * time.Second
 )
 
 // session is the session of one DID. Its creation may still be in progress.
@@ -76,6 +81,12 @@ func (c *Client) createSession(ctx context.Context, s *session, did, node string
 		return err
 	}
 	err = c.attempt(ctx, &r, node, attempt, "", &out)
+	for lag := time.Duration(0); lag < maxIssuerLag && c.cfg.Attempts > 1 && NameOf(err) == conversation.ExpiredToken; lag += time.Second {
+		if sleep(ctx, time.Second) != nil {
+			break
+		}
+		err = c.attempt(ctx, &r, node, attempt, "", &out)
+	}
 	if !out.ServerTime.IsZero() {
 		s.offset = time.Until(out.ServerTime)
 	}

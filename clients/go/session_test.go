@@ -191,3 +191,15 @@ func TestSubscribeReturnsRefusals(t *testing.T) {
 		}
 	})
 }
+
+func TestRevokedTokensAreRetriedForAFewSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for refusals, want := range map[int]conversation.Code{5: "", 6: conversation.ExpiredToken} {
+			a, s := newSessionCaller(t)
+			s.refuse = slices.Repeat([]response{apiError(401, conversation.ExpiredToken)}, refusals)
+			if err := getEpoch(t.Context(), a); NameOf(err) != want {
+				t.Errorf("after %d refusals: got %v, want %q", refusals, err, want)
+			}
+		}
+	})
+}

@@ -7,6 +7,7 @@ import { PREFIX, ResponseError, type Http, type Input, type Method, type Output 
 import { claimOf, deviceToken, type SessionKey } from './tokens.js'
 
 const TOKEN_TIMEOUT_MS = 30_000
+const MAX_ISSUER_LAG_SECONDS = 5
 const MAX_BAN_PAUSE_MS = 60_000
 /** How long a caller waits for the server's time, and how soon it is requested again. */
 const TIME_PATIENCE_MS = 2000
@@ -158,14 +159,28 @@ export class Session {
   /** Returns a further access token, for a service token. The device's own session does not depend on the outcome. */
   async signIn({ withKey = false } = {}): Promise<string> {
     if (this.#ban && performance.now() < this.#ban.until) throw this.#ban.error
-    const token = await this.serviceToken('createSession')
     const { holder, options } = this
     const key = withKey ? holder?.signatureKey : undefined
     const input = { deviceId: options.deviceId, signatureKey: key && { $bytes: toBase64(key) }, link: this.link }
-    const created = await this.#request(input, token)
+    const { created, token } = await this.#exchange(input, await this.serviceToken('createSession'))
     await this.#begin(created, this.admit)
     if (key) await holder?.noteSignIn?.(claimOf(token, 'aud') ?? options.service, created.keyStored === true)
     return created.accessToken
+  }
+
+  /** After a revocation, the new tokens of a PDS whose clock is behind are refused until that clock has passed it. */
+  async #exchange(input: Input<'createSession'>, token: string): Promise<{ created: Created; token: string }> {
+    for (let lag = 0; ; lag++) {
+      try {
+        return { created: await this.#request(input, token), token }
+      } catch (error) {
+        if (!hasCode(error, 'ExpiredToken') || lag === MAX_ISSUER_LAG_SECONDS) throw error
+        await this.lifetime.sleep(1000)
+        const next = await this.serviceToken('createSession')
+        if (next === token) throw error
+        token = next
+      }
+    }
   }
 
   #pause(error: CatbirdError): void {
