@@ -73,7 +73,7 @@ export function Urgent() {
         setDismissed(true)
       }}
     >
-      {sentences(t('Your backup is not complete.'), describeProblem(status.error), describeLeftOut(status, session))}
+      {sentences(describeLeftOut(status, session) || t('Your backup is not complete.'), describeProblem(status.error))}
     </Banner>
   )
 }
