@@ -133,11 +133,14 @@ test('after a theft', async t => {
     return code
   }
   const old = await demo.open('alice')
-  await old.evaluate(async () => {
+  const link = await old.evaluate(async () => {
     const chat = await me.create({ name: 'Climbing' })
     await chat.post('Hello')
-    await chat.link(location.origin)
+    return (await chat.link(location.origin)).url
   })
+  const visitor = await demo.open('bob')
+  await visitor.evaluate(link => me.askToJoin(link), link)
+  await visitor.context().close()
   await press(old, 'Set up')
   const code = await confirmCode(old)
   await old.context().close()
@@ -164,6 +167,8 @@ test('after a theft', async t => {
   await t.test('the removal names the groups that need a new link', async () => {
     await phone.getByRole('list', { name: 'Devices' }).getByRole('button').click()
     await phone.getByText('Somebody else can use it').click()
+    await phone.getByText('may need a new link: bob').waitFor()
+    await screenshots(phone, 'remove-stolen')
     await press(phone, 'Remove device')
     await dialog(phone, 'Invitation links have ended').getByText('Climbing').waitFor()
     await screenshots(phone, 'links-ended')

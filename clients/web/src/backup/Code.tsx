@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { Form, Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
@@ -106,8 +106,11 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
 const askToDeleteEarlier = () =>
   confirm({
     title: t('Delete the backup with your other code?'),
-    text: t(
-      'This device now backs up all its messages with the code that you have just entered. Its earlier backup gets no new messages, and your other code still opens it. Delete it if somebody else may know that code.',
+    text: sentences(
+      t(
+        'This device now backs up all its messages with the code that you have just entered. Its earlier backup gets no new messages, and your other code still opens it. Delete it if somebody else may know that code.',
+      ),
+      t('If your other code is the newer one, keep its backup, and enter that code again.'),
     ),
     action: t('Delete'),
     decline: t('Keep it'),
@@ -128,7 +131,8 @@ export function EnterCode() {
     if (missing > 0)
       throw new Error(t('Some of your messages are back, but a part of the backup is missing. Try again.'))
     setPreference(account, 'historyOffered', 'restored')
-    const hasOthers = backups + (earlier ? 1 : 0) < (list?.backups.length ?? 0)
+    // After a change of codes, the other backups usually have the code that this device has just used.
+    const hasOthers = !earlier && backups < (list?.backups.length ?? 0)
     toast(
       hasOthers ? t('Some of your messages are back. Other backups need another code.') : t('Your messages are back.'),
     )
@@ -140,7 +144,12 @@ export function EnterCode() {
         <BackupList backups={list?.backups} />
         <Problem text={error} />
         <CodeField label={t('Recovery code')} autocomplete="current-password" value={code} onChange={setCode} />
-        <p class="muted">{t('From then on, this code opens this device’s backup too.')}</p>
+        <p>
+          {sentences(
+            t('From then on, this code opens this device’s backup too.'),
+            t('If you have several codes, enter the newest one last.'),
+          )}
+        </p>
         {action.busy && <Progress progress={progress} />}
         {!action.busy && !!list?.quota && (
           <button

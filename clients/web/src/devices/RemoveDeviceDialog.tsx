@@ -1,6 +1,8 @@
 import { useContext, useState } from 'preact/hooks'
+import { useRequests } from '../join/requests.js'
+import { useSession } from '../session/session.js'
 import { ShellContext } from '../session/shell.js'
-import { deviceName } from '../text/format.js'
+import { deviceName, formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Dialog } from '../ui/Dialog.js'
 import { useLoaded } from '../ui/hooks.js'
@@ -53,9 +55,22 @@ function LockOut() {
   )
 }
 
+/** The requests of the device's links end with them, so this is the last chance to see who has asked. */
+function Waiting({ dids }: { dids: string[] }) {
+  const { nameOf } = useSession()
+  return (
+    <p>
+      {t('These people are waiting to join, and may need a new link: {names}.', {
+        names: formatList(dids.map(nameOf)),
+      })}
+    </p>
+  )
+}
+
 /** Asks whether a device was stolen. Deleting a key makes other people's devices ask questions, so it is not preselected. */
 export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: Props) {
   const [retire, setRetire] = useState(!isForeign)
+  const waiting = [...new Set(useRequests().incoming.map(({ did }) => did))]
   return (
     <Dialog title={t('Remove {device}?', { device: deviceName(deviceId) })} onClose={onClose}>
       <p id="stolen-question">{t('It stops receiving messages. What has happened to it?')}</p>
@@ -77,6 +92,14 @@ export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: P
           </label>
         ))}
       </div>
+      {!retire && !isForeign && (
+        <p>
+          {t(
+            'Afterwards, send your last messages again. Members may be asked to approve you, or people whom you have recently let in.',
+          )}
+        </p>
+      )}
+      {!retire && waiting.length > 0 && <Waiting dids={waiting} />}
       <LockOut />
       <div class="dialog-actions">
         <button autofocus onClick={onClose}>

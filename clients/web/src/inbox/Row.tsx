@@ -49,6 +49,7 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
         marked
       />
     )
+  if (info.unconfirmed && info.held > 0) return <Line text={t('Check the members to continue')} />
   if (!last || isInvitation(info)) return <Line text={statusOf(info, session)} />
   const text = wordSummary(last)
   if (last.sender === session.me.did) return <Line label={t('You')} text={text} />
