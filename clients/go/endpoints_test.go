@@ -109,7 +109,7 @@ func TestEndpoints(t *testing.T) {
 			"convoId=c&limit=7&sinceSeq=0", "",
 			`{"messages":[{"id":"i","convoId":"c","sender":"did:plc:a","ciphertext":{"$bytes":"AQ=="},"epoch":3,"seq":9,"messageType":"app",
 			  "createdAt":"2026-01-02T03:04:05Z","embedType":"t","embedUri":"u"}],"lastSeq":12,"cursor":"i","periods":[{"fromSeq":2}]}`,
-			Messages{[]Message{{"i", "c", "did:plc:a", Bytes{1}, 3, 9, "app", at, "t", "u", false}}, 12, "i", []Period{{FromSeq: 2}}, nil},
+			Messages{[]Message{{"i", "c", "did:plc:a", Bytes{1}, 3, 9, "app", at, "t", "u", false}}, 12, "i", []Period{{FromSeq: 2}}, nil, nil},
 		},
 		{
 			"getMessages",
