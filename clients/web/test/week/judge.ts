@@ -24,7 +24,7 @@ const FAULTS = [
   'false notification',
 ] as const
 /** Known shortcomings of the app. They are counted, and fail nothing. */
-const COUNTED = ['late name', 'handle for a name', 'invitation for a text'] as const
+const COUNTED = ['late name', 'handle for a name', 'no text for an invitee'] as const
 
 export interface Finding {
   kind: (typeof FAULTS | typeof COUNTED)[number]

@@ -84,11 +84,14 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
   'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
   [EARLIER_MESSAGES]: joinedLate,
   [WHILE_AWAY]: (chat, { truth, device }) => truth.in(chat, 'left', 'removed').some(({ who }) => who === device.person),
-  'Some messages from before you signed in here are not on this device.': (chat, { truth, device, since }) =>
-    !truth.all('gotHistory').some(fact => fact.device === device && fact.end <= since) &&
-    truth
+  'Some messages from before you signed in here are not on this device.': (chat, { truth, device, since }) => {
+    const history = truth.all('gotHistory').find(fact => fact.device === device && fact.end <= since)
+    // A backup has no disappearing messages.
+    return truth
       .in(chat, 'said')
-      .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said)),
+      .filter(said => !history || (history.backup && truth.timerOf(said) && !truth.mayBeGone(said)))
+      .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said))
+  },
   'Some messages were sent while this device was out of the conversation.': (chat, { truth, device }) => {
     const first = truth.in(chat, 'left', 'removed').find(({ who }) => who === device.person)
     return truth

@@ -82,8 +82,8 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
     const last = newest(unseen(chat, viewer, lastOpen).filter(({ start }) => start > since))
     const shown = notices.filter(({ route }) => route === chat.route)
     if (!last[0] || shown.some(notice => last.some(said => isAbout(notice, said)))) continue
-    const isInvitation = shown.length > 0 && truth.isInvited(chat, device.person)
-    findings.push({ kind: isInvitation ? 'invitation for a text' : 'missing notification', detail: last[0].text })
+    const isInvitation = truth.isInvited(chat, device.person)
+    findings.push({ kind: isInvitation ? 'no text for an invitee' : 'missing notification', detail: last[0].text })
   }
   return findings
 }

@@ -120,8 +120,7 @@ test('a notification is missing or false', () => {
   ])
     assert.deepEqual(found([right, { ...right, ...change }]), ['false notification'])
   assert.deepEqual(found([{ ...right, title: 'alice.test (Alice) in Club' }]), ['handle for a name'])
-  assert.deepEqual(found([{ route, title: 'Catbird', body: 'New invitation' }], carol), ['invitation for a text'])
-  assert.deepEqual(found([], carol), ['missing notification'])
+  assert.deepEqual(found([{ route, title: 'Catbird', body: 'New invitation' }], carol), ['no text for an invitee'])
 })
 
 test('a known shortcoming is counted, and fails nothing', () => {

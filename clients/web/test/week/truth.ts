@@ -104,7 +104,10 @@ export class Truth {
   /** Reports whether a device must know of a deed: it has witnessed it, or got the history of one that has. */
   hasReached(device: Device, deed: Fact & { chat: Chat }): boolean {
     const histories = this.all('gotHistory').filter(fact => fact.device === device && fact.end <= this.now)
-    const sources = histories.filter(({ start, backup }) => deed.end < (backup?.start ?? start)).map(({ from }) => from)
+    const isBackedUp = deed.kind !== 'said' || !this.timerOf(deed)
+    const sources = histories
+      .filter(({ start, backup }) => (backup ? isBackedUp && deed.end < backup.start : deed.end < start))
+      .map(({ from }) => from)
     return deed.end <= this.now && [device, ...sources].some(witness => this.witnessed(witness, deed.chat, deed))
   }
 
