@@ -30,4 +30,5 @@ else {
   if (!file) process.stdout.write(toJson(texts.filter(text => !catalog[text]).map(text => [text, ''])))
   else if (report(tag, catalog))
     writeFileSync(path, toJson(texts.filter(text => catalog[text]).map(text => [text, catalog[text]])))
+  else console.error('Nothing was saved. Correct these texts, and run this again.')
 }

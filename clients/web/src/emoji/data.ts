@@ -41,11 +41,16 @@ export async function loadEmoji(): Promise<Category[]> {
   return loaded.categories
 }
 
+const TO_KATAKANA = 0x60
+
 const wordsIn = (text: string) =>
   text
     .toLowerCase()
     .normalize('NFD')
     .replace(/\p{M}/gu, '')
+    .replaceAll('œ', 'oe')
+    .replaceAll('ß', 'ss')
+    .replace(/[ぁ-ゖ]/g, hiragana => String.fromCharCode(hiragana.charCodeAt(0) + TO_KATAKANA))
     .split(/[\s:,_“”-]+/)
     .filter(Boolean)
 

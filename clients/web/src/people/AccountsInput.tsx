@@ -11,7 +11,7 @@ interface Props {
   members?: readonly string[]
 }
 
-const split = (text: string) => text.split(/[\s,;]+/).filter(Boolean)
+const split = (text: string) => text.split(/[\s,;、，；]+/).filter(Boolean)
 
 /** A labeled field for accounts that are separated by commas or spaces. It suggests people for the last one. */
 export function AccountsInput({ value, onChange, label = t('People'), members = [] }: Props) {
@@ -20,7 +20,7 @@ export function AccountsInput({ value, onChange, label = t('People'), members = 
   const field = useRef<HTMLInputElement>(null)
   const text = split(typed).join() === value.join() ? typed : value.join(', ')
   // A name can have spaces, so it starts after the last comma or handle.
-  const [, before = '', last = text] = /^(.*(?:[,;]|[.:]\S+\s))(.*)$/.exec(text) ?? []
+  const [, before = '', last = text] = /^(.*(?:[,;、，；]|[.:]\S+\s))(.*)$/.exec(text) ?? []
   const change = (next: string) => {
     setTyped(next)
     onChange(split(next))
