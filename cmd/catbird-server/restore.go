@@ -88,7 +88,7 @@ func (c *restoreCmd) Run(ctx context.Context, s streams) error {
 		fmt.Fprintf(s.out, "%d more may be those of another database. If the backup lacks them, their accounts are locked out until you run catbirdctl decisions.\n", n)
 	}
 	if _, err := os.Stat(decisions.FileOf(c.DataDir, "")); err != nil && len(read) == 0 {
-		warn(s, "bans, erasures and changes of the allowed accounts after the backup are undone, unless the node has a bucket: run catbird-server reapply with the previous data directory, a later backup or a copy of the record")
+		warn(s, "bans, erasures and changes of the allowed accounts after the backup are undone, unless the node keeps its files in S3_BUCKET: run catbird-server reapply with the previous data directory, a later backup or a copy of the record")
 	}
 	return failIfAny(files.Damaged.Count+files.Unreadable.Count, c.DataDir)
 }

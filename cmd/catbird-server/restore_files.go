@@ -40,6 +40,9 @@ func (c *restoreCmd) copyFiles(ctx context.Context, s streams, backup *sqlite.Re
 	}
 	reportFiles(s, result, c.DataDir, false)
 	advice := "put that folder beside it"
+	if backups.HasFilesBeside(c.File) {
+		advice = "the folder beside it lacks some, so add them from a copy that is as old as the backup"
+	}
 	if c.Key != "" {
 		advice += ", or provide the server's settings, so that they are read from the bucket"
 	}

@@ -143,6 +143,23 @@ func TestNightlyBackupsShareTheirFiles(t *testing.T) {
 	n.expectStored(0, 0, 0)
 }
 
+func TestRenamedBackupKeepsItsFiles(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	n := newNights(t, t.TempDir())
+	kept, away := filepath.Join(n.dir, "keep.db"), filepath.Join(t.TempDir(), "keep.db")
+	check(t, os.Rename(filepath.Join(n.dir, n.next()+".db"), kept))
+	check(t, os.WriteFile(filepath.Join(n.dir, "notes.txt"), []byte("not a backup"), 0o600))
+	n.moderate() // erases one file
+	n.next()
+	expectExit(t, nil, exitOK, "Verified 2 files", "restore", "--data-dir", t.TempDir(), kept)
+
+	check(t, os.Rename(kept, away))
+	n.next()
+	check(t, os.Rename(away, kept))
+	expectExit(t, nil, exitFailure, "the folder beside it lacks some", "restore", "--data-dir", t.TempDir(), kept)
+}
+
 func TestRestoreNeedsTheSharedFiles(t *testing.T) {
 	tier.More(t)
 	t.Parallel()

@@ -86,6 +86,9 @@ func Expired(all []Backup, days int) []Backup {
 // a node refuses uploads.
 func LowSpace(size int64) int64 { return min(size/4, 2<<30) }
 
+// Reserve returns the bytes that backups leave free on a disk of this size.
+func Reserve(size int64) int64 { return LowSpace(size) * 3 / 2 }
+
 // Room is what a disk must hold.
 type Room struct {
 	disk.Space
@@ -111,7 +114,7 @@ func (r Room) Displaced() (before, after []Backup, err error) {
 			lastOfDay = append(lastOfDay, b)
 		}
 	}
-	reserve, left := LowSpace(r.Size)*3/2, r.Free-r.Next.Size
+	reserve, left := Reserve(r.Size), r.Free-r.Next.Size
 	for _, b := range append(spare, lastOfDay...) {
 		switch {
 		case left >= reserve:

@@ -46,6 +46,12 @@ func OpenDir(ctx context.Context, path string) (*Dir, error) {
 // FilesBeside returns the shared files beside a backup, which may be named by a symbolic link. They need not exist.
 func FilesBeside(backup string) filecopy.Source { return blob.ReadDir(folderBeside(backup)) }
 
+// HasFilesBeside reports whether the folder [FilesName] is beside a backup.
+func HasFilesBeside(backup string) bool {
+	_, err := os.Stat(folderBeside(backup))
+	return err == nil
+}
+
 func folderBeside(backup string) string {
 	if target, err := filepath.EvalSymlinks(backup); err == nil {
 		backup = target
@@ -67,16 +73,25 @@ func (d *Dir) has(stamp string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+func (d *Dir) sweep(ctx context.Context, next map[string]int64) (map[string]*sharedFile, error) {
+	needed, err := filesOfRenamed(ctx, d.path)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(needed, next)
+	return d.files.sweep(ctx, d.has, needed)
+}
+
 // Sweep deletes the shared files that no backup needs. next has those of a backup that is about to be made.
 func (d *Dir) Sweep(ctx context.Context, next map[string]int64) error {
-	_, err := d.files.sweep(ctx, d.has, next)
+	_, err := d.sweep(ctx, next)
 	return err
 }
 
 // Measure sweeps the directory, and returns the room for the next backup. shared has the sizes of the files that it
 // will share, which its own size does not include.
 func (d *Dir) Measure(ctx context.Context, next Backup, shared map[string]int64, days int) (Room, error) {
-	files, err := d.files.sweep(ctx, d.has, shared)
+	files, err := d.sweep(ctx, shared)
 	if err != nil {
 		return Room{}, err
 	}
