@@ -14,6 +14,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/internal/disk"
+	"catbird/server/backups"
 	"catbird/server/config"
 )
 
@@ -36,6 +37,10 @@ type interview struct {
 // Ask asks the host of a new installation for what the valid settings in vars do not decide. It returns a line
 // NAME=value for each new setting, and for a private service a line HOST=account with the account to allow.
 func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
+	return askWithSpace(in, out, vars, disk.Measure(cmp.Or(vars["DATA_DIR"], config.InstalledDataDir)))
+}
+
+func askWithSpace(in io.Reader, out io.Writer, vars map[string]string, space disk.Space) (string, error) {
 	q := &interview{in: bufio.NewScanner(in), out: out, vars: maps.Clone(vars)}
 	fmt.Fprintln(out, "Enter accepts the answer in brackets. You can change each later with catbirdctl set.")
 	private := q.askAccess()
@@ -49,7 +54,7 @@ func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
 		})
 	}
 	if vars["MESSAGE_RETENTION"] == "" {
-		q.askRetention(private)
+		q.askRetention(private, space)
 	}
 	return q.answers.String(), q.err
 }
@@ -134,7 +139,7 @@ func (q *interview) askHandle(proposal string) (host string) {
 	return host
 }
 
-func (q *interview) askRetention(private bool) {
+func (q *interview) askRetention(private bool, space disk.Space) {
 	cfg, _ := config.FromVars(q.vars) // they are valid
 	copies := uint64(1)
 	if b := cfg.Backups; b.Files && b.ShareFiles {
@@ -142,12 +147,17 @@ func (q *interview) askRetention(private bool) {
 	} else if b.Files {
 		copies += uint64(b.Days)
 	}
-	daily, free := photosPerDay*photoBytes*copies, disk.Measure(cmp.Or(q.vars["DATA_DIR"], config.InstalledDataDir)).Free
+	daily, free := photosPerDay*photoBytes*copies, uint64(space.Free)
 	fmt.Fprintf(q.out, "\nA new or restored phone gets only the photos that the server still has.\n"+
 		"With their backups, %d photos of %s a day take %s for 30 days, and %s for a year.\nThis disk has %s free.",
-		photosPerDay, humanize.Bytes(photoBytes), humanize.Bytes(30*daily), humanize.Bytes(365*daily), humanize.Bytes(uint64(free)))
+		photosPerDay, humanize.Bytes(photoBytes), humanize.Bytes(30*daily), humanize.Bytes(365*daily), humanize.Bytes(free))
 	proposal := config.InWords(cfg.Policy.MessageRetention)
-	if private {
+	switch reserve := uint64(backups.Reserve(space.Size)); {
+	case 30*daily+reserve > free:
+		fmt.Fprintf(q.out, " Not even 30 days would fit, because %s must stay free.", humanize.Bytes(reserve))
+	case 365*daily+reserve > free:
+		fmt.Fprintf(q.out, " A year would not fit: it has room for about %d days.", (free-reserve)/daily)
+	case private:
 		proposal = "1 year"
 		fmt.Fprint(q.out, " For a private service, a year is recommended.")
 	}

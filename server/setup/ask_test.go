@@ -6,8 +6,20 @@ import (
 	"strings"
 	"testing"
 
+	"catbird/internal/disk"
 	"catbird/server/config"
 )
+
+func TestAYearIsNotRecommendedOnASmallDisk(t *testing.T) {
+	vars := map[string]string{"PRIVATE_SERVICE": "true", "OPERATOR_CONTACT": "Al", "BACKUP_SHARE_FILES": "true"}
+	for free, want := range map[int64]string{16e9: "A year would not fit", 12e9: "about 219 days", 2e9: "Not even 30 days"} {
+		var shown strings.Builder
+		got, err := askWithSpace(strings.NewReader("\n\n\n"), &shown, vars, disk.Space{Size: 20e9, Free: free})
+		if err != nil || got != "MESSAGE_RETENTION=30 days\n" || !strings.Contains(shown.String(), want) {
+			t.Errorf("got %q, %v; want 30 days, and %q in:\n%s", got, err, want, &shown)
+		}
+	}
+}
 
 func TestAsk(t *testing.T) {
 	const alice = "OPERATOR_CONTACT=@alice.example.org|"
@@ -28,7 +40,7 @@ func TestAsk(t *testing.T) {
 		},
 	} {
 		var shown strings.Builder
-		got, err := Ask(strings.NewReader(lines(c.typed)), &shown, config.ParseEnvFile(lines(c.given)))
+		got, err := askWithSpace(strings.NewReader(lines(c.typed)), &shown, config.ParseEnvFile(lines(c.given)), disk.Space{Size: 1e12, Free: 1e12})
 		if err != nil || got != lines(c.want) || !strings.Contains(shown.String(), c.shown) {
 			t.Errorf("%s: got %q, %v; want %q, and %q in:\n%s", name, got, err, c.want, c.shown, &shown)
 		}
