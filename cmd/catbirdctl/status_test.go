@@ -125,7 +125,7 @@ func TestDailyStatus(t *testing.T) {
 	}
 	h.expect(os.Remove(filepath.Join(h.dir, "catbird-backup.service")), "", "remove")
 	h.write("catbird-backup.service", "ActiveState=inactive ExecMainExitTimestampMonotonic=100\n")
-	h.expectDaily(exitCheckFailed, "Resolved: Members have reported", "Resolved: The last nightly backup")
+	h.expectDaily(exitCheckFailed, `Resolved: "Members have reported`, `Resolved: "The last nightly backup`)
 
 	h.node.Server.Kill()
 	h.stopped = true

@@ -107,7 +107,7 @@ func checkAccess(private bool, allowed int, m *Machine) Finding {
 	const makePrivate = "set PRIVATE_SERVICE=true and OPERATOR_CONTACT"
 	switch {
 	case private && allowed == 0:
-		return note("access", "The service is private, and nobody is allowed yet.").advise("Let people in with: {ctl} allow HANDLE")
+		return note("access", "The service is private, and nobody is allowed yet.").advise("Let yourself in with: {ctl} allow --may-invite HANDLE")
 	case private:
 		return ok("access", "The service is private, for %s.", Count(allowed, "account"))
 	case m != nil && (bool(m.Settings.Moderation.Private) || strings.TrimSpace(m.Settings.Moderation.AllowedAccounts) != ""):

@@ -125,7 +125,7 @@ func compare(before []sent, r Report) (lines []string, after []sent) {
 		switch {
 		case slices.ContainsFunc(r.Findings, s.is):
 		case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Check == s.Check }):
-			lines = append(lines, "Resolved: "+s.Text)
+			lines = append(lines, `Resolved: "`+strings.TrimSuffix(s.Text, ".")+`" no longer applies.`)
 		default:
 			after = append(after, s)
 		}

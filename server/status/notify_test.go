@@ -62,14 +62,14 @@ func TestEachProblemAndItsEndAreSentOnce(t *testing.T) {
 		{[]Finding{down}, 302, ""},
 		{[]Finding{down}, 200, "POST Problem: Down. Start it."}, // the certificate was not checked
 		{[]Finding{down}, 200, ""},
-		{[]Finding{up, renewed}, 200, "POST Resolved: Down. | Resolved: 13 days., GET"},
+		{[]Finding{up, renewed}, 200, `POST Resolved: "Down" no longer applies. | Resolved: "13 days" no longer applies., GET`},
 		{[]Finding{up, renewed}, 200, "GET"},
 		{reports(2), 200, "POST Problem: Reports."},
 		{reports(1), 200, ""}, // the newest one was closed
 		{reports(3), 200, "POST Problem: Reports."},
 		{health("disk 1: x"), 200, "POST Problem: The server reports: disk 1: x."},
 		{health("disk 2: y\nRedis"), 200, "POST Problem: The server reports: Redis."},
-		{health("Redis"), 200, "POST Resolved: The server reports: disk 1: x."},
+		{health("Redis"), 200, `POST Resolved: "The server reports: disk 1: x" no longer applies.`},
 	} {
 		status.Store(int64(step.status))
 		err := n.Notify(t.Context(), Report{step.found})

@@ -33,7 +33,7 @@ func TestFailedNightlyJobsReachTheHost(t *testing.T) {
 	m.run("journalctl --priority=err --unit=catbird-backup", "read-only file system")
 	m.run("journalctl --priority=err --unit=catbird-status", "PROBLEM +backup job")
 	m.run("umount /var/backups/catbird; systemctl start catbird-backup; systemctl start catbird-status")
-	expect("Resolved: The last nightly backup")
+	expect(`Resolved: "The last nightly backup`)
 
 	m.run(`mkdir /run/systemd/system/catbird-check.service.d
 		printf '[Service]\nExecStart=\nExecStart=/bin/false\n' >/run/systemd/system/catbird-check.service.d/damage.conf; systemctl daemon-reload`)
