@@ -15,7 +15,7 @@ settings=${DESTDIR-}/etc/catbird/catbird.env
 backups=${DESTDIR-}/var/backups/catbird
 ports=$units/catbird-server.service.d/ports.conf
 timers='catbird-backup.timer catbird-check.timer catbird-status.timer catbird-watch.timer'
-programs=. only_settings='' host='' command='sh deploy/install.sh' me=install.sh
+programs=. only_settings='' host='' names='' locked_out='' healthy=1 command='sh deploy/install.sh' me=install.sh
 case ${1-} in
 --programs=*) programs=${1#*=} command='make install' && shift ;;
 --only-settings) programs=$bin only_settings=1 command='catbirdctl set' me=catbirdctl && shift ;;
@@ -75,10 +75,11 @@ choose_settings() {
 	text=${previous:-$(grep -v '^SERVICE_DID=' deploy/systemd/catbird.env)}
 	for setting; do
 		name=${setting%%=*}
-		case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, such as SERVICE_DOMAIN=chat.example.org" ;; esac
+		case $name in "$setting" | '' | *[!A-Z0-9_]*) fail "write each argument as SETTING=value, with quotes if it has spaces, such as MESSAGE_RETENTION='6 months'" ;; esac
 		printf '%s\n' "$help" | grep -qw -- "[$]$name" || has "$name" || fail "$name is not a setting: see docs/settings.md"
 		[ "$(printf %s "$setting" | wc -l)" -eq 0 ] || fail "the value of $name has several lines"
 		put_quoted "$setting"
+		names=${names:+$names, }$name
 	done
 	has SERVICE_DOMAIN || has SERVICE_DID || has DEV_TOKENS || fail "name your domain: $command SERVICE_DOMAIN=chat.example.org"
 	domain=$(domain_in "$previous")
@@ -183,6 +184,16 @@ undo() {
 	fail "the server starts with neither the new nor the previous programs and settings, so it is now disabled: correct what its log names, and run this again"
 }
 
+# backups_in TEXT prints the directory of the backups, without symbolic links.
+backups_in() { dir=$(value "$1" BACKUP_DIR) && readlink -m -- "${dir:-$backups}"; }
+report_old_backups() {
+	old=$(backups_in "$previous")
+	set -- "$old"/nightly-*.db
+	if [ -e "$1" ] && [ "$old" != "$(backups_in "$text")" ]; then
+		say "the earlier backups stay in $old, and no longer expire: they have the server's keys, so delete them when you no longer need them"
+	fi
+}
+
 command -v systemctl >/dev/null || fail "this machine has no systemd: use the image, or run ./catbird-server yourself"
 [ -n "${DESTDIR-}" ] || [ "$(id -u)" = 0 ] || fail "run this as root"
 help=$("$programs/catbird-server" serve --help) || fail "run make install in a clone, or use an unpacked release for this machine's platform"
@@ -209,15 +220,20 @@ each_file clean
 await settled 60 || true
 log warning | sed '/no account is allowed/d' # the host is allowed next, and the status says if nobody is
 if [ -n "$host" ] && ! CATBIRD_ENV_FILE=$settings "$bin/catbirdctl" allow --may-invite "$host"; then
-	say "you are not allowed in yet: check your handle, and run catbirdctl allow --may-invite HANDLE"
+	locked_out=1
 fi
 systemctl start catbird-backup.service || true # the status reports a failure
 # A change of settings leaves a timer off that the operator has turned off.
 if [ -z "$only_settings" ] || [ "$pid" = 0 ]; then
 	for timer in $timers; do systemctl enable --quiet --now "$timer"; done
 fi
-if [ -z "${DESTDIR-}" ] && ! "$bin/catbirdctl" status; then
-	fail "the server is installed and running, but needs your attention: do what the lines above say, and check with catbirdctl status"
+[ -n "${DESTDIR-}" ] || "$bin/catbirdctl" status || healthy=''
+[ -z "$only_settings" ] || echo "Changed $names."
+[ -z "$healthy" ] || echo "Catbird is running. To follow its log: journalctl -fu catbird-server"
+report_old_backups
+[ -z "$locked_out" ] || say "you cannot sign in yet, because $host could not be allowed: check your handle, and run catbirdctl allow --may-invite HANDLE"
+if [ -z "$healthy" ]; then
+	[ -n "$only_settings" ] || fail "the server is installed and running, but needs your attention: do what the lines above say, and check with catbirdctl status"
+	echo "Catbird is running with the new settings. The lines marked PROBLEM need your attention."
 fi
-echo "Catbird is running. To follow its log: journalctl -fu catbird-server"
-[ -n "$previous" ] || ! has SERVICE_DOMAIN || echo "Open https://$(domain_in "$text") and sign in."
+[ -n "$previous$locked_out" ] || ! has SERVICE_DOMAIN || echo "Open https://$(domain_in "$text") and sign in."

@@ -99,7 +99,16 @@ func TestSettingsChangeWithoutTheRelease(t *testing.T) {
 	})
 	m.unchanged(installedFiles, func() { m.fails("catbirdctl set DATA_DIR=/usr/data", "previous programs and settings again") })
 	m.run("echo MAX_UPLOAD_BYTES=100 >>" + settings)
-	m.run("catbirdctl set 'MESSAGE_RETENTION=6 months' BACKUP_DAYS=14d", "only 100 bytes", "deleted after 180 days", running)
+	m.run("catbirdctl set 'MESSAGE_RETENTION=6 months' BACKUP_DAYS=14d", "only 100 bytes", "deleted after 180 days", "Changed MESSAGE_RETENTION, BACKUP_DAYS", running)
+	m.fails("catbirdctl set MESSAGE_RETENTION=6 months", "with quotes")
+	m.run("systemctl disable catbird-watch.timer; catbirdctl set BACKUP_DIR=/var/backups/other",
+		"Found 1 problem", "Changed BACKUP_DIR", "earlier backups stay in /var/backups/catbird,")
+}
+
+func TestUnknownHandleIsReportedLast(t *testing.T) {
+	m := boot(t, usualLifetime)
+	m.run(`printf 'nobody.example.org\nyes\n\n\n' | script -qec 'stty cols 200; `+install+direct+`' /dev/null`,
+		"Let yourself in with: catbirdctl allow --may-invite", `you cannot sign in yet[^\n]*\s*$`)
 }
 
 func TestFailedInstallLeavesNothing(t *testing.T) {
