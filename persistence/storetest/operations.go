@@ -91,6 +91,7 @@ func pingAndStats(t *testing.T, f *fixture) {
 	if s := f.Store.Stats(); s.Max <= 0 || s.Active+s.Idle > s.Max {
 		t.Fatalf("stats: got %+v, want Max > 0 and Active+Idle <= Max", s)
 	}
+	equal(f, f.Store.Backlog(), 0, "the backlog while few calls wait")
 }
 
 // A call with a canceled context returns an error and has no effect.

@@ -364,6 +364,7 @@ var adminSteps = []step{
 	route("DELETE /bans/{account}", data, "/bans/{newcomer}", ""),
 	route("PUT /allowed/{account}", data, "/allowed/{newcomer}", ""),
 	route("GET /allowed", 0, "/allowed", ""),
+	route("GET /handles", 0, "/handles?did=did:plc:nobody", ""),
 	route("DELETE /allowed/{account}", data, "/allowed/{newcomer}", ""),
 	route("GET /decisions", data, "/decisions", ""),
 	call("POST /decisions", data, func(ctx context.Context, w *world) error {

@@ -84,6 +84,7 @@ var injectionPoints = []injectionPoint{
 	{"GET /reports/{id}/files/{number}", inPath("/reports/0123456789abcdef/files/%s"), nil},
 	{"POST /reports/{id}/close", inJSON("/reports/0123456789abcdef/close", `{"note":%s}`), nil},
 	{"GET /allowed", inQuery("/allowed?cursor=%s"), acceptAny},
+	{"GET /handles", inQuery("/handles?did=%s"), acceptAny},
 	{"PUT /allowed/{account}", inPath("/allowed/%s"), acceptAny},
 	{"PUT /allowed/{account}", inQuery("/allowed/did:plc:spammer?mayInvite=%s"), acceptAny},
 	{"DELETE /allowed/{account}", inPath("/allowed/%s"), acceptAny},

@@ -62,14 +62,14 @@ func openFixture(t *testing.T, release, store string) *fixture {
 		f.moved = hasSettings(release)
 	case "sqlite":
 		writeFile(t, filepath.Join(f.dir, "catbird.db"), data)
-		f.moveSQLite(t)
+		f.moveSQLite(t, filepath.Join(f.dir, "catbird.db"))
 	case "backup", "nightly":
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		writeFile(t, backup, data)
+		f.moveSQLite(t, backup) // first, because a restore leaves out the files that have expired
 		if err := sqlite.Restore(t.Context(), backup, f.dir, func(r *sqlite.Reader) error { return f.restoreFiles(t, r) }); err != nil {
 			t.Fatal(err)
 		}
-		f.moveSQLite(t)
 		if hasSettings(release) {
 			return f // the backup is all that is left of the machine
 		}
@@ -137,8 +137,8 @@ func (f *fixture) restorePostgres(t *testing.T, dump []byte) {
 	}
 }
 
-func (f *fixture) moveSQLite(t *testing.T) {
-	db := must(sql.Open("sqlite", "file:"+filepath.Join(f.dir, "catbird.db")+"?_pragma=synchronous(off)"))
+func (f *fixture) moveSQLite(t *testing.T, path string) {
+	db := must(sql.Open("sqlite", "file:"+path+"?_pragma=synchronous(off)"))
 	defer db.Close()
 	// Times are microseconds or seconds, and no other stored integer is near them.
 	const year = 365 * 24 * time.Hour

@@ -9,7 +9,9 @@ const [GONE, ELSEWHERE] = ['This message is gone.', 'This message is not on this
 /** Returns what was never true of a message. */
 export function falseIn(entry: Message, said: Said, { truth, since }: Viewer): string[] {
   const { quote, reactions = {} } = entry
-  const quotes = said.replyTo ? [...truth.versionsOf(said.replyTo), GONE, ELSEWHERE] : [undefined]
+  const quotes: (string | undefined)[] = said.replyTo
+    ? [...truth.versionsOf(said.replyTo), GONE, ELSEWHERE]
+    : [undefined]
   const given = (emoji: string) => truth.about(said, 'reacted').filter(fact => fact.emoji === emoji).length
   return Object.entries({
     [`the quote ${quote}`]: !quotes.includes(quote),
