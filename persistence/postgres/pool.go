@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -72,11 +73,12 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.wait)
 	defer cancel()
 	if s := p.p.Stat(); s.IdleConns() == 0 && s.TotalConns() == s.MaxConns() {
+		defer p.breaker.whenOpened(cancel)()
 		p.waits.Add(1)
 	}
 	defer p.waiting.Leave(p.waiting.Enter())
 	if err := p.takeSlot(ctx); err != nil {
-		return nil, p.unavailable(err, start)
+		return nil, p.unavailable(parent, err, start)
 	}
 	conn, err := p.p.Acquire(ctx)
 	if err == nil {
@@ -89,11 +91,14 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	if s := p.p.Stat(); waitedLongEnough && !errors.Is(err, context.Canceled) && s.AcquiredConns() < s.MaxConns() {
 		p.breaker.failed()
 	}
-	return nil, p.unavailable(err, start)
+	return nil, p.unavailable(parent, err, start)
 }
 
 // unavailable logs that a call got no connection, unless the call hardly waited, and returns ErrUnavailable.
-func (p *pool) unavailable(cause error, start time.Time) error {
+func (p *pool) unavailable(caller context.Context, cause error, start time.Time) error {
+	if errors.Is(cause, context.Canceled) && caller.Err() == nil { // the breaker has opened
+		cause = errors.New("the database has stopped responding")
+	}
 	impatient := errors.Is(cause, context.DeadlineExceeded) && time.Since(start) < min(p.wait, breakerPause)
 	if !impatient && !errors.Is(cause, context.Canceled) {
 		p.logged.Do(func() {
@@ -167,6 +172,7 @@ func (p *pool) freeSlot() {
 type breaker struct {
 	failures atomic.Int64
 	next     atomic.Int64 // when the next call is allowed, in Unix nanoseconds
+	waiters  sync.Map     // its keys are the *context.CancelFunc of the calls that wait for a connection
 }
 
 const (
@@ -188,10 +194,24 @@ func (b *breaker) allow() error {
 	return nil
 }
 
+// whenOpened calls cancel if the breaker opens before stop is called, so that waiting calls fail as fast as new ones.
+func (b *breaker) whenOpened(cancel context.CancelFunc) (stop func()) {
+	if b == nil {
+		return func() {}
+	}
+	b.waiters.Store(&cancel, nil)
+	return func() { b.waiters.Delete(&cancel) }
+}
+
 func (b *breaker) failed() {
-	if b != nil {
-		b.failures.Add(1)
-		b.next.Store(time.Now().Add(breakerPause).UnixNano())
+	if b == nil {
+		return
+	}
+	b.next.Store(time.Now().Add(breakerPause).UnixNano())
+	if b.failures.Add(1) == breakerFailures {
+		for cancel := range b.waiters.Range {
+			(*cancel.(*context.CancelFunc))()
+		}
 	}
 }
 
