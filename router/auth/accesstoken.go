@@ -99,7 +99,7 @@ func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller 
 	case v.lookups <- struct{}{}:
 		defer func() { <-v.lookups }()
 	case <-time.After(maxLookupWait):
-		return Caller{}, conversation.NewError(conversation.Overloaded, "too many access tokens are being looked up")
+		return Caller{}, conversation.NewError(conversation.Unavailable, "the database is too slow to look up the access token")
 	case <-ctx.Done():
 		return Caller{}, ctx.Err()
 	}
