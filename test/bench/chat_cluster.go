@@ -24,7 +24,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 	"catbird/internal/workload"
 	"catbird/test/fakes3"
 	"catbird/test/harness"
@@ -159,7 +158,7 @@ func (c *chatCluster) observe(o workload.Operation) {
 	c.sample.Operations++
 	var refusal *catbird.Error
 	switch {
-	case errors.As(o.Err, &refusal) && catbird.NameOf(refusal) == conversation.Overloaded && refusal.RetryAfter > 0:
+	case errors.As(o.Err, &refusal) && refusal.Status == http.StatusServiceUnavailable && refusal.RetryAfter > 0:
 		c.sample.Failed++
 		c.sample.Refused++
 	case o.Failed():
