@@ -1,15 +1,20 @@
 // The bars that ask the user who belongs in a conversation. Each names the people, and says what the choices do.
 import type { Conversation, Policy, Unconfirmed } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
 import { Name } from '../people/Name.js'
 import { may } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
+import { countOthers } from '../text/format.js'
 import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { rich, richList } from '../ui/rich.js'
+
+/** Each name that is shown costs a lookup. */
+const NAMED_IN_INVITATION = 5
 
 const unseenPermissions = (): Record<keyof Policy, string> => ({
   add: t('This device did not see an admin allow everybody to add people.'),
@@ -39,10 +44,11 @@ function Question({ label, choices, children }: { label: string; choices: Choice
   )
 }
 
-/** It leaves nobody out, because a stranger could hide among many members. */
-function Names({ dids }: { dids: string[] }) {
+/** A question about who belongs has no `max`, because a stranger could hide among many members. */
+function Names({ dids, max = Infinity }: { dids: string[]; max?: number }) {
   const { nameOf } = useSession()
-  return <b>{richList(dids.map(did => <bdi key={did}>{nameOf(did)}</bdi>))}</b>
+  const names = dids.slice(0, max).map(did => <bdi key={did}>{nameOf(did)}</bdi>)
+  return <b>{richList(dids.length > max ? [...names, countOthers(dids.length - max)] : names)}</b>
 }
 
 export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDeclined: () => void }) {
@@ -50,6 +56,7 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
   const { me, nameOf } = session
   const { value: shared } = useLoaded(() => chat.sharedGroup(), [chat, chat.info.invitedBy])
   const { acceptedElsewhere, direct, directWith, invitedBy, members } = useInfo(chat)
+  const [showsAll, setShowsAll] = useState(false)
   const others = members.filter(did => did !== me.did)
   const inviter = direct ? directWith : invitedBy
   const decline = async (block: boolean) => {
@@ -67,7 +74,8 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
     await chat.leave()
     onDeclined()
   }
-  const readers = { count: others.length, names: <Names dids={others} /> }
+  const max = acceptedElsewhere || showsAll ? Infinity : NAMED_IN_INVITATION
+  const readers = { count: others.length, names: <Names dids={others} max={max} /> }
   const name = <b>{inviter ? <Name did={inviter} /> : t('Somebody')}</b>
   if (acceptedElsewhere) {
     const choices: Choice[] = [
@@ -109,6 +117,20 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
             'If you accept, its members can read what you write. Members when you were invited: {count, plural, =0 {nobody else} other {{names}}}.',
             readers,
           )}
+        </p>
+      )}
+      {others.length > NAMED_IN_INVITATION && (
+        <p>
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={showsAll}
+              onChange={() => {
+                setShowsAll(!showsAll)
+              }}
+            />{' '}
+            {t('Name all members')}
+          </label>
         </p>
       )}
       <small>{t('Until you accept, nobody sees whether you are online.')}</small>

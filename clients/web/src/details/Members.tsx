@@ -9,18 +9,23 @@ import { canWrite, isAbandoned, isMember, may, mayGovern } from '../session/righ
 import { useInfo, useSession } from '../session/session.js'
 import { countMembers } from '../text/format.js'
 import { t } from '../text/translate.js'
+import { PENDING } from '../text/unknown.js'
+import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
 /** Each name that is shown costs a lookup, and a group can have thousands of members. */
 const PAGE = 30
+/** A longer list can be searched. */
+const SHORT_LIST = 10
 /** No event says that somebody has accepted, so the open list asks this often. */
 const INVITEES_MS = 30_000
 
 export function Members({ chat }: { chat: Conversation }) {
-  const { me, nameOf } = useSession()
+  const { me, nameOf, personOf } = useSession()
   const info = useInfo(chat)
   const [shown, setShown] = useState(PAGE)
+  const [query, setQuery] = useState('')
   const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
   const [compared, setCompared] = useState<string>()
   const [blocked, setBlocked] = useState<string[]>([])
@@ -42,6 +47,10 @@ export function Members({ chat }: { chat: Conversation }) {
   const members = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])].sort(
     (a, b) => rank(a) - rank(b),
   )
+  const wanted = query.trim().replace(/^@/, '')
+  const isWanted = (did: string) =>
+    did === wanted || hasWords(`${personOf(did).displayName ?? ''} ${nameOf(did)}`, wanted)
+  const found = wanted ? members.filter(isWanted) : members
   const badgesOf = (did: string) =>
     [
       did === me.did && t('You'),
@@ -57,8 +66,26 @@ export function Members({ chat }: { chat: Conversation }) {
       <h3 ref={heading} tabIndex={-1}>
         {isMember(info) ? countMembers(info.members.length) : t('Members when it ended')}
       </h3>
+      {(members.length > SHORT_LIST || query) && (
+        <input
+          type="search"
+          dir="auto"
+          aria-label={t('Find a member')}
+          placeholder={t('Find a member')}
+          maxLength={MAX_QUERY_LENGTH}
+          value={query}
+          onInput={event => {
+            setQuery(event.currentTarget.value)
+          }}
+        />
+      )}
+      {wanted && found.length === 0 && (
+        <p class="muted" role="status">
+          {members.some(did => nameOf(did) === PENDING) ? t('Searching…') : t('No member was found.')}
+        </p>
+      )}
       <ul class="members">
-        {members.slice(0, shown).map(did => (
+        {found.slice(0, shown).map(did => (
           <li key={did}>
             <Face did={did} />
             <Who did={did} stacked />
@@ -82,7 +109,7 @@ export function Members({ chat }: { chat: Conversation }) {
           </li>
         ))}
       </ul>
-      {members.length > shown && (
+      {found.length > shown && (
         <button
           onClick={() => {
             setShown(shown * 4)
