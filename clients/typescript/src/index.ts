@@ -38,6 +38,7 @@ export type {
   MessageSummary,
   NewFile,
   Typed,
+  CopyOffer,
   CreateOptions,
   Permission,
   Picture,

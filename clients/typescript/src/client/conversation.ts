@@ -49,11 +49,13 @@ import type {
   MemberDevice,
   Message,
   Policy,
+  CopyOffer,
   ProfileChange,
 } from '../model/types.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
+import { checkCopies, checkMessageIds } from './copies.js'
 import { copyOf, postAgain } from './forward.js'
 import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
@@ -235,12 +237,23 @@ export class Conversation {
     await this.#act({ kind: 'discard', target: checkMessageId(id) })
   }
 
+  /** In a group, returns what sendAgain() would do with these messages of yours, or with those that members may lack. */
+  async offerAgain(ids?: string[]): Promise<CopyOffer> {
+    return this.#owner.call('offerAgain', this.id, ids && checkMessageIds(ids))
+  }
+
   /**
+   * In a group, silently sends the `ids` of an offer. It throws NotAuthorized if the offer lacks a newcomer.
+   *
    * In a direct conversation, sends the messages that `info.toSendAgain` counts. They keep their ids, except those of
    * a predecessor: an id belongs to its conversation, so these are posted as copies.
    */
-  async sendAgain(): Promise<void> {
-    if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'only a direct conversation sends messages again')
+  async sendAgain(offer?: Pick<CopyOffer, 'ids' | 'newcomers'>): Promise<void> {
+    if (offer && this.#info.directWith === undefined) {
+      await Promise.all(checkCopies(offer).map(copy => this.#change({ kind: 'sendAgain', end: 0, copy })))
+      return
+    }
+    if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'in a group, pass the result of offerAgain()')
     const { messageCount: end, replaces } = this.#info
     if (replaces !== undefined) {
       await postAgain(this, await this.#owner.call('lackedInPredecessors', this.id))
@@ -249,9 +262,10 @@ export class Conversation {
     await this.#change({ kind: 'sendAgain', end })
   }
 
-  /** Ends the offer in `info.toSendAgain`, on this device. */
-  skipSendAgain(): Promise<void> {
-    return this.#owner.call('skipSendAgain', this.id)
+  /** Ends the offer in `info.toSendAgain` or `info.mayLack` on this device, or in a group only for these messages. */
+  async skipSendAgain(ids?: string[]): Promise<void> {
+    // As the handler of a click, it gets an event.
+    await this.#owner.call('skipSendAgain', this.id, Array.isArray(ids) ? checkMessageIds(ids) : undefined)
   }
 
   /** Returns the newest entries, which stay up to date until you call close() on the result. */

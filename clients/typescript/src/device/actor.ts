@@ -9,6 +9,7 @@ import { encodeProfile, withHash } from '../protection/profile.js'
 import type { Host } from '../send/host.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import { deleteByNotices } from '../send/lastdeletions.js'
+import { settleLacks } from '../messages/audience.js'
 import { noteImported } from '../messages/coverage.js'
 import { forgetLacked, importOffer } from '../messages/delivery.js'
 import { continuesHistory, predecessorOf, shownBefore } from '../state/chain.js'
@@ -266,7 +267,13 @@ export class Actor {
   }
 
   skipSendAgain(): Promise<void> {
-    return this.#ensure(forgetLacked)
+    return this.#ensure(current => [forgetLacked(current), settleLacks(current)])
+  }
+
+  async skipCopies(ids: string[]): Promise<void> {
+    const positions: number[] = []
+    for (const id of ids) positions.push(...((await this.messages.index?.findCopyable(id))?.versions ?? []))
+    await this.#ensure(current => settleLacks(current, positions))
   }
 
   /** An archive may have brought messages that were deleted since it was made. */

@@ -116,7 +116,8 @@ function ofConversations({ context, actors, directs, listing, people, timelines 
       return readPreview(context, actor.state.stored, knownSeq)
     },
     approve: (convoId, shown) => actors.get(convoId).approve(shown),
-    async skipSendAgain(convoId) {
+    async skipSendAgain(convoId, ids) {
+      if (ids) return actors.get(convoId).skipCopies(ids)
       for (const id of timelines.withPredecessors(convoId)) await actors.get(id).skipSendAgain()
     },
     inviter: convoId => actors.get(convoId).inviter(),
@@ -149,6 +150,7 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     },
     act: (convoId, changeId, action) => timelines.act(convoId, changeId, action),
     setTimer: (convoId, changeId, seconds) => timelines.setTimer(convoId, changeId, seconds),
+    offerAgain: (convoId, ids) => timelines.offerAgain(convoId, ids),
     invitees: convoId => timelines.invitees(convoId),
     newcomers: (convoId, id) => timelines.newcomers(convoId, id),
     lackedInPredecessors: convoId => timelines.lackedInPredecessors(convoId),

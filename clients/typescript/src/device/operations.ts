@@ -27,7 +27,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   preview(convoId: string, knownSeq?: number): Promise<Previewed | undefined>
   person(did: string): Promise<Person>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
-  skipSendAgain(convoId: string): Promise<void>
+  skipSendAgain(convoId: string, ids?: string[]): Promise<void>
   countUnsent(): Promise<number>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */
   windUp(): Promise<void>

@@ -7,6 +7,7 @@ import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import { headKey, HEADS } from '../store/heads.js'
 import { BATCH, History } from './history.js'
+import { lacksIn } from './audience.js'
 import { countToSendAgain } from './lacked.js'
 import { isOwnErased } from './indexer.js'
 import type { MessagesView } from './messages.js'
@@ -217,8 +218,10 @@ export class Follower {
     history.changed = false
     const { activeAt } = history.rows.progress
     const lastMessage = await this.lastMessageOf(history)
+    const mayLack = lacksIn(history.state.current).map(({ did }) => did)
     history.state.summarize({
       lastMessage,
+      mayLack: mayLack.length > 0 ? mayLack : undefined,
       toSendAgain: await countToSendAgain(history),
       unread: history.chain().reduce((sum, owner) => sum + owner.rows.progress.reading.count, 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),

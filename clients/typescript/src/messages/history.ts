@@ -210,6 +210,7 @@ export class History {
       snapshot.failed !== before.failed ||
       snapshot.delivery !== before.delivery ||
       snapshot.offered !== before.offered ||
+      snapshot.audience !== before.audience ||
       (info.direct && predecessorOf(snapshot) !== undefined && snapshot.group?.epoch !== before.group?.epoch) ||
       (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews

@@ -10,6 +10,7 @@ import type { Item, Snapshot } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State, StateView, Watcher } from '../state/state.js'
 import type { Write } from '../store/store.js'
+import { settleLacks } from './audience.js'
 import { noteAnswer, settleLacked } from './delivery.js'
 import { addedGaps, gapsOf, MAX_GAPS, toGap } from './gaps.js'
 import { lackedExcept } from './offered.js'
@@ -123,7 +124,7 @@ export class Messages implements Watcher {
       .catch(ignore('ConvoNotFound'))
   }
 
-  /** Notes that the other account of a direct conversation has got a message after all. The caller stores the patch. */
+  /** Notes that the members with a leaf have got a message after all. The caller stores the patch. */
   async noteSentAgain(position: number, offset?: number): Promise<Patch> {
     const state = this.#state
     state.mailbox.checkWriter()
@@ -132,8 +133,14 @@ export class Messages implements Watcher {
       return settleLacked(state.current, 0, lackedExcept(state.current, id ?? ''))
     }
     const { missedBy, partlyMissedBy, ...message } = await this.read(position)
-    if (missedBy ?? partlyMissedBy) await this.#pages.replace(position, message)
-    return settleLacked(state.current, position + 1, lackedExcept(state.current, idOf(message, state.id)))
+    const { directWith, unreachable = [] } = state.current.info
+    const still = missedBy?.filter(did => did !== directWith && unreachable.includes(did))
+    if (missedBy ?? partlyMissedBy)
+      await this.#pages.replace(position, still?.length ? { ...message, missedBy: still } : message)
+    return [
+      settleLacked(state.current, position + 1, lackedExcept(state.current, idOf(message, state.id))),
+      settleLacks(state.current, [position], unreachable),
+    ]
   }
 
   async written(before: Snapshot, after: Snapshot, news: News): Promise<() => Write[]> {

@@ -1,4 +1,6 @@
+import { sentAt } from '../content/meaning.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
+import { findCopyable } from './copyoffer.js'
 import type { Follower } from './follower.js'
 import type { History } from './history.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
@@ -26,6 +28,10 @@ export class Index {
     return this.#own(async () => (await ownNamed(this.history, ids)).map(row => row.source))
   }
 
+  findCopyable(id: string): ReturnType<typeof findCopyable> {
+    return this.follower.read(this.history, () => findCopyable(this.history, id))
+  }
+
   readImported(location: Location): Promise<Item | undefined> {
     return this.#own(() => this.history.contents.read(location))
   }
@@ -44,10 +50,13 @@ export class Index {
     return (await this.#locate(id)) !== undefined
   }
 
-  /** Returns who has sent a message, where and when, also if it is erased. */
+  /** Returns who has sent a message, where and when for the first time, also if it is erased. */
   async originOf(id: string): Promise<{ sender: string; convoId: string; at: string } | undefined> {
     const { owner, row } = (await this.#locate(id)) ?? {}
-    return owner && row && 'sender' in row ? { sender: row.sender, convoId: owner.id, at: row.source.at } : undefined
+    if (!owner || !row || !('sender' in row)) return undefined
+    const item = await this.follower.read(this.history, () => owner.contents.read(row.source))
+    const at = item?.firstSent === undefined ? row.source.at : new Date(sentAt(item)).toISOString()
+    return { sender: row.sender, convoId: owner.id, at }
   }
 
   #locate(id: string) {

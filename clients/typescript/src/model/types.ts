@@ -283,6 +283,8 @@ export interface ConversationInfo extends Profile {
   unreachable?: string[]
   /** In a direct conversation, the number of messages that `sendAgain()` would send to the other account's new device. */
   toSendAgain?: number
+  /** In a group, the members whose new devices may lack messages of this account. See `offerAgain()`. */
+  mayLack?: string[]
   /** Set while the device lacks the current profile. It shows an earlier one or none, until a member passes it on. */
   profileMissing?: true
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
@@ -352,7 +354,19 @@ export interface LastMessage extends MessageSummary {
   at: string
 }
 
-export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt' | 'toSendAgain' | 'gaps'>
+export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps'>
+
+/** Up to 20 of the account's messages in a group, and who would get them. Show it before `sendAgain()`. */
+export interface CopyOffer {
+  /** Those that can be sent as they are, oldest first. */
+  ids: string[]
+  /** Those that can only be posted as new messages: they are edited, imported or too old, or have ten copies. */
+  anew: string[]
+  /** The members whose new devices may lack one. */
+  mayLack: string[]
+  /** The members who have joined since one was sent, and would read it for the first time. */
+  newcomers: string[]
+}
 
 export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
   direct?: boolean
@@ -421,8 +435,8 @@ export type Intent =
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
-  /** `end` is the number of stored messages when the user asked. */
-  | { kind: 'sendAgain'; end: number }
+  /** `end` is the number of stored messages when the user asked. A group gets one `copy`, and no other `newcomers` may. */
+  | { kind: 'sendAgain'; end: number; copy?: { id: string; newcomers: string[] } }
   | { kind: 'updateKeys' }
   /** With `urgent`, it overtakes the messages that wait, which then fail. */
   | { kind: 'leave'; urgent?: true }

@@ -5,6 +5,7 @@ import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { idOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
+import { noteAudience } from '../messages/audience.js'
 import { duplicateKey } from '../messages/copies.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
@@ -109,9 +110,10 @@ export class Entries {
     const patch = [read, queue.unstage(), membership.active()]
     if (pending.next) {
       const group = context.engine.decode(pending.next)
+      const leaves = await this.noteLeaves(group)
       const evidence = await this.guard.noteOwnCommit(group, pending, this.outbox.find(pending.completes))
       const { group: before, loss } = state.current
-      patch.push(enterEpoch(state.current, group, mark), noteLeaves(state.current, group, context.signer.did), evidence)
+      patch.push(enterEpoch(state.current, group, mark), leaves, evidence)
       const header = parseHeader(pending.message)
       const isJoin = pending.request.method === 'createConvo' || header?.isExternalCommit
       const turnover = before && turnoverBetween(before, group, context.signer.did, header)
@@ -124,11 +126,19 @@ export class Entries {
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
-    // sendAgain() stays in the outbox for its next message.
     if (pending.position !== undefined)
-      return state.update(patch, await context.messages.noteSentAgain(pending.position, pending.offset))
+      patch.push(await context.messages.noteSentAgain(pending.position, pending.offset))
     const change = this.outbox.find(pending.completes)
-    await (change ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
+    // In a direct conversation, sendAgain() stays in the outbox for its next message.
+    const stays = change?.kind === 'sendAgain' && !change.copy
+    await (change && !stays ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
+  }
+
+  /** Returns the patch that records which own messages the new leaves of the next epoch lack. */
+  async noteLeaves(next: Group): Promise<Patch> {
+    const isRejected = async (leaf: Leaf) => (await this.trust.checkSender(leaf)) === false
+    const audience = await noteAudience(this.context.messages, next, isRejected)
+    return [audience, noteLeaves(this.state.current, next, this.state.self)]
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
@@ -208,12 +218,13 @@ export class Entries {
     this.trust.notePeers(group.peers)
     this.trust.notePeers(result.group.peers)
     const turnover = await this.#noteTurnover(turnoverBetween(group, result.group, did, header), group, entry, header)
+    const leaves = await this.noteLeaves(result.group)
     return [
       await this.#noteCommit(entry, header),
       await this.guard.noteCommit(group, result.group, message),
       enterEpoch(this.state.current, result.group, { seq: entry.seq, createdAt: entry.createdAt }),
       noteJoins(this.state.current, result.group),
-      noteLeaves(this.state.current, result.group, did),
+      leaves,
       turnover,
     ]
   }
@@ -265,7 +276,8 @@ export class Entries {
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
     // The notice of its deletion may have come first.
-    const mayBeDeleted = header?.firstSent !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
+    const mayBeDeleted =
+      (header?.firstSent ?? item.firstSent) !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
     return [keysUsed(result.group), linked, delivered, mayBeDeleted]
   }
 

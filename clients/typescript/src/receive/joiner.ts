@@ -117,6 +117,7 @@ export class Joiner {
       return true
     }
     const { group, used } = joined
+    const leaves = await this.entries.noteLeaves(group)
     // The server shows the members only to a current member.
     const members =
       listedIn(state.current).length > 0 ? undefined : [...new Set([signer, ...group.peers].map(leaf => leaf.did))]
@@ -127,6 +128,7 @@ export class Joiner {
         welcome: { seq: found.seq, keyPackage: used.hash },
       }),
       enterEpoch(state.current, group),
+      leaves,
       // Each commit raises both numbers, and each message only the seq.
       noteTurnover({ by: joined.signer?.did, added: [signer.did], left: [], isLate: found.seq > found.epoch }),
       entered(state.current, group.epoch),

@@ -1,8 +1,10 @@
 // Chooses the messages that sendAgain() sends, one at a time.
+import { CatbirdError } from '../base/errors.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { lackedIn, positionsIn } from '../messages/delivery.js'
 import type { Location } from '../messages/messages.js'
 import { offeredIn } from '../messages/offered.js'
+import type { Notices } from '../receive/notices.js'
 import type { Item } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -36,4 +38,21 @@ export async function nextToSendAgain(context: TaskContext, state: State, end: n
     if (!(await isDeletedAtServer(context, state.id, item))) return location
   }
   return undefined
+}
+
+/** Returns the message that a group gets again, unless it was edited or deleted since the user asked. */
+export async function copyToSend(
+  context: TaskContext,
+  notices: Notices,
+  { id, newcomers }: { id: string; newcomers: string[] },
+): Promise<Location | undefined> {
+  const found = await context.wait(async () => context.messages.index?.findCopyable(id))
+  if (!found || !('position' in found) || found.position === undefined) return undefined
+  const dids = found.newcomers.filter(did => !newcomers.includes(did))
+  if (dids.length > 0)
+    throw new CatbirdError('NotAuthorized', 'somebody has joined since the offer, and would read the message', { dids })
+  const item = await context.messages.read(found.position)
+  if (await isDeletedAtServer(context, context.messages.state.id, item)) return undefined
+  const noticed = await notices.findDeleted(new Map([[found.row.id, { typed: true }]]))
+  return noticed.length > 0 ? undefined : { position: found.position }
 }

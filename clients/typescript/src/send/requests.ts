@@ -31,6 +31,7 @@ import { encodeProfile, type EncodedProfile } from '../protection/profile.js'
 import { hasStarted } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
+import type { Notices } from '../receive/notices.js'
 import type { Stamps } from '../receive/stamps.js'
 import { settleLacked } from '../messages/delivery.js'
 import { couldAllRead, keysUsed, readersOf } from '../state/epochs.js'
@@ -47,7 +48,7 @@ import { joinsFor, linkFor } from '../messages/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
-import { isWorthSending, nextToSendAgain } from './again.js'
+import { copyToSend, isWorthSending, nextToSendAgain } from './again.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
 import type { Latecomers } from './latecomers.js'
@@ -79,6 +80,7 @@ export class Requests {
       guard: Guard
       amendments: Amendments
       stamps: Stamps
+      notices: Notices
     },
     task: Task,
   ) {
@@ -340,23 +342,28 @@ export class Requests {
   /** Prepares the next message, or finishes the change. Devices that have the message recognize it by its id. */
   async #sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
     const { context, state } = this
-    const location = await nextToSendAgain(context, state, change.end)
+    const { copy } = change
+    const location = await (copy
+      ? copyToSend(context, this.parts.notices, copy)
+      : nextToSendAgain(context, state, change.end))
     if (!location) {
       await this.parts.outbox.finish(change, settleLacked(state.current, change.end))
       return
     }
-    if (!group.peers.some(leaf => leaf.did === state.current.info.directWith))
+    if (!copy && !group.peers.some(leaf => leaf.did === state.current.info.directWith))
       throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
     const item = await this.context.messages.readAt(location)
     // A request may have run in the meantime.
-    if (!item || !isWorthSending(state, item, context.signer.did) || this.parts.guard.objection('message')) return
+    const isWorthIt = item !== undefined && isWorthSending(state, item, context.signer.did)
+    if (copy && !isWorthIt) await this.parts.outbox.finish(change)
+    if (!isWorthIt || this.parts.guard.objection('message')) return
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
     // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
-    const sending = item.typed && { attachments, silent: kind === 'edit', expiresIn }
+    const sending = item.typed && { attachments, silent: kind === 'edit' || copy !== undefined, expiresIn }
     await this.#encrypt(group, change, item.data, sending, expiresIn, {
       ...location,
       header: concat([id, encodeSentAgain()]),

@@ -39,6 +39,7 @@ const LARGE = [
   'observed',
   'profile',
   'offered',
+  'audience',
 ] as const
 const IN_INFO = ['members', 'gaps', 'unconfirmed']
 const GROUP = 'g.'

@@ -89,3 +89,13 @@ export interface Offered extends ArchivedOffer {
   /** The messageCount when `lacked` last grew. */
   position: number
 }
+
+/** Who of a group was there for which messages. A later state of the group cannot tell, and the server may lie. */
+export interface Audience {
+  /** Where the memberships began that are newer than the device's first message. */
+  joined: [did: string, position: number, seq: number][]
+  /** The starts of the keys that have lost their leaves while their accounts stayed. */
+  dropped: [key: string, position: number][]
+  /** The own messages and edits that a new leaf of the account lacks, and when the newest one was sent. */
+  lacking: { did: string; positions: number[]; at: number }[]
+}

@@ -10,7 +10,7 @@ import type { Stamped } from '../protection/notice.js'
 import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
-import type { Deletion, Delivery, Heard, Hole, Missing, Offered, Timer, Trail } from './messagefields.js'
+import type { Audience, Deletion, Delivery, Heard, Hole, Missing, Offered, Timer, Trail } from './messagefields.js'
 import type { Rename } from './renames.js'
 import type { Review, Stamp } from './review.js'
 
@@ -295,6 +295,7 @@ export interface Messages {
   imported?: readonly Covered[]
   delivery?: Delivery
   offered?: Offered
+  audience?: Audience
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */

@@ -25,7 +25,10 @@ export interface Watcher {
 }
 
 /** What code outside the conversation's task can use. */
-export type StateView = Pick<State, 'id' | 'current' | 'stored' | 'nextStored' | 'announce' | 'summarize'>
+export type StateView = Pick<
+  State,
+  'id' | 'self' | 'now' | 'current' | 'stored' | 'nextStored' | 'announce' | 'summarize'
+>
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
 export class State {

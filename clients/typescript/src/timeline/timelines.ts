@@ -19,6 +19,7 @@ import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
+import { offerCopies } from '../messages/copyoffer.js'
 import { lackedInPredecessors } from '../messages/lacked.js'
 import { inviteesOf, joinedAtIn, newcomersSince } from './newcomers.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
@@ -117,6 +118,11 @@ export class Timelines {
 
   invitees(convoId: string): Promise<string[]> {
     return inviteesOf(this.context, this.#history(convoId))
+  }
+
+  offerAgain(convoId: string, ids?: string[]) {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => offerCopies(history, ids))
   }
 
   async lackedInPredecessors(convoId: string) {

@@ -1,7 +1,15 @@
 import type { Composed } from '../content/compose.js'
 import type { MemberChange } from '../messages/members.js'
 import type { Block } from '../messages/blocks.js'
-import type { ArchivedConversation, Covered, Custom, Gap, MessageContent, MessageSummary } from '../model/types.js'
+import type {
+  ArchivedConversation,
+  CopyOffer,
+  Covered,
+  Custom,
+  Gap,
+  MessageContent,
+  MessageSummary,
+} from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { Stamped } from '../protection/notice.js'
 
@@ -30,6 +38,10 @@ export interface MessageEntry extends MessageContent {
   missedBy?: string[]
   /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */
   partlyMissedBy?: string[]
+  /** For a message of this account in a group, the members whose new devices may lack it. */
+  mayLack?: string[]
+  /** For a message that has arrived as a copy, when its sender says that it was first sent. */
+  firstSentAt?: string
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
   /**
@@ -197,6 +209,7 @@ export interface TimelineOperations {
   act(convoId: string, changeId: string, action: Action): Promise<void>
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
+  offerAgain(convoId: string, ids?: string[]): Promise<CopyOffer>
   invitees(convoId: string): Promise<string[]>
   /** Returns the predecessors' messages that `info.toSendAgain` counts, with the seconds that they have left. */
   lackedInPredecessors(convoId: string): Promise<{ id: string; expiresIn?: number }[]>

@@ -1,11 +1,13 @@
 // Reads entries from the index, with the changes that are still in the outbox applied.
 import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
-import { meaningOf, type Meaning } from '../content/meaning.js'
+import { meaningOf, sentAt, type Meaning } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
 import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
+import { lackingAny } from '../messages/audience.js'
+import { positionsOf } from '../messages/copyoffer.js'
 import { gapId, gapsOf, toGap } from '../messages/gaps.js'
 import type { LastMessage } from '../model/types.js'
 import { currentName, firstName } from '../state/renames.js'
@@ -151,6 +153,7 @@ export class View {
     const content = contentIn(item)
     const { kind, text, files } = content
     const sent = row.sender === owner.did && !change && !row.erased && (await missesOf(message))
+    const first = item && row.edits?.length && !change ? await owner.contents.read(row.source) : item
     const progress = this.#progressOf(message)
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
@@ -166,6 +169,7 @@ export class View {
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
       ...sent,
+      ...(first?.firstSent !== undefined && { firstSentAt: new Date(sentAt(first)).toISOString() }),
       ...pickContent(content),
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
@@ -237,6 +241,7 @@ export class View {
       change?.key,
       change?.error,
       row.sender === owner.did && owner.state.current.delivery?.sentAgain,
+      row.sender === owner.did && lackingAny(owner.state.current, positionsOf(row)),
       row.id.slice(0, 16),
       this.#progressOf(message),
     ])
@@ -283,14 +288,22 @@ export class View {
 }
 
 /** Returns who cannot read a message as it is now. That takes both its first version and its latest one. */
-async function missesOf({ owner, row }: Message): Promise<Pick<MessageEntry, 'missedBy' | 'partlyMissedBy'>> {
+async function missesOf({
+  owner,
+  row,
+}: Message): Promise<Pick<MessageEntry, 'missedBy' | 'partlyMissedBy' | 'mayLack'>> {
   const edit = row.edits?.findLast(source => source.queued === undefined)
   const first = await owner.contents.read(row.copies?.at(-1) ?? row.source)
   const versions = [first, edit && (await owner.holderOf(edit)?.contents.read(edit))]
   const all = (field: 'missedBy' | 'partlyMissedBy') => [...new Set(versions.flatMap(item => item?.[field] ?? []))]
   const missedBy = all('missedBy')
   const partlyMissedBy = all('partlyMissedBy').filter(did => !missedBy.includes(did))
-  return { ...(missedBy.length > 0 && { missedBy }), ...(partlyMissedBy.length > 0 && { partlyMissedBy }) }
+  const mayLack = lackingAny(owner.state.current, positionsOf(row))
+  return {
+    ...(mayLack.length > 0 && { mayLack }),
+    ...(missedBy.length > 0 && { missedBy }),
+    ...(partlyMissedBy.length > 0 && { partlyMissedBy }),
+  }
 }
 
 /** Yields the rows that are shown, across imports and predecessors. */
