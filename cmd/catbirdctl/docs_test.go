@@ -15,8 +15,8 @@ import (
 var (
 	// inlineCodePattern matches code within a line. Indented lines are code, too.
 	inlineCodePattern = regexp.MustCompile("`([^`\n]+)`")
-	// commandPattern matches a call of catbirdctl with its arguments.
-	commandPattern = regexp.MustCompile(`(?:^|[\s/(])catbirdctl((?: +(?:"[^"]*"|'[^']*'|[^\s|;&>#"')]+))+)`)
+	// commandPattern matches a call of catbirdctl with its arguments. After Docker's --entrypoint, the service comes first.
+	commandPattern = regexp.MustCompile(`(?:^|[\s/(])(?:--entrypoint catbirdctl \S+|catbirdctl)((?: +(?:"[^"]*"|'[^']*'|[^\s|;&>#"')]+))+)`)
 	argPattern     = regexp.MustCompile(`"[^"]*"|'[^']*'|\S+`)
 )
 
