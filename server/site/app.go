@@ -124,6 +124,11 @@ func compress(content []byte) []byte {
 
 func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, h := a.files[r.URL.Path], w.Header()
+	if route, ok := strings.CutPrefix(r.URL.EscapedPath(), "/%23"); ok { // some mail programs escape a link's #
+		h.Set("Location", "/#"+route)
+		w.WriteHeader(http.StatusFound)
+		return
+	}
 	if f == nil {
 		http.NotFound(w, r)
 		return

@@ -139,3 +139,10 @@ func TestProgramWithoutTheApp(t *testing.T) {
 		t.Errorf("the API: got %q", got)
 	}
 }
+
+func TestLinkWithEscapedFragment(t *testing.T) {
+	const route = "/join/did%3Aplc%3Aa/00/Caf%C3%A9"
+	if w := get(t, newSite(t, nil), "/%23"+route+"?utm_source=x"); w.Code != http.StatusFound || w.Header().Get("Location") != "/#"+route {
+		t.Errorf("got %d to %q", w.Code, w.Header().Get("Location"))
+	}
+}

@@ -1,3 +1,4 @@
+export { routeInLink } from './atproto/applink.js'
 export { accountInLink, chatLink } from './atproto/chatlink.js'
 export { readJoinLink } from './atproto/joinlink.js'
 export { repositoryIdentity, type DeviceRecord, type RepositoryOptions } from './atproto/repository.js'

@@ -53,7 +53,13 @@ async function asked(t: TestContext, options: Partial<Options> = {}) {
 test('a link survives what messengers and people do to it', () => {
   const link = { creator: newDid(), secret: randomId(), name: 'Café (St. Paul’s) 50/50!' }
   const url = formatJoinLink(APP, link)
-  for (const text of [url, new URL(url).hash, ` ${url}\n`, `Join us: ${url}.`, `(${url})`, `<${url}>`])
+  const damaged = [
+    url.replace('#', '%23'),
+    url.replace(link.creator, encodeURIComponent),
+    `${url}?utm_source=x`,
+    `https://mail.example/?to=${encodeURIComponent(url)}&id=1`,
+  ]
+  for (const text of [url, new URL(url).hash, ` ${url}\n`, `Join us: ${url}.`, `(${url})`, `<${url}>`, ...damaged])
     assert.deepEqual(readJoinLink(text), link, text)
   assert.deepEqual(readJoinLink(url.slice(0, url.indexOf('%') + 2)), { ...link, name: '' })
   assert.equal(readJoinLink(`#/join/${link.creator}/${link.secret}/%E2%80%AEa%0Ab`)?.name, 'a b')

@@ -1,7 +1,7 @@
 // A link that starts a chat. The account is in the fragment, which the app's host never receives.
 import { CatbirdError } from '../base/errors.js'
 import { checkDid } from '../model/input.js'
-import { CHAT_LINK, parseAccount } from './syntax.js'
+import { nameInChatLink, parseAccount } from './syntax.js'
 
 /** Returns the link to the app at `appUrl` that offers a chat with an account. Prefer a DID: handles change owners. */
 export function chatLink(appUrl: string, account: string): string {
@@ -17,7 +17,7 @@ export function checkAppUrl(appUrl: string): void {
 /** Returns the DID or the handle in a result of chatLink() or in its fragment, or undefined for anything else. */
 export function accountInLink(link: string): string | undefined {
   try {
-    return CHAT_LINK.test(link) ? nameOf(link) : undefined
+    return nameInChatLink(link) ? nameOf(link) : undefined
   } catch {
     return undefined
   }

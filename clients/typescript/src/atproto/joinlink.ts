@@ -1,11 +1,10 @@
 // A link with which its holder can ask to join a group. It is all in the fragment, which the app's host never receives.
 import { CatbirdError } from '../base/errors.js'
-import { checkDid, trim } from '../model/input.js'
+import { checkDid } from '../model/input.js'
 import type { JoinLink } from '../model/joining.js'
 import { toLabel } from '../model/person.js'
+import { routeInLink } from './applink.js'
 
-const MAX_LENGTH = 4096
-/** Messengers add text before a link, and punctuation after it. */
 const JOIN_LINK = /#\/join\/(did:[^\s/?#]+)\/([\da-f]{32})(?![\da-z])(?:\/([\w%~-]*))?/i
 
 /** Also escapes the punctuation at which a messenger would end the link. */
@@ -26,8 +25,7 @@ export const formatJoinLink = (appUrl: string, { creator, secret, name }: JoinLi
 
 /** Reads a result of Conversation.link() or its fragment. It returns undefined for anything else. */
 export function readJoinLink(text: string): JoinLink | undefined {
-  const [, creator, secret, name = ''] =
-    JOIN_LINK.exec(typeof text === 'string' ? trim(text.slice(0, MAX_LENGTH)) : '') ?? []
+  const [, creator, secret, name = ''] = JOIN_LINK.exec(routeInLink(text) ?? '') ?? []
   try {
     return secret ? { creator: checkDid(creator), secret: secret.toLowerCase(), name: unescapeName(name) } : undefined
   } catch {

@@ -1,13 +1,12 @@
 // Reads the ways in which people write an account.
 import { trim } from '../model/input.js'
+import { routeInLink, unescapeOnce } from './applink.js'
 
 const MAX_TYPED_LENGTH = 2048
 const MAX_HANDLE_LENGTH = 253
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 /** An AT URI, or a profile's URL in Bluesky or a similar app, with or without the scheme. */
 const LINK = /^(?:at:\/\/|(?:https?:\/\/)?[\w.-]+(?::\d+)?\/profile\/)([^/?#]+)(?:[/?#]\S*)?$/i
-/** A result of chatLink(), or its fragment. */
-export const CHAT_LINK = /^(?:https?:\/\/[^\s#]+)?#\/with\/([^\s/?#]+)\/?$/i
 
 const isName = (name: string) => name.length <= MAX_HANDLE_LENGTH && name.split('.').every(label => LABEL.test(label))
 
@@ -21,18 +20,13 @@ export const isHandle = (name: string) => isName(name) && /\.[a-z][^.]*$/.test(n
 export function parseAccount(typed: unknown): { did: string } | { handle: string } | undefined {
   const text = typeof typed === 'string' ? trim(typed) : ''
   if (text.length > MAX_TYPED_LENGTH) return undefined
-  const linked = (CHAT_LINK.exec(text) ?? LINK.exec(text))?.[1]
-  const name = trim(trim(linked ? unescapeSegment(linked) : text).replace(/^[@＠]/, ''))
+  const linked = nameInChatLink(text) ?? LINK.exec(text)?.[1]
+  const name = trim(trim(linked ? unescapeOnce(linked) : text).replace(/^[@＠]/, ''))
   if (name.startsWith('did:')) return { did: name }
   if (/[\s/\\:@?#%]/.test(name) || !URL.canParse(`https://${name}`)) return undefined
   const handle = new URL(`https://${name}`).hostname.replace(/\.$/, '')
   return isHandle(handle) || LABEL.test(handle) ? { handle } : undefined
 }
 
-function unescapeSegment(segment: string): string {
-  try {
-    return segment.startsWith('did:') ? segment : decodeURIComponent(segment) // A DID can contain escapes of its own.
-  } catch {
-    return segment
-  }
-}
+/** Returns the unchecked account in a result of chatLink(). */
+export const nameInChatLink = (text: string) => /^#\/with\/([^/]+)$/.exec(routeInLink(text) ?? '')?.[1]
