@@ -801,6 +801,11 @@ paths:
                   description: For 24 hours, a retry with this key does not repeat the change.
                   maxLength: 256
                   type: string
+                parts:
+                  description: Up to 64 private uploads of yours that make up the file, in order.
+                  items:
+                    type: string
+                  type: array
                 replaces:
                   description: 'With backupId: the backups that you will delete once that one is complete. They do not count towards the quota.'
                   items:
@@ -837,6 +842,13 @@ paths:
                     type: array
                   id:
                     type: string
+                  joined:
+                    description: The parts have become the file, and are deleted. No PUT is needed.
+                    type: boolean
+                  partSize:
+                    description: 'Set if the call repeats one for a large file: the recommended size of parts.'
+                    format: int64
+                    type: integer
                   url:
                     description: Relative to the service if it starts with a slash. Status 412 means that an earlier PUT has arrived.
                     type: string
@@ -872,6 +884,7 @@ paths:
         - NotMember
         - UploadsDisabled
         - UploadTooLarge
+        - UploadNotFound
         - QuotaExceeded
         - IdempotencyConflict
         - NotAuthorized

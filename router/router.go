@@ -165,6 +165,7 @@ type Router struct {
 	engine           *gin.Engine
 	inFlight         *inFlight
 	overload         overload
+	joins            joins
 	accountLimiter   *auth.RateLimiter[string]   // nil: no limit
 	addressLimiter   *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
 	ephemeralLimiter *auth.RateLimiter[string]

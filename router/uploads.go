@@ -59,6 +59,7 @@ type createUploadInput struct {
 	SHA256         string   `json:"sha256" xrpc:"required"`
 	IdempotencyKey string   `json:"idempotencyKey"`
 	Replaces       []string `json:"replaces"`
+	Parts          []string `json:"parts"`
 }
 
 type headerView struct {
@@ -71,6 +72,8 @@ type createUploadOutput struct {
 	URL       string       `json:"url"`
 	Headers   []headerView `json:"headers"`
 	ExpiresAt xrpc.Time    `json:"expiresAt"`
+	PartSize  int64        `json:"partSize,omitempty"`
+	Joined    bool         `json:"joined,omitempty"`
 }
 
 // createUpload reserves quota for a file, and returns where to send it.
@@ -109,7 +112,13 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 	for _, name := range slices.Sorted(maps.Keys(put.Headers)) {
 		out.Headers = append(out.Headers, headerView{name, put.Headers[name]})
 	}
-	return out, nil
+	if id != upload.ID {
+		out.PartSize = partSize(upload.Size)
+	}
+	if len(in.Parts) > 0 {
+		out.Joined, err = rt.joinParts(r, object, in.Parts)
+	}
+	return out, err
 }
 
 // newUpload validates the input of createUpload.
@@ -121,6 +130,8 @@ func (rt *Router) newUpload(r *request, in *createUploadInput) (u persistence.Ne
 		return u, errBadHash
 	case in.Size < 1:
 		return u, conversation.NewError(conversation.InvalidRequest, "size: must be at least 1")
+	case len(in.Parts) > maxParts || slices.ContainsFunc(in.Parts, func(id string) bool { return !conversation.IsUploadID(id) }):
+		return u, conversation.NewError(conversation.InvalidRequest, "parts: must be the ids of at most %d uploads", maxParts)
 	case files.Store == nil:
 		return u, errUploadsDisabled
 	case in.Size-encryptionOverhead > files.MaxBytes:

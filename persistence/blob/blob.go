@@ -1,6 +1,6 @@
 // Package blob stores the encrypted files that are attached to messages.
 //
-// A node does not handle the bytes of an upload. It signs a URL, and the client sends or fetches the bytes
+// Except in [Join], a node does not handle an upload. It signs a URL, and the client sends or fetches the bytes
 // there. [Dir] keeps files in a directory and serves its own URLs. [S3] keeps them in a bucket, which clients reach
 // directly.
 //

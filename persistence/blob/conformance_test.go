@@ -87,8 +87,29 @@ func conform(t *testing.T, s subject) {
 		"round trip": testRoundTrip, "only the signed size": testOnlySignedSize, "at most once": testAtMostOnce,
 		"interrupted upload": testInterruptedUpload, "changed URLs": testChangedURLs, "expiry": testExpiry,
 		"never a page": testNeverAPage, "list": testList, "invalid keys": testInvalidKeys, "put and open": testPutAndOpen,
+		"join": testJoin,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, s) })
+	}
+}
+
+func testJoin(t *testing.T, s subject) {
+	ctx, data := t.Context(), randomBytes(100_000)
+	whole := blob.Object{Key: "join/whole", Size: int64(len(data)), SHA256: sha256.Sum256(data)}
+	if err := errors.Join(blob.Write(ctx, s, "join/a", data[:70_000]), blob.Write(ctx, s, "join/b", data[70_000:])); err != nil {
+		t.Fatal(err)
+	}
+	for _, wrong := range [][]string{{"join/b", "join/a"}, {"join/a"}, {"join/a", "join/missing"}, {"join/a", "join/b", "join/b"}} {
+		err := blob.Join(ctx, s, whole, wrong)
+		if _, found := s.Stat(ctx, whole.Key); err == nil || !errors.Is(found, blob.ErrNotFound) {
+			t.Errorf("%v: Join: %v, Stat: %v", wrong, err, found)
+		}
+	}
+	if err := blob.Join(ctx, s, whole, []string{"join/a", "join/b"}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := blob.Read(ctx, s, whole.Key); err != nil || !bytes.Equal(got, data) {
+		t.Errorf("read %d bytes: %v", len(got), err)
 	}
 }
 

@@ -1231,6 +1231,8 @@ export interface Methods {
       idempotencyKey?: string
       /** With backupId: the backups that you will delete once that one is complete. They do not count towards the quota. */
       replaces?: string[]
+      /** Up to 64 private uploads of yours that make up the file, in order. */
+      parts?: string[]
     }
     output: {
       id: string
@@ -1240,6 +1242,10 @@ export interface Methods {
       headers: HeaderView[]
       /** The PUT must start before this time. Call again with the same idempotencyKey for a new URL. */
       expiresAt: string
+      /** Set if the call repeats one for a large file: the recommended size of parts. */
+      partSize?: number
+      /** The parts have become the file, and are deleted. No PUT is needed. */
+      joined?: boolean
     }
   }
   /** Returns where to GET a file that you have uploaded, or whose message you can read. */

@@ -161,12 +161,17 @@ export class Conversation {
 
   /**
    * Posts a copy of a message in the conversation `to`, and returns the copy's id. It first downloads the files that
-   * the device lacks, and sends nothing if one is gone. The options are those of post().
+   * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the copy has
+   * only the file at that index, and no text.
    */
-  async forward(id: string, to: Conversation, options: WriteOptions & { id?: string } = {}): Promise<string> {
+  async forward(
+    id: string,
+    to: Conversation,
+    { file: index, ...options }: WriteOptions & { id?: string; file?: number } = {},
+  ): Promise<string> {
     if (!(to instanceof Conversation)) throw new CatbirdError('InvalidRequest', 'forward() needs a conversation')
     const read = (file: Attachment) => (hasBinaryBlobs() ? this.download(file) : this.downloadBytes(file))
-    return to.post(await copyOf(await this.entry(id), read), options)
+    return to.post(await copyOf(await this.entry(id), read, index), options)
   }
 
   /** Replaces the text of one of your messages. Its files stay, and so does its custom content unless you pass one. */

@@ -16,9 +16,15 @@ const PICTURE = /^image\/(png|jpeg|gif|webp|avif)$/
 export async function copyOf(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
+  index?: number,
 ): Promise<Draft> {
   if (!entry || entry.deleted) throw new CatbirdError('MessageNotFound', 'the message is gone, or not on this device')
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
+  if (index !== undefined) {
+    const file = entry.files[index]
+    if (!file) throw new CatbirdError('InvalidRequest', 'the message has no file at this index')
+    return { files: [await copyFile(file, await download(file))], forwarded: true }
+  }
   const files: NewFile[] = []
   for (const file of entry.files) files.push(await copyFile(file, await download(file)))
   return { ...pickContent(entry), files, forwarded: true }

@@ -54,7 +54,7 @@ export async function createContext(
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'preferred' } = options
   const files = new KeptFiles(records, () => api.session.now(), options.fetchFilesUpTo ?? 0)
-  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit)
+  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit, options.passSlowUploads)
   const base = {
     api,
     engine,

@@ -86,6 +86,6 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
     invitation: new Invitation(context, state, starts),
     submitter: new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps),
     upkeep: new Upkeep(context, state, { ...parts, requests }, task),
-    uploads: new Uploads(device, state.id, outbox, task),
+    uploads: new Uploads(device, state, outbox, task),
   }
 }

@@ -49,6 +49,8 @@ export interface PutOptions extends TransferOptions {
   idempotencyKey?: string
   /** Waits for as long as the server is out of reach. */
   patient?: boolean
+  /** A part of a file is not divided again. */
+  isPart?: boolean
 }
 
 /** @internal */
@@ -66,16 +68,17 @@ export const linkTo = (api: Pick<Api, 'call'>, options: Options, lifetime: Lifet
 export const digest = async (bytes: Uint8Array<ArrayBuffer>) =>
   new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))
 
-/** Stores the bytes, and returns the id of the upload. A failure frees the quota. */
+/** Stores the bytes, and returns the id of the upload. After an interruption, it sends them in parts. A failure frees the quota. */
 export function putBytes(link: Link, content: Uint8Array, options: PutOptions = {}): Promise<string> {
   const bytes = content as Uint8Array<ArrayBuffer>
   const { convoId, backupId, replaces, idempotencyKey = randomId(), patient = false } = options
   const mayBeStored = options.idempotencyKey !== undefined && bytes.length > SMALL_BYTES
-  return transfer(link, bytes.length, options, async ({ signal, attempt, pause }) => {
+  return transfer(link, bytes.length, options, async ({ signal, attempt, pause, report }) => {
     const sha256 = toHex(options.sha256 ?? (await digest(bytes)))
     const input = { convoId, backupId, replaces, size: bytes.length, sha256, idempotencyKey }
     let reserved: Promise<{ id: string } | undefined> | undefined
     let failingSince: number | undefined
+    let mayDivide = !options.isPart
     async function ask<T>(call: () => Promise<T>): Promise<T> {
       for (let failures = 0; ; failures++) {
         try {
@@ -89,7 +92,7 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
     }
     try {
       for (let failures = 0; ; failures++) {
-        const { id, url, headers } = await ask(() => {
+        const { id, url, headers, partSize } = await ask(() => {
           const created = link.call('createUpload', input).catch(explainOldServer)
           const earlier = reserved
           reserved = created.catch(() => earlier)
@@ -98,6 +101,12 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
         // If only the response was lost, the bytes need not be sent again.
         const find = () => link.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
         if ((failures > 0 || mayBeStored) && (await ask(find))) return id
+        if (partSize && mayDivide) {
+          const join = (parts: string[]) => ask(() => link.call('createUpload', { ...input, parts }))
+          if (await putParts(link, bytes, { id, partSize, join }, { signal, patient, onProgress: report })) return id
+          mayDivide = false
+          continue // The URL may have expired.
+        }
         const fields = new Headers(headers.map(({ name, value }): [string, string] => [name, value]))
         const send = async (exchange: Exchange) => {
           checkStored(await put(exchange, fields, bytes))
@@ -114,6 +123,40 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
       throw error
     }
   })
+}
+
+interface Division {
+  id: string
+  partSize: number
+  join: (parts: string[]) => Promise<Output<'createUpload'>>
+}
+
+/**
+ * Sends each part as a private upload, which a restarted device finds again, and has the server join them. It returns
+ * false if the file must be sent whole, as when the quota has no room for the parts.
+ */
+async function putParts(
+  link: Link,
+  bytes: Uint8Array,
+  { id, partSize, join }: Division,
+  options: PutOptions,
+): Promise<boolean> {
+  const parts: string[] = []
+  let isJoined = false
+  try {
+    for (let start = 0; start < bytes.length; start += partSize) {
+      const onProgress = (done: number) => options.onProgress?.(Math.min(start + done, bytes.length - 1), bytes.length)
+      const part = { ...options, onProgress, idempotencyKey: `${id}-${String(start)}`, isPart: true }
+      parts.push(await putBytes(link, bytes.subarray(start, start + partSize), part))
+    }
+    isJoined = (await join(parts)).joined === true // A node of an earlier release ignores the parts.
+    if (isJoined) options.onProgress?.(bytes.length, bytes.length)
+  } catch (error) {
+    if (!hasCode(error, 'QuotaExceeded', 'UploadNotFound')) throw error
+  } finally {
+    if (!isJoined) await Promise.all(parts.map(part => release(link, undefined, Promise.resolve({ id: part }))))
+  }
+  return isJoined
 }
 
 /** Throws if the server would refuse an upload of this size, without needing its bytes. */
@@ -163,6 +206,7 @@ interface Transfer {
   /** Runs one request. It returns a temporary error, and throws any other. */
   attempt: (url: string, request: (exchange: Exchange) => Promise<void>) => Promise<CatbirdError | undefined>
   pause: (failures: number) => Promise<void>
+  report: (done: number) => void
 }
 
 /** Runs a transfer with a signal that also aborts when the client closes. */
@@ -203,7 +247,7 @@ async function transfer<T>(
   const pause = (failures: number) => unlessAborted(signal, () => lifetime.sleep(backoff(failures, MAX_PAUSE_MS)))
   options.signal?.addEventListener('abort', abort)
   try {
-    return await lifetime.during(() => work({ signal, attempt, pause }), abort)
+    return await lifetime.during(() => work({ signal, attempt, pause, report }), abort)
   } finally {
     options.signal?.removeEventListener('abort', abort)
   }

@@ -153,6 +153,7 @@ export function checkOptions(options: Options): Options {
     protection,
     staySignedIn: options.staySignedIn === true,
     readReceipts: options.readReceipts === true,
+    passSlowUploads: options.passSlowUploads === true,
     fetchFilesUpTo: checkCount('fetchFilesUpTo', options.fetchFilesUpTo ?? DEFAULT_FETCHED_BYTES),
     fetchFilesTotal: checkCount('fetchFilesTotal', options.fetchFilesTotal ?? DEFAULT_FETCHED_TOTAL),
     usesDefaultFetch: !options.fetch,

@@ -50,6 +50,8 @@ export interface Options {
   protection?: Protection
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
   readReceipts?: boolean
+  /** Whether a message goes before earlier ones whose upload takes more than five seconds. Default: false. */
+  passSlowUploads?: boolean
   /** The size in bytes up to which the client fetches and keeps files by itself. 0 turns that off. Default: 10 MiB. */
   fetchFilesUpTo?: number
   /** The bytes that all those files may take. Further ones are left to download(). Default: 2 GiB. */

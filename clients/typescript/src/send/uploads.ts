@@ -5,14 +5,19 @@ import { fileUrl } from '../content/attachment.js'
 import { meaningOf } from '../content/meaning.js'
 import { isUnsent, uploadsIn } from '../files/ref.js'
 import type { Outbox } from '../state/outbox.js'
+import { moveToFront } from '../state/queue.js'
 import { hasUnsentFiles, type Rename } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'
+import type { State } from '../state/state.js'
+import { nextToPass } from './passing.js'
 
 /** How often one message has its files checked after the server has missed one. */
 const MAX_DOUBTS = 3
 /** How long leaving waits for an upload that makes no progress. */
 const LEAVE_PATIENCE_MS = 15_000
 const STALL_CHECK_MS = 1000
+/** Until then, a remark stays behind the photo that it is about. */
+const SLOW_MS = 5000
 
 /** The uploads for one change. */
 interface Job {
@@ -25,6 +30,7 @@ interface Job {
 
 interface Attempt {
   controller: AbortController
+  startedAt: number
   urls: Rename[]
   /** The uploads that this attempt has made for files that had none. */
   created: string[]
@@ -42,7 +48,7 @@ export class Uploads {
 
   constructor(
     private readonly context: Pick<WorkerContext, 'uploader'>,
-    private readonly convoId: string,
+    private readonly state: State,
     private readonly outbox: Outbox,
     private readonly task: Task,
   ) {}
@@ -69,7 +75,17 @@ export class Uploads {
       this.#end(job)
       throw new CatbirdError('UploadFailed', 'the upload makes no progress, and the account is leaving')
     }
+    if (job.attempt && this.context.uploader.mayBePassed) await this.#letPass(job.attempt)
     return false
+  }
+
+  async #letPass({ startedAt }: Attempt): Promise<void> {
+    const { state, task } = this
+    const next = nextToPass(state.current, state.self)
+    if (!next) return
+    const left = startedAt + SLOW_MS - performance.now()
+    if (left <= 0) await state.update(moveToFront(state.current, next))
+    task.wakeWithin(Math.max(0, left))
   }
 
   /** No step gets here while the device is offline or asleep, so that time does not count. */
@@ -106,12 +122,12 @@ export class Uploads {
   }
 
   #start({ key, data }: Outgoing, check: boolean): Attempt {
-    const attempt: Attempt = { controller: new AbortController(), urls: [], created: [] }
-    const all = uploadsIn(meaningOf({ data, typed: true, createdAt: '' }).files, this.convoId)
+    const attempt: Attempt = { controller: new AbortController(), startedAt: performance.now(), urls: [], created: [] }
+    const all = uploadsIn(meaningOf({ data, typed: true, createdAt: '' }).files, this.state.id)
     const files = [...new Map(all.map(file => [file.id, file])).values()]
     const run = async () => {
       for await (const [file, id] of this.context.uploader.upload(key, files, check, attempt.controller.signal)) {
-        attempt.urls.push([fileUrl(this.convoId, file.id), fileUrl(this.convoId, id)])
+        attempt.urls.push([fileUrl(this.state.id, file.id), fileUrl(this.state.id, id)])
         if (isUnsent(file.id)) attempt.created.push(id)
       }
     }
@@ -133,7 +149,7 @@ export class Uploads {
   #end(job: Job): void {
     const { uploader } = this.context
     job.attempt?.controller.abort()
-    for (const id of job.attempt?.created ?? []) uploader.discard(this.convoId, id)
+    for (const id of job.attempt?.created ?? []) uploader.discard(this.state.id, id)
     job.attempt = undefined
     uploader.progress.delete(job.key)
   }

@@ -13,6 +13,9 @@ export const unstage = () => patchQueue({ pending: undefined })
 /** Queues a change of the device's own, for which no caller waits. */
 export const append = ({ outbox }: Snapshot, change: Queued) => patchQueue({ outbox: [...outbox, change] })
 
+export const moveToFront = ({ outbox }: Snapshot, change: Queued) =>
+  patchQueue({ outbox: [change, ...outbox.filter(other => other !== change)] })
+
 /** Marks the queued messages, because a copy of this device's store may have sent them at `since` or later. */
 export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
   patchQueue({
