@@ -2,6 +2,8 @@ import { accountInLink, readJoinLink, type Catbird } from '@catbird/client'
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ChatView } from './chat/ChatView.js'
+import { resumeSending } from './drafts/draft.js'
+import { DropTarget } from './drafts/DropTarget.js'
 import { Inbox } from './inbox/Inbox.js'
 import { Notices } from './inbox/Notices.js'
 import { EndedLinks } from './join/EndedLinks.js'
@@ -14,7 +16,9 @@ import { useNamedSession } from './session/names.js'
 import { SessionContext, useSession } from './session/session.js'
 import { ShellContext, type Shell } from './session/shell.js'
 import { Settings } from './settings/Settings.js'
+import { explainIncomplete, isIncomplete } from './text/ownlinks.js'
 import { t } from './text/translate.js'
+import { Centered } from './ui/Centered.js'
 import { useEvents, useRoute } from './ui/hooks.js'
 import { Icon } from './ui/index.js'
 
@@ -32,6 +36,9 @@ export function App({ me, notice, children, ...actions }: Props) {
   const route = useRoute()
   const requests = useLoadedRequests(me)
   const [dialog, show] = useState<VNode | undefined>(undefined)
+  useEffect(() => {
+    resumeSending(me)
+  }, [me])
   const hide = () => {
     show(undefined)
   }
@@ -74,6 +81,7 @@ function Pane({ route }: { route: string }) {
   return (
     <div ref={ref} class="pane" tabindex={-1}>
       <h1 class="visually-hidden narrow-only">Catbird</h1>
+      <DropTarget chat={chat} />
       {chat ? (
         <ChatView key={chat.id} chat={chat} onBack={onBack} />
       ) : route === SETTINGS ? (
@@ -84,6 +92,10 @@ function Pane({ route }: { route: string }) {
         <WaitingPane onBack={onBack} />
       ) : linked ? (
         <StartChat key={linked} account={linked} onBack={onBack} />
+      ) : isIncomplete(route) ? (
+        <Centered title={t('Link')} onBack={onBack}>
+          <p role="alert">{explainIncomplete()}</p>
+        </Centered>
       ) : (
         <div class="placeholder">
           <Icon name="lock" />

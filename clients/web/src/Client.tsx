@@ -1,10 +1,11 @@
 import './main.css'
 import { Catbird, CatbirdError, readJoinLink } from '@catbird/client'
-import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useMemo, useRef, useState } from 'preact/hooks'
 import { App } from './App.js'
 import { JoinService } from './join/Join.js'
 import { renewPush } from './notifications/subscription.js'
 import { useLocale } from './platform/locale.js'
+import { followHistory } from './platform/route.js'
 import { saveFile } from './platform/save.js'
 import type { Account } from './session/account.js'
 import { withConfirmation } from './session/confirm.js'
@@ -30,6 +31,7 @@ interface Props extends Outcome {
 /** Opens the account's client, and shows the app or the reason why the client is not running. */
 export function Client({ account, problem, pending, onOpen }: Props) {
   useLocale()
+  useMemo(followHistory, []) // It must hear of Back before the components do.
   const [state, setState] = useState<State>({ waiting: t('Opening your messages…') })
   const trouble = 'me' in state ? state.trouble : undefined
   /** The code of the trouble whose explanation the user has closed. */
@@ -55,7 +57,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   async function open() {
     current.current?.unwatch()
     await current.current?.me.close()
-    const me = await account.open({ readReceipts, protection: 'required', renewPush })
+    const me = await account.open({ readReceipts, protection: 'required', passSlowUploads: true, renewPush })
     rememberDevice(account, me.deviceId)
     current.current = { me, unwatch: watch(me, setState) }
     onOpen?.(me)

@@ -15,6 +15,13 @@ export async function submit(page: Page, label: string, value: string): Promise<
   await page.keyboard.press('Enter')
 }
 
+/** Replaces the chips of a new group, and submits it. */
+export async function submitPeople(page: Page, typed: string): Promise<void> {
+  while (await page.locator('.chip').count()) await page.locator('.chip button').first().click()
+  await submit(page, 'People', typed)
+  await page.keyboard.press('Enter')
+}
+
 export async function openSettings(page: Page): Promise<void> {
   await page.evaluate(() => (location.hash = '#/settings'))
   await page.getByText('This device', { exact: true }).waitFor()

@@ -57,6 +57,7 @@ test('a conversation', async t => {
 
     await details.getByLabel('Add people', { exact: true }).fill(' @Carol ')
     await alice.keyboard.press('Enter')
+    await alice.keyboard.press('Enter')
     await log(bob).getByText('alice added carol').waitFor()
     await details.getByRole('listitem').filter({ hasText: 'carol' }).getByText('Invited').waitFor()
     await screenshots(alice, 'chat-invited')
@@ -332,6 +333,8 @@ test('a conversation', async t => {
     await button(carol, 'Leave').tap()
     await carol.goBack()
     await dialog(carol, 'Leave').waitFor({ state: 'detached' })
+    await carol.goBack()
+    await carol.getByRole('dialog').waitFor({ state: 'detached' })
     await openSettings(carol)
     await button(carol, 'Manage: Blocked accounts').tap()
     await submit(carol, 'Handle to block', 'bob')

@@ -53,6 +53,18 @@ export async function clip(name: string, { options = '', size = '320x180', secon
   return { name, mimeType: /\.mov$/i.test(name) ? 'video/quicktime' : 'video/mp4', buffer } satisfies Sample
 }
 
+/** Three seconds whose first key frame is followed by frames that need earlier ones. */
+export async function cutOpenGop(): Promise<Sample> {
+  const source = '-y -f lavfi -i testsrc=s=320x180:r=30 -f lavfi -i sine -t 5 -pix_fmt yuv420p -c:a aac -c:v libx264'
+  const params = 'open-gop=1:keyint=45:bframes=3:b-adapt=0:nal-hrd=vbr:filler=1'
+  await run(
+    'ffmpeg',
+    words(`${source} -preset veryfast -b:v 14M -maxrate 14M -bufsize 2M -x264-params ${params} whole.mp4`),
+  )
+  await run('ffmpeg', words('-y -ss 2 -i whole.mp4 -c copy cut.mp4'))
+  return { name: 'cut.mp4', mimeType: 'video/mp4', buffer: await readFile(join(directory, 'cut.mp4')) }
+}
+
 /** An AVIF of two frames, with SECRET in a box of its own. */
 export async function animatedAvif(): Promise<Sample> {
   await run(

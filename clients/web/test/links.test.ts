@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
-import { heading, list, press, problem, row, submit } from './actions.js'
+import { heading, list, press, problem, row, submit, submitPeople } from './actions.js'
 import { box, button, dialog, message, say } from './chat-support.js'
 import { Demo, openConversation, screenshots, SIZES, watchedContext } from './support.js'
 import { becomes, observeWorker, usePushService, WITH_WORKER } from './worker-support.js'
@@ -42,7 +42,7 @@ test('an invitation link', async t => {
     await alice.evaluate(() => (navigator.share = async data => void Reflect.set(window, 'shared', data?.url)))
     await press(alice, 'New group')
     await alice.keyboard.type('Climbing')
-    await submit(alice, 'People', 'nobody, carol')
+    await submitPeople(alice, 'nobody, carol')
     const offer = dialog(alice, 'Not everybody was added')
     await offer.getByText(/No account was found for “nobody”\./).waitFor()
     await offer.getByText(/“carol” must first sign in/).waitFor()

@@ -2,7 +2,18 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from './actions.js'
+import {
+  heading,
+  list,
+  openSettings,
+  press,
+  problem,
+  row,
+  signOut,
+  storedFor,
+  submit,
+  submitPeople,
+} from './actions.js'
 import { Demo, openConversation, screenshots } from './support.js'
 import { becomes } from './worker-support.js'
 
@@ -36,10 +47,10 @@ test('a new group is not made if nobody is found', async () => {
   await screenshots(alice, 'empty')
   await press(alice, 'New group')
   await alice.keyboard.type('Climbing')
-  await submit(alice, 'People', 'nobody')
+  await submitPeople(alice, 'nobody')
   await problem(alice, /No account was found for “nobody”\./)
   await screenshots(alice, 'new-group')
-  await submit(alice, 'People', ' @Bob, alice ')
+  await submitPeople(alice, ' @Bob, alice ')
   await heading(alice, 'Climbing')
   await row(bob, 'Invited by alice').waitFor()
   await titled(bob, '(1) Catbird')

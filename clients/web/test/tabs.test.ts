@@ -2,28 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { freeze } from '../../typescript/test/support/tabs.js'
-import { Field } from '../src/drafts/field.js'
 import { box, button, choose, createGroup, log, message, say, show } from './chat-support.js'
 import { Demo } from './support.js'
 
 const shows = (page: Page, text: string) =>
   page.waitForFunction(text => document.querySelector<HTMLTextAreaElement>('.composer textarea')?.value === text, text)
-
-test('the field is free at once, and a sent text is kept until it is stored', () => {
-  const field = new Field()
-  field.text = 'one'
-  const first = field.send()
-  assert.deepEqual([field.text, field.unstored], ['', 'one'])
-  field.text = 'two'
-  const second = field.send()
-  field.text = 'thr'
-  first(true)
-  assert.deepEqual([field.text, field.unstored], ['thr', 'two\nthr'])
-  field.unstored = 'two\nother' // from another tab
-  assert.equal(field.text, 'other')
-  second(false)
-  assert.deepEqual([field.text, field.unstored], ['two\nother', 'two\nother'])
-})
 
 test('nothing that was typed is dropped', async t => {
   const demo = await Demo.start()

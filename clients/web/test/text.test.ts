@@ -38,7 +38,8 @@ test('an address without a scheme is a link', () => {
     ['www.example.com', 'https://www.example.com/'],
     ['See Www.club.berlin/a?b=1, or example.org.', 'https://www.club.berlin/a?b=1', 'https://example.org/'],
     ['(example.co.uk/map)', 'https://example.co.uk/map'],
-    ['anna@example.com anna@www.example.com www. awww.nice 3.14 e.g. Done.It works, route.pdf'],
+    ['anna@example.com anna@www.example.com www. awww.nice 3.14 e.g. Done.It works, route.pdf notes.md run.py'],
+    ['www.gov.md gov.md/ro', 'https://www.gov.md/', 'https://gov.md/ro'],
   ] as const)
     assert.deepEqual(hrefsIn(text), expected, text)
 })
@@ -53,6 +54,11 @@ test('a link ends before the punctuation and the words of any script', () => {
     assert.deepEqual(hrefsIn(`https://example.com/page${words}`), ['https://example.com/page'], words)
   for (const title of [
     '東京',
+    "Singin'_in_the_Rain",
+    "Rock_'n'_Roll",
+    "Guns_N'_Roses",
+    '2024년',
+    'iPhoneの歴史',
     'ひらがな',
     '한글',
     'JR東日本',

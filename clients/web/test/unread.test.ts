@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import { box, button, log, message, show } from './chat-support.js'
-import { Demo } from './support.js'
+import { Demo, openConversation } from './support.js'
 import { becomes, setWindow } from './worker-support.js'
 
 const [ALICE, BOB] = ['did:example:alice', 'did:example:bob']
@@ -115,12 +115,35 @@ test('unread messages', async t => {
       for (const word of ['Holiday', 'More', 'Still more']) await post(word, 75)
     })
     await bob.waitForFunction(id => me.conversation(id).info.lastMessage?.text === 'Still more 75.', chat.id)
-    // A slow device shows the first ones before it has the rest, and they become read.
-    const isAtStart = async () => (await unread()) > 200 && /^Holiday \d\d?\.$/.test((await belowLine()) ?? '')
-    await becomes(isAtStart, true)
-    await bob.reload()
-    await box(bob).waitFor()
-    await becomes(belowLine, `Holiday ${String(226 - (await unread()))}.`)
+    await becomes(async () => [await belowLine(), (await unread()) < 225], ['Holiday 1.', true])
+  })
+
+  await t.test('what was scrolled through is read, and the conversation opens behind it', async () => {
+    for (const text of ['Holiday 20.', 'Holiday 40.', 'Holiday 60.'])
+      await message(bob, text).evaluate(row => row.scrollIntoView({ block: 'end' }))
+    await log(bob).press('Shift')
+    await becomes(async () => [164, 165].includes(await unread()), true)
+    const next = 226 - (await unread())
+    await button(bob, 'Back').click()
+    await openConversation(bob, 'Rovers')
+    await becomes(belowLine, `Holiday ${String(next)}.`)
     await readAll()
+  })
+
+  await t.test('the view stays when more of a backlog follows what has been read', async () => {
+    let resume = () => {}
+    const paused = new Promise<void>(resolve => (resume = resolve))
+    await setWindow(bob, 'hidden')
+    await post('First', 10)
+    await becomes(unread, 10)
+    await whileClosed(async () => {
+      await post('Rest', 30)
+      await bob.route('**/xrpc/**', route => paused.then(() => route.fallback()))
+    })
+    await becomes(unread, 0)
+    resume()
+    await message(bob, 'Rest 30.').waitFor()
+    await becomes(async () => (await unread()) < 30, true)
+    assert.equal(await belowLine(), 'First 1.')
   })
 })

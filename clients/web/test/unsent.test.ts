@@ -18,7 +18,7 @@ test('unsent messages', async t => {
   const attach = (...names: string[]) =>
     alice.locator('.composer [type=file]').setInputFiles(names.map(name => ({ name, mimeType: 'image/png', buffer })))
 
-  await t.test('photos outlast a reload right after Send, and leave all tabs once they are stored', async () => {
+  await t.test('photos that were sent right before the app was closed go out once at the next start', async () => {
     await alice.evaluate(() => (window.createImageBitmap = () => new Promise(() => {})))
     await attach('summit.png', 'blurred.png', 'hut.png')
     await button(alice, 'Remove blurred.png').click()
@@ -26,16 +26,15 @@ test('unsent messages', async t => {
     await box(alice).press('Enter')
     await screenshots(alice, 'files-sending')
     await alice.waitForFunction(mayUnload)
-    await alice.reload()
-    await attachments(alice).waitFor()
-    assert.deepEqual(await attachments(alice).locator('bdi').allInnerTexts(), ['summit.png', 'hut.png'])
-    const tab = await alice.context().newPage()
-    await tab.goto(alice.url())
-    await attachments(tab).waitFor()
-    await box(alice).press('Enter')
+    const [tab, address] = [await alice.context().newPage(), alice.url()]
+    await alice.goto('about:blank')
+    await Promise.all([alice, tab].map(page => page.goto(address.replace(/#.*/, ''))))
+    await alice.waitForFunction(() => 'me' in window && me.conversations()[0]?.info.lastMessage?.files === 2)
+    for (const page of [alice, tab]) await page.goto(address)
     await message(alice, 'The summit').getByRole('img', { name: 'Picture' }).nth(1).waitFor()
     await message(alice, 'The summit').getByRole('img', { name: 'Sent' }).waitFor()
     for (const page of [alice, tab]) await attachments(page).waitFor({ state: 'detached' })
+    assert.deepEqual([await message(tab, 'The summit').count(), await box(tab).inputValue()], [1, ''])
     await tab.close()
   })
 

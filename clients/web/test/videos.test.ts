@@ -6,7 +6,7 @@ import { prepareVideo } from '@catbird/client'
 import type { Locator } from 'playwright-core'
 import { row as listed } from './actions.js'
 import { box, button, choose, createGroup, dialog, message } from './chat-support.js'
-import { boxOf, clip, examine, leaksOf } from './clips.js'
+import { boxOf, clip, cutOpenGop, examine, leaksOf } from './clips.js'
 import { SECRET, type Sample } from './samples.js'
 import { Demo, openConversation, screenshots } from './support.js'
 
@@ -151,23 +151,26 @@ test('videos in the app', async t => {
     await alice.getByRole('list', { name: 'Attachments' }).waitFor({ state: 'detached' })
   })
 
-  await t.test('one that was being scaled when the app closed says that it is not sent', async () => {
-    const release = await holdLibrary()
-    await alice.reload()
-    await attach(large)
-    await submit('The goal')
-    await alice.getByText('Keep Catbird open').waitFor()
-    assert.equal(await alice.getByText('Not sent yet').count(), 0)
-    await alice.evaluate(() => void (location.hash = ''))
-    await listed(alice, 'Sending: The goal').waitFor()
-    await alice.reload()
-    await listed(alice, 'Draft: The goal').click()
-    await alice.getByText('Not sent yet: press Send.').waitFor()
-    await screenshots(alice, 'videos-reopened')
-    await button(alice, 'Cancel IMG_3.MOV').click()
-    await alice.getByText('Not sent yet').waitFor({ state: 'detached' })
-    release()
-  })
+  await t.test(
+    'one that was being scaled when the app closed goes on, and is a draft again if that is canceled',
+    async () => {
+      const release = await holdLibrary()
+      await alice.reload()
+      await attach(large)
+      await submit('The goal')
+      await alice.getByText('Keep Catbird open').waitFor()
+      assert.equal(await alice.getByText('Not sent yet').count(), 0)
+      await alice.evaluate(() => void (location.hash = ''))
+      await listed(alice, 'Sending: The goal').waitFor()
+      await alice.reload()
+      await listed(alice, 'Sending: The goal').click()
+      await alice.getByText('Keep Catbird open').waitFor()
+      await screenshots(alice, 'videos-reopened')
+      await button(alice, 'Cancel IMG_3.MOV').click()
+      await alice.locator('[data-text="The goal"]').waitFor()
+      release()
+    },
+  )
 
   await t.test('a large one is scaled to fit, with its sound, upright and bare', async () => {
     assert.ok(large.buffer.length > 1_000_000)
@@ -234,4 +237,17 @@ test('videos in the app', async t => {
     assert.equal(await button(alice, 'Send').getAttribute('aria-disabled'), 'true')
     await screenshots(alice, 'videos-too-large')
   })
+})
+
+test('a video that was cut inside an open GOP keeps its picture', async t => {
+  const [demo, cut] = await Promise.all([Demo.start(), cutOpenGop()])
+  t.after(() => demo.close())
+  assert.ok(cut.buffer.length > 4e6)
+  const alice = await demo.open('alice')
+  await createGroup(alice, 'Climbing', [])
+  await alice.locator('.composer [type=file]').setInputFiles(cut)
+  await button(alice, 'Send').click()
+  const [download] = await Promise.all([alice.waitForEvent('download'), alice.locator('.sent .file').click()])
+  const { streams } = await examine(await readFile(await download.path()))
+  assert.ok(Number(streams.find(({ width }) => width)?.nb_frames) >= 85)
 })

@@ -12,6 +12,9 @@ import { confirm, Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
 import { BackupList } from './BackupList.js'
 
+/** Only Apple's browsers have this property. It is true on the Home Screen. */
+const isInSafari = () => Reflect.get(navigator, 'standalone') === false
+
 interface FieldProps {
   label: string
   autocomplete: 'new-password' | 'current-password'
@@ -87,9 +90,13 @@ export function NewCode({ replaces = false }: { replaces?: boolean }) {
           </p>
         ) : (
           <p>
-            {t(
-              'A browser can lose your messages: Safari deletes them after seven days without a visit, unless Catbird is on the Home Screen. The server can keep an encrypted copy, without files and disappearing messages.',
-            )}
+            {!isInSafari()
+              ? t(
+                  'A browser can lose your messages. The server can keep an encrypted copy, without files and disappearing messages.',
+                )
+              : t(
+                  'A browser can lose your messages: Safari deletes them after seven days without a visit, unless Catbird is on the Home Screen. The server can keep an encrypted copy, without files and disappearing messages.',
+                )}
           </p>
         )}
         <p>{t('Write this code down, or let your password manager save it. Nobody can open the backup without it.')}</p>

@@ -1,16 +1,15 @@
 import type { Conversation } from '@catbird/client'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { useOffline } from '../session/offline.js'
 import { useInfo, useSession } from '../session/session.js'
 import { formatList } from '../text/format.js'
-import { wordSummary } from '../text/summary.js'
 import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
+import { Arrivals } from './Arrivals.js'
 
 /** Clients repeat their signal every two seconds, and send none when the typing stops. */
 const TYPING_MS = 5000
 const MAX_NAMES = 2
-const SPOKEN_LINES = 24
 
 function useTypists(chat: Conversation): string[] {
   const { me } = useSession()
@@ -44,12 +43,10 @@ function useTypists(chat: Conversation): string[] {
 
 /** The line below the timeline, which says who is typing. It also reads new messages to a screen reader. */
 export function Activity({ chat }: { chat: Conversation }) {
-  const { me, nameOf, shortNameOf } = useSession()
-  const { lastMessage, held, status, accepted } = useInfo(chat)
-  const openedWith = useRef(lastMessage?.at ?? '')
+  const { shortNameOf } = useSession()
+  const { held, status, accepted } = useInfo(chat)
   const typists = useTypists(chat)
   const offline = useOffline()
-  const isNew = lastMessage && lastMessage.at > openedWith.current && lastMessage.sender !== me.did
 
   let text = ''
   if (typists.length > MAX_NAMES) text = t('Several people are typing…')
@@ -65,13 +62,7 @@ export function Activity({ chat }: { chat: Conversation }) {
     <div class="activity">
       {offline && <small class="ellipsis offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}
       <small class="ellipsis">{text}</small>
-      <span class="visually-hidden" aria-live="polite">
-        {isNew &&
-          t('New message from {name}. {message}', {
-            name: nameOf(lastMessage.sender),
-            message: wordSummary(lastMessage, SPOKEN_LINES),
-          })}
-      </span>
+      <Arrivals chat={chat} />
     </div>
   )
 }

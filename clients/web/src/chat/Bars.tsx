@@ -1,8 +1,7 @@
 // The bars that explain why the user cannot write.
 import type { Conversation } from '@catbird/client'
 import { useLayoutEffect } from 'preact/hooks'
-import { draftOf } from '../drafts/draft.js'
-import { joinLines } from '../drafts/field.js'
+import { draftOf, joinLines } from '../drafts/draft.js'
 import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { navigate, routeOf } from '../platform/route.js'

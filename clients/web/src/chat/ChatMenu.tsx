@@ -7,7 +7,15 @@ import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
 /** The button in a conversation's header that mutes and archives it. */
-export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived: () => void }) {
+export function ChatMenu({
+  chat,
+  onDetails,
+  onArchived,
+}: {
+  chat: Conversation
+  onDetails: () => void
+  onArchived: () => void
+}) {
   const info = useInfo(chat)
   const [anchor, setAnchor] = useState<Element>()
   if (!info.accepted || !isMember(info)) return null
@@ -41,6 +49,9 @@ export function ChatMenu({ chat, onArchived }: { chat: Conversation; onArchived:
             setAnchor(undefined)
           }}
         >
+          <MenuItem icon="info" onClick={onDetails}>
+            {t('Details')}
+          </MenuItem>
           <MenuItem
             icon={info.muted ? 'bell' : 'muted'}
             onClick={() => void (info.muted ? chat.unmute() : mute()).catch(toast)}

@@ -2,7 +2,6 @@ import type { Conversation, ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
 import { Details } from '../details/Details.js'
-import { draftOf } from '../drafts/draft.js'
 import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
@@ -41,7 +40,6 @@ export function ChatView({ chat, onBack }: Props) {
   const info = useInfo(chat)
   const viewport = useMemo(() => new Viewport(chat), [chat])
   const [showsDetails, setShowsDetails] = useState(false)
-  const [dragging, setDragging] = useState(false)
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
@@ -59,28 +57,28 @@ export function ChatView({ chat, onBack }: Props) {
     setSearching(!searching)
     viewport.unmark()
   }
-  const onDrag = (event: DragEvent) => {
-    if (!event.dataTransfer?.types.includes('Files')) return
-    event.preventDefault() // The browser would leave the app to show the file.
-    setDragging(writable && event.type === 'dragover')
-    if (writable && event.type === 'drop') draftOf(chat, session.me).attach([...event.dataTransfer.files])
+  const openDetails = () => {
+    setShowsDetails(true)
   }
   return (
-    <section class="chat" aria-label={title} onDragOver={onDrag} onDragLeave={onDrag} onDrop={onDrag}>
+    <section class="chat" aria-label={title}>
       <header class="chat-header">
         <button class="icon-button chat-back" aria-label={t('Back')} onClick={onBack}>
           <Icon name="back" />
         </button>
-        <ChatFace info={info} />
-        <div class="chat-title">
-          <h2 class={directWith && !hasName ? 'account' : 'ellipsis'} tabIndex={-1} dir="auto">
-            {title}
-          </h2>
-          <small>
-            <Handle did={directWith} />
-            {hasName && subtitle && ' · '}
-            {subtitle}
-          </small>
+        <div class="chat-subject">
+          <ChatFace info={info} />
+          <div class="chat-title">
+            <h2 class={directWith && !hasName ? 'account' : 'ellipsis'} tabIndex={-1} dir="auto">
+              {title}
+            </h2>
+            <small>
+              <Handle did={directWith} />
+              {hasName && subtitle && ' · '}
+              {subtitle}
+            </small>
+          </div>
+          <button class="cover" aria-label={t('Details')} title={t('Details')} onClick={openDetails} />
         </div>
         <button
           class="icon-button"
@@ -91,17 +89,7 @@ export function ChatView({ chat, onBack }: Props) {
         >
           <Icon name="search" />
         </button>
-        <button
-          class="icon-button"
-          aria-label={t('Details')}
-          title={t('Details')}
-          onClick={() => {
-            setShowsDetails(true)
-          }}
-        >
-          <Icon name="info" />
-        </button>
-        <ChatMenu chat={chat} onArchived={onLeft} />
+        <ChatMenu chat={chat} onDetails={openDetails} onArchived={onLeft} />
       </header>
       {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
       <Timeline chat={chat} viewport={viewport} />
@@ -121,7 +109,6 @@ export function ChatView({ chat, onBack }: Props) {
       ) : (
         <ClosedBar chat={chat} />
       )}
-      {dragging && <div class="drop-target">{t('Drop files to attach them')}</div>}
       {showsDetails && (
         <Details
           chat={chat}

@@ -60,14 +60,6 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
     else return
     event.preventDefault()
   }
-  const onPaste = (event: ClipboardEvent) => {
-    const files = [...(event.clipboardData?.files ?? [])]
-    // Office programs add a picture of the copied text.
-    const isRichText = event.clipboardData?.types.includes('text/html') && event.clipboardData.getData('text/plain')
-    if (files.length === 0 || isRichText || editing) return
-    event.preventDefault()
-    draft.attach(files)
-  }
   return (
     <form
       class="composer"
@@ -140,7 +132,6 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
               if (currentTarget.value && !editing) chat.typing()
             }}
             onKeyDown={onKeyDown}
-            onPaste={onPaste}
           />
         </div>
         <EmojiButton field={input} />

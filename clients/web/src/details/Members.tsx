@@ -2,6 +2,7 @@ import type { Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { AddForm } from '../join/AddForm.js'
 import { Face, Who } from '../people/Person.js'
+import { mayRemove, removeMember } from '../people/removal.js'
 import { SafetyDialog } from '../people/SafetyDialog.js'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
@@ -160,7 +161,8 @@ interface ItemsProps {
 }
 
 function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
-  const { me, nameOf } = useSession()
+  const session = useSession()
+  const { me, nameOf } = session
   const { info } = chat
   const [isOther, isAdmin, isBlocked] = [did !== me.did, info.admins.includes(did), blocked.includes(did)]
   const start = (action: () => Promise<void>) => () => void action().catch(toast)
@@ -168,15 +170,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
     const direct = await openDirect(me, did)
     if (direct) navigate(routeOf(direct.id))
   }
-  const mayRemove = may(info, me.did, 'remove') && (!isAdmin || info.admins.includes(me.did))
-  const remove = async () => {
-    const text = mayRemove
-      ? t('They keep the messages that they have, but receive no new ones.')
-      : t('This works only if no admin has been here for a year. An active member then becomes the admin.')
-    if (!(await confirm({ title: t('Remove {name}?', { name: nameOf(did) }), text, action: t('Remove') }))) return
-    onRemove()
-    await chat.remove(did)
-  }
+  const remove = () => removeMember(session, chat, did, onRemove)
   const block = async () => {
     const text = info.direct
       ? t('You leave this conversation, and they cannot invite you again.')
@@ -211,7 +205,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
           {isAdmin ? t('Dismiss as admin') : t('Make admin')}
         </MenuItem>
       )}
-      {isOther && (mayRemove || (isAdmin && isAbandoned(info))) && (
+      {isOther && (mayRemove(chat, me.did, did) || (isAdmin && isAbandoned(info))) && (
         <MenuItem icon="close" danger onClick={start(remove)}>
           {t('Remove from group')}
         </MenuItem>

@@ -1,5 +1,6 @@
 // A file that waits in the composer.
 import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
+import { explainUnreadable } from '../text/fileerrors.js'
 import { isolate } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import { explainTooLarge, maxFileBytes } from './filelimit.js'
@@ -18,13 +19,15 @@ const START_BYTES = 12
 /** Scaling a smaller video is not worth the download of its library. */
 const SMALL_VIDEO_BYTES = 4_000_000
 
-async function startOf(file: File): Promise<string> {
-  const start = await file
+/** Returns undefined if the file cannot be read. */
+const startOf = (file: File): Promise<string | undefined> =>
+  file
     .slice(0, START_BYTES)
     .arrayBuffer()
-    .catch(() => new ArrayBuffer(0)) // Sending it reports the error.
-  return String.fromCharCode(...new Uint8Array(start))
-}
+    .then(
+      start => String.fromCharCode(...new Uint8Array(start)),
+      () => undefined,
+    )
 
 /** What the first bytes show. A recording can start like a video. */
 function kindByStart({ type }: File, start: string): Kind {
@@ -49,6 +52,7 @@ export class Attached {
   progress?: number
   #asFile = false
   #failed = false
+  #isGone = false
   #preparing = new AbortController()
   #ready: Promise<void>
 
@@ -94,8 +98,10 @@ export class Attached {
       !this.asFile &&
       t('This browser cannot make it small enough. Trim it, and attach it again.')
 
+    if (this.#isGone) return explainUnreadable(this.file)
     if (this.isTooLarge) return sentences(explainTooLarge(name, this.size ?? 0), advice)
     if (!this.isUnreadable) return undefined
+    if (this.file.size === 0) return t('{name} is empty.', { name: isolate(name) })
     return t(
       'This browser cannot read {name}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.',
       { name: isolate(name) },
@@ -110,6 +116,7 @@ export class Attached {
 
   async toSend(): Promise<PreparedFile> {
     if (!this.asFile) await this.#ready
+    if (this.asFile || this.kind !== 'picture') this.#isGone = (await startOf(this.file)) === undefined
     if (this.problem) throw new Error(this.problem)
     // Without its type, no app shows it as a picture, which would download all of it.
     if (this.asFile) return { data: this.file, type: 'application/octet-stream' }
@@ -121,7 +128,8 @@ export class Attached {
     const { signal } = (this.#preparing = new AbortController())
     const { file } = this
     const start = await startOf(file)
-    if (this.kind === 'other') this.kind = kindByStart(file, start)
+    this.#isGone = start === undefined
+    if (this.kind === 'other') this.kind = kindByStart(file, start ?? '')
     try {
       if (this.kind === 'other') this.prepared = { data: file }
       else if (this.kind === 'picture') this.prepared = await preparePicture(file)
@@ -132,7 +140,7 @@ export class Attached {
         // Cameras put the time into the name.
         const name = `video.${VIDEO_NAME.exec(video.name)?.[1]?.toLowerCase() ?? 'mp4'}`
         if (prepared.data !== file) this.prepared = { ...prepared, name }
-        else if (MP4_START.test(start)) this.#failed = true
+        else if (MP4_START.test(start ?? '')) this.#failed = true
         else this.prepared = prepared
       }
     } catch {

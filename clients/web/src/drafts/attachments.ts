@@ -17,7 +17,7 @@ function nextId(): string {
 export class Attachments {
   all: Attached[] = []
   readonly #unsaved = new WeakSet<Attached>()
-  readonly #loaded: Promise<void>
+  readonly loaded: Promise<void>
   #started = 0
   #finished = 0
 
@@ -25,7 +25,7 @@ export class Attachments {
     private readonly key: string,
     private readonly onChange: () => void,
   ) {
-    this.#loaded = this.reload(true)
+    this.loaded = this.reload(true)
   }
 
   /** What the next message would contain. */
@@ -74,7 +74,7 @@ export class Attachments {
   }
 
   async inherit(earlier: Attachments): Promise<void> {
-    await earlier.#loaded
+    await earlier.loaded
     for (const file of earlier.unsent) this.save(file)
     earlier.remove(earlier.unsent)
   }

@@ -1,14 +1,16 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
 import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
+import { codeOf } from '../text/errors.js'
+import { explainFiles } from '../text/fileerrors.js'
 import { countFiles } from '../text/summary.js'
 import { t } from '../text/translate.js'
 import { toast } from '../ui/index.js'
 import { kindOf, type Attached } from './attached.js'
 import { Attachments, FILES_CHANNEL } from './attachments.js'
-import { Field, joinLines } from './field.js'
 import { explainTooLarge, maxFileBytes } from './filelimit.js'
 import { deleteFilesUnder, draftsWithFiles } from './filestore.js'
 import { mayEdit } from './newcomers.js'
+import { dropSent, keepSent, SENT, sentFrom, type Sent } from './sent.js'
 
 const MAX_FILES = 32
 const MAX_TEXT_LENGTH = 65_536
@@ -18,6 +20,7 @@ const drafts = new WeakMap<Conversation, Draft>()
 const shared = new Map<string, Draft>()
 const watchers = new Set<(key: string) => void>()
 const prefixOf = (did: string) => `catbird.draft/${did}/`
+export const joinLines = (...texts: string[]) => texts.filter(Boolean).join('\n')
 
 function load(key: string): Record<string, unknown> {
   try {
@@ -32,9 +35,10 @@ function announce(key: string): void {
 }
 
 // Another tab has changed a draft. A tab that kept its own copy would overwrite that, or send it again.
-addEventListener('storage', ({ key }) => {
-  shared.get(key ?? '')?.reload()
-  announce(key ?? '')
+addEventListener('storage', event => {
+  const key = event.key?.replace(SENT, '') ?? ''
+  shared.get(key)?.reload()
+  announce(key)
 })
 new BroadcastChannel(FILES_CHANNEL).onmessage = ({ data }: MessageEvent<string>) => {
   void shared.get(data)?.reloadFiles()
@@ -53,16 +57,18 @@ export async function listDrafts(did: string): Promise<Map<string, string>> {
   const drafts = new Map<string, string>()
   for (const key of new Set([...texts, ...files])) {
     const { text, editedText } = load(key)
-    const written = [editedText, text].find((one): one is string => typeof one === 'string' && one.trim() !== '')
+    const written = [editedText, ...sentFrom(key).map(sent => sent.text), text].find(
+      (one): one is string => typeof one === 'string' && one.trim() !== '',
+    )
     const count = files.filter(other => other === key).length
     if (written ?? count) drafts.set(key.slice(prefix.length), written ?? countFiles(count))
   }
   return drafts
 }
 
-/** Reports whether this tab is sending a draft, whose files it may still be preparing. */
+/** Reports whether the files of a sent message are still being prepared. */
 export const isBeingSent = (did: string, convoId: string): boolean =>
-  shared.get(prefixOf(did) + convoId)?.shownFiles.some(file => file.isSending) ?? false
+  sentFrom(prefixOf(did) + convoId).some(({ files }) => files.length > 0)
 
 /** Reports each conversation whose draft any tab has stored anew. It returns a function that stops. */
 export function watchDrafts(did: string, listener: (convoId: string) => void): () => void {
@@ -82,12 +88,12 @@ export async function forgetDrafts(did: string): Promise<void> {
 
 /** Deletes the draft of a conversation that the device has forgotten. */
 export function forgetDraft(chat: Conversation, did: string): void {
-  localStorage.removeItem(prefixOf(did) + chat.id)
+  for (const part of ['', SENT]) localStorage.removeItem(prefixOf(did) + chat.id + part)
   shared.delete(prefixOf(did) + chat.id)
   deleteFilesUnder(`${prefixOf(did)}${chat.id}/`).catch(console.warn)
 }
 
-/** Reports whether a reload would lose a part of a draft. */
+/** Reports whether a reload would lose a part of a draft, or interrupt its sending. */
 export const hasFragileDraft = (): boolean => [...shared.values()].some(draft => draft.isFragile)
 
 interface Edit {
@@ -96,16 +102,16 @@ interface Edit {
 }
 
 export class Draft {
-  replyTo?: MessageEntry
+  #text = ''
+  #replyId?: string
+  /** The message with that id, once it has been read. */
+  #quoted?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: Edit
   /** The edit that the client is about to store. */
   #sentEdit?: Edit
   readonly #files: Attachments
-  /** The messages that the client is about to store. */
-  #posting = 0
   #isUnsaved = false
-  readonly #field = new Field()
   readonly #key: string
   #lastTurn: Promise<unknown> = Promise.resolve()
   /** Whether the stored edit is this tab's. */
@@ -123,6 +129,7 @@ export class Draft {
     shared.set(this.#key, this)
     this.reload()
     this.#resumeEdit().catch(() => undefined)
+    for (const sent of sentFrom(this.#key)) void this.#deliver(sent)
     // Release 0.3 has stored a timer here.
     if (!load(this.#key).expiresIn) return
     toast(t('The timer is now a setting of the whole conversation. Set it again to make messages disappear.'))
@@ -131,8 +138,10 @@ export class Draft {
 
   /** Takes what is stored in the browser. */
   reload(): void {
-    const { text } = load(this.#key)
-    this.#field.unstored = typeof text === 'string' ? text : ''
+    const { text, replyTo } = load(this.#key)
+    this.#text = typeof text === 'string' ? text : ''
+    this.#replyId = typeof replyTo === 'string' ? replyTo : undefined
+    this.updateQuote().catch(() => undefined)
     this.#changed()
   }
 
@@ -154,29 +163,34 @@ export class Draft {
   /** Takes over the draft of the conversation that this one replaces. */
   inherit(earlier: Draft): void {
     void this.#files.inherit(earlier.#files)
-    const unsent = earlier.#field.text
+    const unsent = earlier.#text
     const { editing } = earlier
-    if (unsent === '' && !editing && !earlier.replyTo) return
-    this.#field.text = joinLines(unsent, this.#field.text)
-    this.replyTo ??= earlier.replyTo
+    if (unsent === '' && !editing && !earlier.#replyId) return
+    this.#text = joinLines(unsent, this.#text)
+    this.#replyId ??= earlier.#replyId
+    this.updateQuote().catch(() => undefined)
     if (editing) {
       this.#interruptEdit()
       this.editing = editing
       earlier.editing = undefined
     }
-    earlier.#field.text = ''
-    earlier.replyTo = undefined
+    earlier.#text = ''
+    earlier.#replyId = undefined
     earlier.#save()
     this.#save()
   }
 
+  get replyTo(): MessageEntry | undefined {
+    return this.#quoted?.id === this.#replyId ? this.#quoted : undefined
+  }
+
   get text(): string {
-    return this.editing?.text ?? this.#field.text
+    return this.editing?.text ?? this.#text
   }
 
   /** The texts of the messages that the client is about to store. */
   get sending(): string {
-    return this.#field.sending
+    return joinLines(...sentFrom(this.#key).map(({ text }) => text))
   }
 
   /** The files of the next message. */
@@ -204,7 +218,7 @@ export class Draft {
   }
 
   get isFragile(): boolean {
-    return this.replyTo !== undefined || this.#posting > 0 || !this.isSaved
+    return sentFrom(this.#key).length > 0 || !this.isSaved
   }
 
   subscribe(listener: () => void): () => void {
@@ -214,13 +228,13 @@ export class Draft {
 
   write(text: string): void {
     if (this.editing) this.editing = { entry: this.editing.entry, text }
-    else this.#field.text = text
+    else this.#text = text
     this.#save()
   }
 
   reply(entry: MessageEntry): void {
     this.#interruptEdit()
-    this.replyTo = entry
+    this.#quote(entry)
     this.#save()
   }
 
@@ -232,11 +246,21 @@ export class Draft {
       this.#interruptEdit()
       this.#save()
     }
-    const quoted = this.replyTo
-    const entry = quoted && (await this.chat.entry(quoted.id))
-    if (this.replyTo !== quoted || (entry?.text === quoted?.text && !entry?.deleted)) return
-    this.replyTo = entry?.deleted ? undefined : entry
-    this.#changed()
+    const id = this.#replyId
+    const entry = id === undefined ? undefined : await this.chat.entry(id)
+    if (id === undefined || id !== this.#replyId) return
+    if (!entry || entry.deleted) {
+      this.#replyId = undefined
+      this.#save()
+    } else if (entry.text !== this.replyTo?.text) {
+      this.#quote(entry)
+      this.#changed()
+    }
+  }
+
+  #quote(entry: MessageEntry): void {
+    this.#replyId = entry.id
+    this.#quoted = entry
   }
 
   edit(entry: MessageEntry): void {
@@ -254,14 +278,14 @@ export class Draft {
   }
 
   #keepEdit(text: string): void {
-    this.#field.text = joinLines(this.#field.text, text)
+    this.#text = joinLines(this.#text, text)
     toast(t('Your edit was not saved. Its text is in the message field.'))
   }
 
   /** Ends the edit, or else the reply. */
   cancel(): void {
     if (this.editing) this.editing = undefined
-    else this.replyTo = undefined
+    else this.#replyId = undefined
     this.#save()
   }
 
@@ -295,7 +319,8 @@ export class Draft {
     if (this.isEmpty || this.fileProblem) return false
     const problem = this.#problem()
     if (problem) toast(problem)
-    else void (this.editing ? this.#submitEdit(this.editing) : this.#post())
+    else if (this.editing) void this.#submitEdit(this.editing)
+    else this.#post()
     return !problem
   }
 
@@ -326,39 +351,54 @@ export class Draft {
 
   /** Brings back an edit that has failed. It does not take the field from somebody who has typed on. */
   #resume(failed: Edit): void {
-    if (this.editing ?? this.#field.text) this.#keepEdit(failed.text)
+    if (this.editing ?? this.#text) this.#keepEdit(failed.text)
     else this.editing = failed
   }
 
-  async #post(): Promise<void> {
-    const { replyTo, files } = this
-    const text = this.#field.text
-    const settle = this.#field.send()
-    const progress = { stored: false }
+  #post(): void {
+    const files = this.files.map(({ id }) => id)
+    const sent = { id: crypto.randomUUID(), text: this.#text, replyTo: this.#replyId, files }
+    keepSent(this.#key, sent)
+    this.#text = ''
+    this.#replyId = undefined
+    this.#save()
+    void this.#deliver(sent)
+  }
+
+  /** Hands a sent message to the client. If that fails, it is a draft again. */
+  async #deliver(sent: Sent): Promise<void> {
+    const { id, text, replyTo } = sent
+    const attached = () => this.#files.all.filter(file => sent.files.includes(file.id))
     const onStored = () => {
-      progress.stored = true
-      this.#posting--
-      settle(true)
-      this.#files.remove(files)
+      dropSent(this.#key, sent)
+      this.#files.remove(attached())
       this.#save()
     }
-    this.#posting++
-    this.replyTo = undefined
-    for (const file of files) file.isSending = true
-    this.#changed()
+    const prepare = async () => {
+      if (attached().length < sent.files.length) await this.#files.loaded
+      if (attached().length < sent.files.length)
+        throw new Error(t('A message was not sent, because it lacks a file. It is a draft again.'))
+      return Promise.all(attached().map(file => file.toSend()))
+    }
     try {
       // A text must not overtake pictures that are still being prepared.
-      const turn = this.#lastTurn.then(() => Promise.all(files.map(file => file.toSend())))
+      const turn = this.#lastTurn.then(prepare)
       this.#lastTurn = turn.catch(() => undefined)
-      await this.chat.post({ text: tidy(text), replyTo: replyTo?.id, files: await turn }, { onStored })
+      await this.chat.post({ text: tidy(text), replyTo, files: await turn }, { id, onStored })
+      onStored() // Another tab may have stored it.
     } catch (error) {
-      if (progress.stored) return // The timeline has the message.
-      toast(error)
-      this.#posting--
-      this.replyTo ??= replyTo
-      for (const file of files) file.isSending = false
-      settle(false)
+      // The next client sends it, or the timeline has it.
+      if (codeOf(error) === 'Closed' || !dropSent(this.#key, sent)) return
+      toast(
+        explainFiles(
+          error,
+          attached().map(({ file }) => file),
+        ),
+      )
+      this.#text = joinLines(text, this.#text)
+      this.#replyId ??= replyTo
       this.#save()
+      await this.updateQuote().catch(() => undefined)
     }
   }
 
@@ -366,10 +406,10 @@ export class Draft {
     const edit = [this.editing, this.#sentEdit].find(one => one && one.text !== one.entry.text)
     const own = { editedId: edit?.entry.id, editedText: edit?.text }
     const { editedId, editedText } = (edit ?? this.#hasSavedEdit) ? own : load(this.#key)
-    const saved = { text: this.#field.unstored, editedId, editedText }
+    const saved = { text: this.#text, replyTo: this.#replyId, editedId, editedText }
     this.#hasSavedEdit = edit !== undefined
     try {
-      if (saved.text || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text || saved.replyTo || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
       this.#isUnsaved = false
     } catch {
@@ -380,6 +420,8 @@ export class Draft {
   }
 
   #changed(): void {
+    const sending = sentFrom(this.#key).flatMap(({ files }) => files)
+    for (const file of this.#files.all) file.isSending = sending.includes(file.id)
     for (const listener of this.#listeners) listener()
   }
 }
@@ -402,4 +444,9 @@ export function draftOf(chat: Conversation, me: Catbird): Draft {
   const earlier = me.conversations().find(({ id, info }) => id === chat.info.replaces || info.replacedBy === chat.id)
   if (earlier && earlier !== chat) draft.inherit(findDraft(earlier, me.did))
   return draft
+}
+
+/** Sends what the user had sent when the app was closed. */
+export function resumeSending(me: Catbird): void {
+  for (const chat of me.conversations()) if (sentFrom(prefixOf(me.did) + chat.id).length > 0) findDraft(chat, me.did)
 }

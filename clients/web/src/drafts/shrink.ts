@@ -15,6 +15,7 @@ import {
   type ConversionAudioOptions,
   type ConversionOptions,
   type InputAudioTrack,
+  type InputTrack,
 } from 'mediabunny'
 
 /** In bits per second. Below the minimum, a video is not worth watching. */
@@ -26,6 +27,7 @@ const AIMS = [0.85, 0.6]
 const WORTHWHILE = 1.5
 const SAMPLED_PACKETS = 200
 const STALL_MS = 60_000
+const MAX_LOST_SECONDS = 0.5
 
 export interface ShrinkOptions {
   maxBytes: number
@@ -71,10 +73,28 @@ async function fit(input: Input, size: number, options: ShrinkOptions): Promise<
     if (!codec) throw new Error('the browser has no encoder')
     const video = { ...picture, codec, frameRate, fit: 'fill' } as const
     const result = await convert({ input, video, audio: sound.options }, options)
+    await checkWhole(input, result)
     if (result.size <= Math.min(maxBytes, size)) return result
     if (size <= maxBytes) break
   }
   return undefined
+}
+
+/** A decoder can drop frames without an error, as after a cut between the key frames of an open GOP. */
+async function checkWhole(original: Input, result: Blob): Promise<void> {
+  const converted = new Input({ source: new BlobSource(result), formats: [MP4] })
+  const secondsOf = async (track: InputTrack | null) =>
+    track ? (await track.computeDuration()) - Math.max(0, await track.getFirstTimestamp()) : -Infinity
+  try {
+    for (const primary of ['getPrimaryVideoTrack', 'getPrimaryAudioTrack'] as const)
+      if (
+        (await secondsOf(await converted[primary]())) <
+        (await secondsOf(await original[primary]())) - MAX_LOST_SECONDS
+      )
+        throw new Error('the conversion has lost a part of the video')
+  } finally {
+    converted.dispose()
+  }
 }
 
 /** Sound that every browser plays is copied, because many cannot encode AAC. */

@@ -13,7 +13,7 @@ import { useShell } from '../session/shell.js'
 import { titleOf } from '../session/titles.js'
 import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
-import { useEvents } from '../ui/hooks.js'
+import { useBack, useEvents } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
 import { Archived } from './Archived.js'
@@ -45,6 +45,12 @@ export function Inbox({ route }: { route: string }) {
   const waiting = useRequests().own?.length ?? 0
   const drafts = useDrafts(me.did, route)
   const ref = useListFocus(route)
+  useBack(
+    () => {
+      setSearch('')
+    },
+    search !== '' && route === LIST,
+  )
   useUnreadCount(all)
   useShortcuts(
     [...invitations, ...accepted, ...former].map(info => routeOf(info.id)),

@@ -1,15 +1,16 @@
-import { readJoinLink, type Conversation } from '@catbird/client'
+import { readJoinLink, routeInLink, type Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { inviteTyped } from '../join/invite.js'
 import { LinkDialog } from '../join/LinkDialog.js'
 import { AccountsInput } from '../people/AccountsInput.js'
-import { Suggestions } from '../people/Suggestions.js'
+import { Suggestions, useSuggestions } from '../people/Suggestions.js'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { cannotInvite, codeOf } from '../text/errors.js'
+import { explainIncomplete, isIncomplete } from '../text/ownlinks.js'
 import { t } from '../text/translate.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
@@ -23,7 +24,8 @@ export function NewDirect() {
   const [typed, setTyped] = useState('')
   async function routeFor(account: string): Promise<string | undefined> {
     // An iPhone opens links in Safari, so people paste them into the app on the Home Screen.
-    if (readJoinLink(account)) return /#\/join\/\S*/i.exec(account)?.[0]
+    if (readJoinLink(account)) return routeInLink(account)
+    if (isIncomplete(account)) throw new Error(explainIncomplete())
     const did = await resolveTyped(me, account)
     if (did === me.did) throw new Error(t('That is you. For notes to yourself, create a group without people.'))
     const chat = await openDirect(me, did).catch((cause: unknown) => {
@@ -46,7 +48,7 @@ export function NewDirect() {
           value={typed}
           onChange={setTyped}
         />
-        <Suggestions typed={typed} onPick={setTyped} />
+        <Suggestions found={useSuggestions(typed)} onPick={setTyped} />
       </Form>
     </Dialog>
   )

@@ -22,6 +22,8 @@ interface FilesProps extends Props {
 }
 
 const MAX_PER_ROW = 3
+/** The last one counts the rest, which the viewer shows. */
+const MAX_TILES = 6
 
 /** Spreads pictures evenly, so that none is left alone in the last row. */
 function rowsOf(pictures: Attachment[]): Attachment[][] {
@@ -41,13 +43,14 @@ export function Files({ chat, files, query, onEnlarge }: FilesProps) {
     <>
       {pictures.length > 0 && (
         <div class={pictures.length > 4 ? 'pictures many' : 'pictures'}>
-          {rowsOf(pictures).map((row, i) => (
+          {rowsOf(pictures.slice(0, MAX_TILES)).map((row, i) => (
             <div key={i}>
               {row.map(file => (
                 <Photo
                   key={keyOf(file)}
                   chat={chat}
                   file={file}
+                  more={file === pictures[MAX_TILES - 1] ? pictures.length - MAX_TILES : 0}
                   onEnlarge={() => {
                     onEnlarge(file)
                   }}

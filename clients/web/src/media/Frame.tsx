@@ -7,7 +7,7 @@ import { useObjectUrl } from '../ui/hooks.js'
 const [MIN_WIDTH, MAX_WIDTH, MIN_HEIGHT, MAX_HEIGHT] = [64, 320, 48, 360]
 const UNKNOWN = { width: 400, height: 300 }
 
-/** Keeps the room for a picture or a video, so that nothing moves when it arrives. Its content is never cropped. */
+/** Keeps the room for a picture or a video, so that nothing moves when it arrives. */
 export function Frame(props: { of: Appearance; minWidth?: number; minHeight?: number; children: ComponentChildren }) {
   const { width = UNKNOWN.width, height = UNKNOWN.height } = props.of
   const scale = Math.min(1, MAX_WIDTH / width, MAX_HEIGHT / height)

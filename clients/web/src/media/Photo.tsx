@@ -21,7 +21,7 @@ export const altOf = (file: Attachment): string =>
 export const outlineOf = ({ type }: Attachment) => (type === 'image/jpeg' ? undefined : 'outlined')
 
 /** A picture in the conversation. */
-export function Photo({ chat, file, onEnlarge }: Props & { onEnlarge: () => void }) {
+export function Photo({ chat, file, more = 0, onEnlarge }: Props & { more?: number; onEnlarge: () => void }) {
   const [broken, setBroken] = useState(false)
   const { button, blob, failure, retry } = useInPlaceOfPreview({ chat, file })
   const [preview, full] = [usePreviewUrl(file.preview), useObjectUrl(blob)]
@@ -32,7 +32,13 @@ export function Photo({ chat, file, onEnlarge }: Props & { onEnlarge: () => void
       <button
         ref={button}
         class={outlineOf(file)}
-        aria-label={problem ? `${altOf(file)}: ${problem}` : t('Enlarge {name}', { name: altOf(file) })}
+        aria-label={
+          problem
+            ? `${altOf(file)}: ${problem}`
+            : more > 0
+              ? t('Enlarge {name}, and {count, number} more', { name: altOf(file), count: more })
+              : t('Enlarge {name}', { name: altOf(file) })
+        }
         onClick={() => {
           if (failure) retry()
           else onEnlarge()
@@ -49,6 +55,7 @@ export function Photo({ chat, file, onEnlarge }: Props & { onEnlarge: () => void
             />
           ))}
         {preview && isAnimated(file) && <span class="frame-label gif" aria-hidden="true" />}
+        {more > 0 && <span class="frame-label">+{more}</span>}
       </button>
     </Frame>
   )

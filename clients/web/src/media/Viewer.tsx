@@ -5,16 +5,24 @@ import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { dayOrTime } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { useObjectUrl } from '../ui/hooks.js'
+import { useAction, useObjectUrl } from '../ui/hooks.js'
 import { Dialog, Icon, toast } from '../ui/index.js'
 import { keyOf, save, useDownload } from './downloads.js'
 import { usePreviewUrl } from './Frame.js'
-import { Gallery, type Direction, type Slide } from './gallery.js'
+import { Gallery, slidesOf, type Direction, type Slide } from './gallery.js'
 import { altOf, outlineOf } from './Photo.js'
+import { datedName, saveAll } from './saving.js'
 import { Zoom } from './Zoom.js'
 
+interface Props {
+  chat: Conversation
+  start: Slide
+  onForward?: (slide: Slide) => void
+  onClose: () => void
+}
+
 /** Shows the pictures of a conversation one at a time. It closes if the shown one is deleted. */
-export function Viewer({ chat, start, onClose }: { chat: Conversation; start: Slide; onClose: () => void }) {
+export function Viewer({ chat, start, onForward, onClose }: Props) {
   const refresh = useRefresh()
   const gallery = useMemo(() => new Gallery(start, refresh), [start])
   const { current, isGone, isSearching } = gallery
@@ -41,8 +49,46 @@ export function Viewer({ chat, start, onClose }: { chat: Conversation; start: Sl
       <Icon name="back" />
     </button>
   )
+  const album = slidesOf(current.entry)
+  const position = album.findIndex(({ index }) => index === current.index) + 1
+  const saving = useAction(toast)
+  const actions = (
+    <>
+      {album.length > 1 && (
+        <button
+          aria-disabled={saving.busy}
+          onClick={() => {
+            saving.run(() => saveAll(chat, current.entry))
+          }}
+        >
+          {saving.busy && <span class="spinner" />}
+          {t('Save all')}
+        </button>
+      )}
+      {onForward && current.entry.status === 'sent' && (
+        <button
+          class="icon-button"
+          aria-label={t('Forward')}
+          title={t('Forward')}
+          onClick={() => {
+            onForward(current)
+          }}
+        >
+          <Icon name="forward" />
+        </button>
+      )}
+    </>
+  )
   return (
-    <Dialog title={altOf(current.file)} onClose={onClose}>
+    <Dialog
+      title={
+        album.length > 1
+          ? t('{position, number} of {count, number}', { position, count: album.length })
+          : altOf(current.file)
+      }
+      actions={actions}
+      onClose={onClose}
+    >
       <Picture
         key={`${current.entry.key} ${keyOf(current.file)}`}
         chat={chat}
@@ -105,14 +151,4 @@ function Picture({ chat, slide, onStep, onClose }: PictureProps) {
       </button>
     </>
   )
-}
-
-/** As in picture-2026-05-01-143005.jpg, with the local time of the message. Its further files get a number. */
-function datedName({ entry, file, index }: Slide): string {
-  const at = new Date(entry.at)
-  const local = new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString()
-  const time = local.slice(0, 19).replace('T', '-').replaceAll(':', '')
-  const stem = file.name.replace(/\.[a-z]{3,4}$/i, '') || 'picture'
-  const extension = file.type.replace('image/', '').replace('jpeg', 'jpg')
-  return `${stem}-${time}${index > 0 ? `-${String(index + 1)}` : ''}.${extension}`
 }

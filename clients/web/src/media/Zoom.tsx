@@ -52,7 +52,13 @@ export function Zoom({ url, alt, onError, onStep, onClose, ...rest }: Props) {
   useLayoutEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
       const isPlain = !event.altKey && !event.ctrlKey && !event.metaKey && !event.shiftKey
-      if (isZoomed || !isPlain || !['ArrowLeft', 'ArrowRight'].includes(event.key)) return
+      if (
+        isZoomed ||
+        !isPlain ||
+        event.target instanceof HTMLInputElement ||
+        !['ArrowLeft', 'ArrowRight'].includes(event.key)
+      )
+        return
       event.preventDefault()
       onStep(event.key === 'ArrowLeft' ? -1 : 1)
     }

@@ -81,5 +81,6 @@ export function save(blob: Blob, name: string): void {
 export function explainDownload(error: unknown): string {
   const code = codeOf(error)
   if (code === 'UploadNotFound') return t('No longer available')
+  if (code === 'NetworkError') return t('No connection to the server. Try again')
   return code === 'FileDamaged' ? t('The file is damaged') : t('Download failed. Try again')
 }

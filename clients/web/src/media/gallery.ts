@@ -15,7 +15,7 @@ export interface Slide {
   index: number
 }
 
-const slidesOf = (entry: TimelineEntry): Slide[] =>
+export const slidesOf = (entry: TimelineEntry): Slide[] =>
   entry.kind === 'message'
     ? entry.files.map((file, index) => ({ entry, file, index })).filter(({ file }) => isPicture(file))
     : []

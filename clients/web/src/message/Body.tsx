@@ -10,6 +10,8 @@ interface Props {
   entry: MessageEntry
   /** The search whose words are marked. */
   query?: string
+  /** For how many deleted messages it stands. */
+  stubs?: number
   onEnlarge: (slide: Slide) => void
   /** The message is about to grow. */
   onExpand: () => void
@@ -39,7 +41,13 @@ export function Body(props: Props) {
 }
 
 /** The one place that chooses a component for a type of content. An unknown custom type shows its text. */
-function Content({ entry, query, onExpand }: Props) {
+function Content({ entry, query, stubs = 1, onExpand }: Props) {
+  if (stubs > 1)
+    return (
+      <p class="message-text absent">
+        {t('{count, plural, one {# message was} other {# messages were}} deleted.', { count: stubs })}
+      </p>
+    )
   if (entry.deleted) return <p class="message-text absent">{t('This message was deleted.')}</p>
   if (entry.unsupported) return <p class="message-text absent">{t('This app cannot show this message.')}</p>
   return entry.text ? <Text text={entry.text} query={query} onExpand={onExpand} /> : null

@@ -5,7 +5,7 @@ import { canWrite, isDeserted } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { titleOf } from '../session/titles.js'
-import { describe } from '../text/errors.js'
+import { explainFiles } from '../text/fileerrors.js'
 import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
 import { Form } from '../ui/Form.js'
@@ -25,10 +25,11 @@ export function Forwarded() {
 }
 
 /** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
-const queueCopy = (from: Conversation, id: string, to: Conversation) =>
+const queueCopy = (from: Conversation, id: string, to: Conversation, file?: number) =>
   new Promise<unknown>((resolve, reject) => {
     from
       .forward(id, to, {
+        file,
         onStored: () => {
           resolve(undefined)
         },
@@ -42,8 +43,8 @@ function latest(me: Catbird, chat: Conversation): Conversation {
   return successor ? latest(me, successor) : chat
 }
 
-/** Asks to which conversations a message goes. */
-export function ForwardDialog({ from, entry }: { from: Conversation; entry: MessageEntry }) {
+/** Asks to which conversations a message goes, or only its file at the index `file`. */
+export function ForwardDialog({ from, entry, file }: { from: Conversation; entry: MessageEntry; file?: number }) {
   const session = useSession()
   const { hide } = useShell()
   const [query, setQuery] = useState('')
@@ -65,8 +66,12 @@ export function ForwardDialog({ from, entry }: { from: Conversation; entry: Mess
       const to = latest(session.me, chat)
       if (!canWrite(to.info))
         throw new Error(t('Not forwarded to {name}. You can no longer write there.', { name: title(chat) }))
-      await queueCopy(from, entry.id, to).catch((cause: unknown) => {
-        throw new Error(t('Not forwarded to {name}. {reason}', { name: title(chat), reason: describe(cause) }), {
+      await queueCopy(from, entry.id, to, file).catch((cause: unknown) => {
+        const reason = explainFiles(
+          cause,
+          entry.files.filter((_, index) => index === (file ?? index)),
+        )
+        throw new Error(t('Not forwarded to {name}. {reason}', { name: title(chat), reason }), {
           cause,
         })
       })

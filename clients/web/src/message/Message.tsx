@@ -1,9 +1,13 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
+import { draftOf } from '../drafts/draft.js'
 import type { Slide } from '../media/gallery.js'
 import { Name } from '../people/Name.js'
 import { Face, Who } from '../people/Person.js'
+import { PersonDialog } from '../people/PersonDialog.js'
 import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { isServerFull } from '../text/errors.js'
+import { nameFiles, nameLargest } from '../text/fileerrors.js'
 import { formatList, formatMoment, formatProgress, formatTime } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
@@ -11,10 +15,12 @@ import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
 import { Body } from './Body.js'
 import { Forwarded } from './Forward.js'
+import { hueOfSender } from './hues.js'
 import { Summary } from './Summary.js'
+import { useSwipe } from './swipe.js'
 
 const MAX_REACTIONS = 24
-const failures = (): Record<string, string | undefined> => ({
+const failures = (files: MessageEntry['files']): Record<string, string | undefined> => ({
   UnconfirmedMembers: t('Not sent, because you have yet to approve a member.'),
   NotProtected: t('Not sent, because the conversation is not protected.'),
   NotMember: t('Not sent, because you are no longer a member.'),
@@ -22,15 +28,15 @@ const failures = (): Record<string, string | undefined> => ({
   MessageTooLarge: t('Not sent, because it is too large.'),
   OutcomeUnknown: t('This message may not have been sent. If you retry, it may arrive twice.'),
   QuotaExceeded: t('Not sent, because your space on the server is full. Delete messages with large files.'),
-  UploadTooLarge: t('Not sent, because a file is too large.'),
+  UploadTooLarge: t('Not sent, because {name} is too large.', { name: nameLargest(files) }),
   UploadsDisabled: t('Not sent, because this server accepts no files.'),
-  UploadFailed: t('Not sent, because a file could not be uploaded.'),
+  UploadFailed: t('Not sent, because the upload of {names} was interrupted too often.', { names: nameFiles(files) }),
 })
 
-const explainFailure = (error: MessageEntry['error']): string =>
+const explainFailure = ({ error, files }: MessageEntry): string =>
   isServerFull(error)
     ? t('Not sent, because the server is full. Tell whoever runs this chat.')
-    : (failures()[error?.code ?? ''] ?? t('Not sent.'))
+    : (failures(files)[error?.code ?? ''] ?? t('Not sent.'))
 
 const partlyMissed = (names: string[]) =>
   t('Sent, but not to a device of {names} that had yet to join.', { names: formatList(names) })
@@ -54,6 +60,8 @@ interface Props {
   writable: boolean
   /** The search that has led to this message. Its words are marked. */
   query?: string
+  /** For how many deleted messages it stands. */
+  stubs?: number
   actions: MessageActions
 }
 
@@ -63,10 +71,19 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
   ;(isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
 }
 
-export function Message({ chat, entry, first, named, writable, query, actions }: Props) {
-  const { nameOf } = useSession()
+export function Message({ chat, entry, first, named, writable, query, stubs, actions }: Props) {
+  const { me, nameOf } = useSession()
+  const { show } = useShell()
   const { own, sender, replyTo, deleted } = entry
   const showsSender = named && first && !own
+  const hue = showsSender ? hueOfSender(chat, sender) : undefined
+  const showPerson = () => {
+    show(<PersonDialog chat={chat} did={sender} />)
+  }
+  const reply = () => {
+    if (document.querySelector('.composer')) draftOf(chat, me).reply(entry)
+  }
+  const swipe = useSwipe(writable && !deleted && entry.status !== 'failed' ? reply : undefined)
   const openMenu = (event: Event) => {
     event.preventDefault()
     const row = (event.currentTarget as Element).closest('article')
@@ -75,12 +92,13 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
     if (anchor) actions.openMenu(entry, anchor)
   }
   const isOnContent = ({ target }: Event) =>
-    !(target as Element).closest('a, button, dialog, audio, video') && !getSelection()?.toString()
+    !(target as Element).closest('a, button, dialog, audio, video, .sender') && !getSelection()?.toString()
   return (
     <article
       class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
       data-key={entry.key}
       tabIndex={-1}
+      {...swipe}
       onKeyDown={event => {
         if (event.key === 'Enter' && event.target === event.currentTarget) openMenu(event)
       }}
@@ -88,7 +106,17 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
         if (isOnContent(event)) openMenu(event)
       }}
     >
-      {showsSender && <Face did={sender} />}
+      <Icon name="reply" />
+      {showsSender && (
+        <button
+          class="message-face"
+          tabIndex={-1}
+          aria-label={t('About {name}', { name: nameOf(sender) })}
+          onClick={showPerson}
+        >
+          <Face did={sender} hue={hue} />
+        </button>
+      )}
       <div class="message-line">
         <div
           class="bubble"
@@ -96,12 +124,23 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
             if (isTouch() && isOnContent(event)) openMenu(event)
           }}
         >
-          <div class={showsSender ? 'sender' : 'visually-hidden'}>
+          <div
+            class={showsSender ? 'sender' : 'visually-hidden'}
+            style={{ '--hue': hue?.toString() }}
+            onClick={showsSender ? showPerson : undefined}
+          >
             {showsSender ? <Who did={sender} /> : <Name did={sender} />}
           </div>
           {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
-          <Body chat={chat} entry={entry} query={query} onEnlarge={actions.enlarge} onExpand={actions.expand}>
+          <Body
+            chat={chat}
+            entry={entry}
+            query={query}
+            stubs={stubs}
+            onEnlarge={actions.enlarge}
+            onExpand={actions.expand}
+          >
             <Meta entry={entry} />
           </Body>
         </div>
@@ -132,7 +171,7 @@ export function Message({ chat, entry, first, named, writable, query, actions }:
       )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
-          <span title={entry.error?.message}>{explainFailure(entry.error)}</span>
+          <span title={entry.error?.message}>{explainFailure(entry)}</span>
           {writable && <button onClick={() => void chat.retry(entry.id).catch(toast)}>{t('Retry')}</button>}
           <button onClick={() => void chat.discard(entry.id).catch(toast)}>{t('Discard')}</button>
         </div>

@@ -1,12 +1,12 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
-import { Avatar } from '../ui/index.js'
+import { Avatar, hueOf } from '../ui/Avatar.js'
 
 /** The picture of an account, or else its initial. */
-export function Face({ did }: { did: string }) {
+export function Face({ did, hue = hueOf(did) }: { did: string; hue?: number }) {
   const { handle = '', displayName = handle, picture } = useSession().personOf(did)
-  return <Avatar name={displayName} picture={picture} />
+  return <Avatar name={displayName} picture={picture} hue={hue} />
 }
 
 /** The picture of a conversation. */

@@ -7,22 +7,20 @@ const MAX_SHOWN = 5
 /** Each one costs a lookup. */
 const MAX_SEARCHED = 200
 
-interface Props {
-  /** A part of a name or a handle. */
-  typed: string
-  /** The DIDs and handles to leave out. */
-  without?: readonly string[]
-  onPick: (handle: string) => void
-}
+type Found = { did: string; handle: string }[]
 
-/** The people with whom the user shares a conversation, the most recent first. */
-export function Suggestions({ typed, without = [], onPick }: Props) {
+/**
+ * Returns the people with whom the user shares a conversation, the most recent first. `typed` is a part of a name or a
+ * handle, and `without` has the DIDs and handles to leave out.
+ */
+export function useSuggestions(typed: string | undefined, without: readonly string[] = []): Found {
   const { me, personOf } = useSession()
+  if (typed === undefined) return []
   const known = me
     .inbox()
     .flatMap(({ info }) => (info.accepted ? info.members.filter(did => !info.unconfirmed?.members.includes(did)) : []))
   const wanted = typed.trim().replace(/^@/, '')
-  const found = [...new Set(known)]
+  return [...new Set(known)]
     .filter(did => did !== me.did && !without.includes(did))
     .slice(0, MAX_SEARCHED)
     .flatMap(did => {
@@ -30,6 +28,9 @@ export function Suggestions({ typed, without = [], onPick }: Props) {
       const isNew = handle !== undefined && handle !== wanted && !without.includes(handle)
       return isNew && (!wanted || hasWords(`${displayName} ${handle}`, wanted)) ? { did, handle } : []
     })
+}
+
+export function Suggestions({ found, onPick }: { found: Found; onPick: (handle: string) => void }) {
   if (found.length === 0) return null
   return (
     <ul class="suggestions" aria-label={t('Suggestions')}>

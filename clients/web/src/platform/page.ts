@@ -1,5 +1,7 @@
 // What the page does by itself, with any account or none.
+import { ownRoute } from '../text/ownlinks.js'
 import { followLocale } from './locale.js'
+import { navigate } from './route.js'
 import { repairWebCrypto } from './webkitgtk.js'
 
 declare global {
@@ -26,11 +28,21 @@ function followKeyboard(viewport: VisualViewport): void {
   viewport.addEventListener('scroll', update)
 }
 
+/** A new tab would be Safari's for an app on the Home Screen, where the user is not signed in. */
+function openOwnLinkInPlace(event: MouseEvent): void {
+  const link = (event.target as Element).closest<HTMLAnchorElement>('a[target]')
+  const route = link && ownRoute(link.href, location.href)
+  if (!route || event.ctrlKey || event.metaKey || event.shiftKey) return
+  event.preventDefault()
+  navigate(route)
+}
+
 /** Resolves to whether the app can run in this browser. */
 export async function preparePage(): Promise<boolean> {
   if ((await window.browserIsSupported) === false) return false
   if (isSecureContext) repairWebCrypto(crypto.subtle)
   if (visualViewport) followKeyboard(visualViewport)
+  document.body.addEventListener('click', openOwnLinkInPlace)
   await followLocale()
   return true
 }

@@ -4,15 +4,90 @@ export const SETTINGS = '#/settings'
 export const WAITING = '#/waiting'
 export const routeOf = (convoId: string) => `#/chat/${convoId}`
 
-/** Shows a route. The history holds the list and at most one pane, so the back button always leads to the list. */
+// The history has an entry for the list, one for the pane, and one for each layer, such as a dialog. An entry's state
+// is its depth. The entry of a closed layer stays for the next one: going back would cancel a navigation that follows.
+const layers: (() => void)[] = []
+let shown = LIST
+let depth = 0
+let isGoingToList = false
+
+const urlOf = (route: string) => location.pathname + location.search + route
+
+function addEntries(): void {
+  while (depth < Number(shown !== LIST) + layers.length) history.pushState(++depth, '', urlOf(shown))
+}
+
+/** Shows a route in place of the present one, so that Back leads to the list. */
 export function navigate(route: string): void {
   if (route === location.hash) return
-  if (route === LIST && history.state === 'pane') {
-    history.back()
+  if (route === LIST && depth > 0) {
+    goToList()
     return
   }
-  const url = location.pathname + location.search + route
-  if (location.hash === LIST) history.pushState('pane', '', url)
-  else history.replaceState(history.state, '', url)
+  shown = route
+  if (depth > 0 || route === LIST) history.replaceState(depth, '', urlOf(route))
+  addEntries()
   dispatchEvent(new PopStateEvent('popstate'))
+}
+
+function goToList(): void {
+  if (!isGoingToList) history.go(-depth)
+  isGoingToList = true
+}
+
+/** Makes Back call `close` while this is the topmost layer. It returns a function that stops. */
+export function addLayer(close: () => void): () => void {
+  layers.push(close)
+  if (!isGoingToList) addEntries()
+  return () => void layers.splice(layers.indexOf(close), 1)
+}
+
+/** Takes the route from the address. After a link or a notification, it puts the list below it. */
+function arrive(): void {
+  const state: unknown = history.state
+  shown = location.hash
+  depth = typeof state === 'number' ? state : 0
+  if (state === depth) return
+  history.replaceState(0, '', urlOf(LIST))
+  addEntries()
+}
+
+function onTraversal(): void {
+  const [state, before] = [history.state as unknown, shown]
+  const isBack = typeof state === 'number' && state < depth && !isGoingToList
+  const close = layers.at(-1)
+  isGoingToList = false
+  arrive()
+  if (!isBack) return
+  if (depth > 0) history.replaceState(depth, '', urlOf((shown = before)))
+  if (close) close()
+  else if (before === LIST) history.go(-depth - 1)
+  else if (depth > 0) goToList()
+}
+
+declare const CloseWatcher: (new (options: { signal: AbortSignal }) => EventTarget) | undefined
+
+/** Whether the phone's Back closes a modal dialog by itself. */
+export const closesDialogs = (): boolean =>
+  typeof CloseWatcher === 'function' && navigator.userAgent.includes('Android')
+
+/** Call it once, when the sign-in no longer needs the address. */
+export function followHistory(): void {
+  arrive()
+  addEventListener('popstate', event => {
+    if (event.isTrusted) onTraversal()
+  })
+  if (depth === 0 || !closesDialogs() || !CloseWatcher) return
+  // Until the first tap, Android's Back skips the entries that a page has added.
+  const untouched = new AbortController()
+  new CloseWatcher({ signal: untouched.signal }).addEventListener('close', () => {
+    history.back()
+  })
+  addEventListener(
+    'click',
+    () => {
+      untouched.abort()
+    },
+    { capture: true, once: true },
+  )
 }

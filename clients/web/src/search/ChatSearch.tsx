@@ -2,6 +2,7 @@ import type { Conversation } from '@catbird/client'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../text/translate.js'
 import { MAX_QUERY_LENGTH } from '../text/words.js'
+import { useBack } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { Results } from './Results.js'
 
@@ -9,6 +10,7 @@ import { Results } from './Results.js'
 export function ChatSearch({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
   const [query, setQuery] = useState('')
   const panel = useRef<HTMLDivElement>(null)
+  useBack(onClose)
   useLayoutEffect(() => {
     const opener = document.activeElement
     panel.current?.querySelector('input')?.focus()

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { HomeScreenHint } from '../install/Install.js'
 import { Introduction } from '../join/Join.js'
 import { useLocale } from '../platform/locale.js'
+import { explainIncomplete, isIncomplete } from '../text/ownlinks.js'
 import { t } from '../text/translate.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
@@ -22,6 +23,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
   return (
     <Screen title={t('Sign in to Catbird')}>
       <p class="muted">{t('End-to-end encrypted chat for your Bluesky or other AT Protocol account.')}</p>
+      {isIncomplete(location.hash) && <Problem text={explainIncomplete()} />}
       {accountInLink(location.hash) && <p>{t('This link starts a chat. Sign in to see with whom.')}</p>}
       {/* An app on the Home Screen would start without the link. */}
       {link ? <Introduction link={link} identity={identity} /> : <HomeScreenHint />}

@@ -1,10 +1,13 @@
 // Keeps the link that a visitor has followed, such as #/with/HANDLE, while they sign in or create an account. The OAuth
 // library forgets its own state after ten minutes, and the visitor may return in another tab.
+import { routeInLink } from '@catbird/client'
+
 const KEY = 'catbird/link'
 const KEEP_MS = 86_400_000
 
 /** Returns the fragment of the page if it is a route of the app, and otherwise ''. */
-export const currentLink = (): string => (location.hash.startsWith('#/') ? location.hash : '')
+export const currentLink = (): string =>
+  routeInLink(location.hash) ?? (location.hash.startsWith('#/') ? location.hash : '')
 
 export function forgetLink(): void {
   localStorage.removeItem(KEY)

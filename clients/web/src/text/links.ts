@@ -12,6 +12,8 @@ const MAX_URL_LENGTH = 2048
 const SCHEME = /^https?:\/\//i
 /** Without a scheme or `www.`, anything else is more likely a full stop that lacks its space. */
 const BARE_DOMAIN = /^[\w.-]+\.[a-z]+([:/?#]|$)/
+/** Countries whose domains are far more often the extension of a file. */
+const FILE_NAME = /^[\w.-]+\.(md|py|sh|rs|ps|so|cc|mk|ml|tf|gp)$/
 
 /** What ends a link, although the library takes it for a letter. */
 const BOUNDARIES = [
@@ -19,14 +21,14 @@ const BOUNDARIES = [
   // Some scripts have no spaces between words.
   /[^\0-\x7f](?=https?:\/\/|www\.)/giu,
   /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}](?<=(\/\/|www\.)[a-z\d.-]{1,200}\.[a-z]{2,20}.)/gu,
-  // Japanese and Korean attach their particles to the address.
-  /[\p{sc=Hira}\p{sc=Hang}](?<=(\/\/|www\.)[!-~]{1,500}[a-zA-Z\d].)/gu,
+  // Japanese and Korean attach their particles to the address. Titles, tags and searches mix the scripts themselves.
+  /[\p{sc=Hira}\p{sc=Hang}](?<=(\/\/|www\.)[!-~]{1,500}[a-zA-Z\d].)(?<!(\/(wiki|w|tags?|hashtag|search)\/|[?&](q|query)=)[!-%'-~]{1,200}.)/gu,
 ]
 
 class Patterns extends REBuilder {
   /** Titles in encyclopedias have this punctuation inside their words. */
   override get_path_extra(): RegExp {
-    return new RegExp(`[–’·・׳״](?=${this.get_pseudo_letter().source})|`)
+    return new RegExp(`[–’·・׳״](?=${this.get_pseudo_letter().source})|(?<=\\w)'(?=[_-]\\w)|`)
   }
 }
 
@@ -36,7 +38,8 @@ const linkify = new LinkifyIt({ fuzzyLink: true, urlAuth: true, rebuilder: new P
 })
 
 function toLink(typed: string, schema: string): Span | undefined {
-  const isWeb = schema === '' ? BARE_DOMAIN.test(typed) : schema === 'www.' || SCHEME.test(typed)
+  const isWeb =
+    schema === '' ? BARE_DOMAIN.test(typed) && !FILE_NAME.test(typed) : schema === 'www.' || SCHEME.test(typed)
   const url = SCHEME.test(typed) ? typed : `https://${typed}`
   if (!isWeb || typed.length > MAX_URL_LENGTH || !URL.canParse(url)) return undefined
   const { href, origin, username, password } = new URL(url)

@@ -2,7 +2,8 @@ import type { VNode } from 'preact'
 import { Name } from '../people/Name.js'
 import { useSession } from '../session/session.js'
 import { countOthers } from '../text/format.js'
-import type { Values } from '../text/translate.js'
+import { t, type Values } from '../text/translate.js'
+import { PENDING } from '../text/unknown.js'
 import { Icon } from '../ui/index.js'
 import { rich, richList } from '../ui/rich.js'
 import { statementsOf, type PeopleEntry, type Statement } from './lines.js'
@@ -70,20 +71,28 @@ function aboutYou(verb: Statement['verb'], who: Values<VNode>): VNode {
   }
 }
 
-/** The text of the changes of members and devices that stand in a row. */
+/** The changes of members and devices that stand in a row, with a line for each kind. They wait for their names. */
 export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
   const statements = statementsOf(entries)
-  const { me } = useSession()
-  const all = statements.map(statement => <Sentence {...statement} />)
-  if (entries.some(entry => entry.kind === 'joined' && entry.earlierMessages))
-    all.push(rich('Messages from before you were added are not shown.'))
-  // The first addition of the user has an entry only if it is late.
-  else if (entries.some(entry => entry.kind === 'joined' && entry.did === me.did))
-    all.push(rich('Anything written while you were not a member is not shown.'))
+  const { me, shortNameOf } = useSession()
+  const named = statements.flatMap(({ by = me.did, dids }) => [by, ...dids.slice(0, MAX_NAMES)])
+  const isPending = named.some(did => did !== me.did && shortNameOf(did) === PENDING)
+  const joins = entries.filter(entry => entry.kind === 'joined')
   return (
-    <>
-      <Icon name={statements[0]?.verb === 'newDevice' ? 'device' : 'group'} />{' '}
-      {all.reduce((sentence, nextSentence) => rich('{sentence}. {nextSentence}', { sentence, nextSentence }))}
-    </>
+    <span class={isPending ? 'facts unnamed' : 'facts'}>
+      {statements.map(statement => (
+        <span>
+          <Icon name={statement.verb === 'newDevice' ? 'device' : 'group'} /> <Sentence {...statement} />
+        </span>
+      ))}
+      {joins.some(entry => 'earlierMessages' in entry && entry.earlierMessages) ? (
+        <span>{t('Messages from before you were added are not shown.')}</span>
+      ) : (
+        // The first addition of the user has an entry only if it is late.
+        joins.some(({ did }) => did === me.did) && (
+          <span>{t('Anything written while you were not a member is not shown.')}</span>
+        )
+      )}
+    </span>
   )
 }

@@ -1,12 +1,14 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Slide } from '../media/gallery.js'
+import { ForwardDialog } from '../message/Forward.js'
 import { Message, type MessageActions } from '../message/Message.js'
 import { MessageMenu } from '../message/MessageMenu.js'
 import { ReportDialog } from '../message/ReportDialog.js'
 import { useRefresh } from '../platform/refresh.js'
 import { canWrite, isInvitation } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { describe } from '../text/errors.js'
 import { countUnread, dayOf, formatDay, wordingKey } from '../text/format.js'
 import { t } from '../text/translate.js'
@@ -24,6 +26,7 @@ const loadViewer = () => import('../media/Viewer.js')
 
 export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
   const info = useInfo(chat)
+  const { show } = useShell()
   const refresh = useRefresh()
   const view = useRef<HTMLDivElement>(null)
   const [menu, setMenu] = useState<{ key: string; anchor: Element }>()
@@ -92,11 +95,12 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
               <Icon name="lock" /> {t('Messages are end-to-end encrypted.')}
             </p>
           )}
-          {lines.map(({ content: entry, at }, i) => (
+          {lines.map(({ content: entry, at, stubs }, i) => (
             <Row
               key={entry.key}
               entry={entry}
               at={at}
+              stubs={stubs}
               previous={lines[i - 1]}
               unread={entry.key === firstUnread}
               query={entry.key === viewport.found?.key ? viewport.found.query : undefined}
@@ -145,6 +149,9 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
         <viewer.Viewer
           chat={chat}
           start={enlarged}
+          onForward={({ entry, index }) => {
+            show(<ForwardDialog from={chat} entry={entry} file={index} />)
+          }}
           onClose={() => {
             setEnlarged(undefined)
           }}
@@ -167,6 +174,7 @@ interface RowProps {
   chat: Conversation
   entry: Line['content']
   at: string
+  stubs?: number
   previous?: Line
   /** Whether the unread messages start here. */
   unread: boolean
@@ -198,5 +206,17 @@ function Row({ entry, at, previous, unread, accepted, wording, ...rest }: RowPro
         )}
       </>
     )
-  }, [entry, at, previous?.content, previous?.at, unread, accepted, wording, rest.query, rest.named, rest.writable])
+  }, [
+    entry,
+    at,
+    previous?.content,
+    previous?.at,
+    unread,
+    accepted,
+    wording,
+    rest.query,
+    rest.stubs,
+    rest.named,
+    rest.writable,
+  ])
 }

@@ -1,4 +1,4 @@
-// Turns a timeline's entries into the lines on the screen. Changes of members and devices in a row share one.
+// Turns a timeline's entries into the lines on the screen. Changes of members and devices in a row form one block.
 import type { TimelineEntry } from '@catbird/client'
 
 export type PeopleEntry = Extract<TimelineEntry, { kind: 'joined' | 'left' | 'device' }>
@@ -15,6 +15,8 @@ export interface Line {
   content: OtherEntry | People
   /** The time that decides under which day it stands. */
   at: string
+  /** For how many deleted messages it stands. */
+  stubs?: number
 }
 
 /** Who did what to whom. Without `by`, the device does not know who, or the accounts did it themselves. */
@@ -48,6 +50,23 @@ function withDevicesInPlace(entries: readonly TimelineEntry[]): TimelineEntry[] 
   return [...placed, ...moving]
 }
 
+/** Of the deleted messages of somebody who was then removed, only the last one stays. */
+function foldStubs(lines: Line[]): Line[] {
+  const kept = new Map<string, Line | undefined>()
+  const stays = (line: Line) => {
+    const { content } = line
+    if (content.kind === 'people')
+      for (const entry of content.entries)
+        if (entry.kind === 'left' && entry.by !== entry.did) kept.set(entry.did, undefined)
+    if (content.kind !== 'message' || !content.deleted || !kept.has(content.sender)) return true
+    const last = kept.get(content.sender) ?? line
+    last.stubs = (last.stubs ?? 0) + 1
+    kept.set(content.sender, last)
+    return last === line
+  }
+  return lines.toReversed().filter(stays).reverse()
+}
+
 export function linesOf(entries: readonly TimelineEntry[]): Line[] {
   const lines: Line[] = []
   for (const entry of withDevicesInPlace(entries)) {
@@ -63,7 +82,7 @@ export function linesOf(entries: readonly TimelineEntry[]): Line[] {
     if (line.content.kind !== 'message' && next !== undefined && next < line.at) line.at = next
     next = line.at
   }
-  return lines
+  return foldStubs(lines)
 }
 
 /** Keeps the order of the changes of members. All new devices come last, unless their owner has gone since. */

@@ -50,10 +50,10 @@ export class Scroller {
   }
 
   /** Starts with a timeline that has just been rendered, at `row` or else at the end. */
-  show(timeline: Timeline, row?: HTMLElement): void {
+  show(timeline: Timeline, row?: HTMLElement, offset?: number): void {
     this.#timeline = timeline
     this.#complete = !timeline.hasNewer
-    if (row) this.reveal(row)
+    if (row) this.reveal(row, offset)
     else this.pin()
   }
 
@@ -63,9 +63,9 @@ export class Scroller {
     this.restore()
   }
 
-  reveal(row: HTMLElement): void {
+  reveal(row: HTMLElement, offset = this.view.clientHeight / 4): void {
     this.pinned = false
-    this.view.scrollTop = row.offsetTop - this.view.clientHeight / 4
+    this.view.scrollTop = row.offsetTop - offset
     this.#onScroll()
   }
 

@@ -1,5 +1,5 @@
 // The part of a conversation that is on the screen: which entries are loaded, where the view is, and what is read.
-import type { Conversation, MessageEntry, Timeline } from '@catbird/client'
+import type { Conversation, Timeline, TimelineEntry } from '@catbird/client'
 import { isAttended, onReturn } from '../platform/attention.js'
 import { t } from '../text/translate.js'
 import { toast } from '../ui/index.js'
@@ -11,6 +11,9 @@ const PAGE = 50
 const MAX_ENTRIES = 200
 const READ_DELAY_MS = 250
 const HIGHLIGHT_MS = 1800
+
+/** A message, and how many pixels below the top of the view it stood. */
+type Place = { id: string; key: string; offset?: number }
 
 export class Viewport {
   timeline?: Timeline
@@ -24,7 +27,8 @@ export class Viewport {
   #view?: HTMLElement
   #render = (): void => undefined
   /** Where to go after the next render. */
-  #arrival?: { key?: string; highlight: boolean }
+  #arrival?: { key?: string; highlight: boolean; offset?: number }
+  #rendered: readonly TimelineEntry[] = []
   #opening = 0
   #readTimer?: number
   #lastCount = 0
@@ -36,6 +40,8 @@ export class Viewport {
   #sought?: string
   /** Where the line stays afterwards. */
   #line?: string
+  /** The start of the unread messages, if all had fitted on the screen. More from before `#shownAt` continue them. */
+  #backlog?: string
 
   constructor(private readonly chat: Conversation) {}
 
@@ -51,6 +57,7 @@ export class Viewport {
     }
     const onVisibility = () => {
       this.#shownAt = Date.now()
+      this.#backlog = undefined
       this.#moved()
     }
     this.#view = view
@@ -77,8 +84,9 @@ export class Viewport {
   rendered(): void {
     const arrival = this.#arrival
     this.#arrival = undefined
+    this.#rendered = this.timeline?.entries ?? []
     const row = this.#rowOf(arrival?.key)
-    if (arrival && this.timeline) this.#scroller?.show(this.timeline, row)
+    if (arrival && this.timeline) this.#scroller?.show(this.timeline, row, arrival.offset)
     else this.#scroller?.restore()
     if (row && arrival?.highlight) highlight(row)
     this.#seekUnread()
@@ -132,10 +140,11 @@ export class Viewport {
     const unread = this.#seeksUnread && unreadIn(timeline.entries, info)
     if (!unread) return
     if (unread.length < info.unread && timeline.hasOlder) {
-      this.#reopenAtUnread()
+      this.#reopen()
       return
     }
-    const [first] = unread
+    const continues = unread[0] && Date.parse(unread[0].at) < this.#shownAt
+    const first = timeline.entries.find(({ key }) => continues && key === this.#backlog) ?? unread[0]
     const row = this.#rowOf(first?.key)
     if (first?.key === this.#sought) {
       if (row && scroller.pinned) scroller.reveal(row)
@@ -149,29 +158,31 @@ export class Viewport {
   }
 
   /** For more unread messages than the page holds. */
-  #reopenAtUnread(): void {
+  #reopen(target: Place | 'unread' = 'unread'): void {
     this.#stay()
     this.#scroller?.detach()
     this.timeline?.close()
     this.timeline = undefined
-    void this.#open('unread')
+    void this.#open(target)
   }
 
-  /** Reports whether a large batch of new entries has pushed what the user is reading out of the timeline. */
-  #hasLostPlace({ entries }: Timeline): boolean {
-    if (!this.away || entries.length < MAX_ENTRIES) return false
-    const key = this.#scroller?.visibleRows()[0]?.dataset.key
-    return key !== undefined && !entries.some(entry => entry.key === key)
+  /** Returns what the user is reading, if a large batch of new entries has pushed that out of the timeline. */
+  #lostPlace({ entries }: Timeline): Place | undefined {
+    if ((!this.away && !this.#backlog) || entries.length < MAX_ENTRIES) return undefined
+    const row = this.#scroller?.visibleRows().find(row => row.matches('article'))
+    const entry = this.#rendered.find(({ key }) => key === row?.dataset.key)
+    if (!row || entry?.kind !== 'message' || entries.some(({ key }) => key === entry.key)) return undefined
+    return { id: entry.id, key: entry.key, offset: row.offsetTop - (this.#view?.scrollTop ?? 0) }
   }
 
   /** Leaves the line where it is, and by default the view to the user. */
   #stay(seeksUnread = false): void {
     this.#line = this.firstUnread
-    this.#sought = undefined
+    this.#sought = this.#backlog = undefined
     this.#seeksUnread = seeksUnread
   }
 
-  async #open(target?: MessageEntry | 'unread'): Promise<void> {
+  async #open(target?: Place | 'unread'): Promise<void> {
     const opening = ++this.#opening
     try {
       const around = target === 'unread' ? await findFirstUnread(this.chat) : target
@@ -186,11 +197,13 @@ export class Viewport {
       this.timeline = timeline
       timeline.subscribe(() => {
         this.#scroller?.capture()
-        if (this.chat.info.unread > 0 && this.#hasLostPlace(timeline)) this.#reopenAtUnread()
+        const place = this.#lostPlace(timeline)
+        if (place) this.#reopen(place)
         this.#render()
       })
       if (target === 'unread') this.#line = around?.key
-      this.#arrival = { key: around?.key, highlight: typeof target === 'object' }
+      const offset = typeof target === 'object' ? target.offset : undefined
+      this.#arrival = { key: around?.key, offset, highlight: typeof target === 'object' && offset === undefined }
       this.failure = undefined
     } catch (error) {
       this.failure = error
@@ -225,13 +238,16 @@ export class Viewport {
   async #markRead(): Promise<void> {
     const { chat, timeline } = this
     const isSeen = isAttended() && this.#view?.clientHeight && !document.querySelector(':modal')
-    if (!timeline || timeline.hasNewer || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
+    if (!timeline || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
     const unread = unreadIn(timeline.entries, chat.info)
-    if (!unread || !this.#rowOf(unread.at(-1)?.key)) return // The next render tries again.
+    if (!this.away && !this.#rowOf(unread?.at(-1)?.key)) return // The next render tries again.
+    const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
+    const sought = this.#sought
     // At the end, more of a backlog may be about to appear.
     this.#stay(this.#seeksUnread && !this.away)
-    const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
-    const seen = this.away ? unread.slice(0, unread.findLastIndex(({ key }) => visible.has(key)) + 1) : unread
+    if (visible.has(sought)) this.#backlog = sought
+    const messages = unread ?? timeline.entries.filter(entry => entry.kind === 'message')
+    const seen = this.away ? messages.slice(0, messages.findLastIndex(({ key }) => visible.has(key)) + 1) : messages
     // Without a seq, the client would also mark what it has stored and the page has yet to show.
     const seqs = seen.flatMap(({ convoId, seq }) => (convoId === chat.id ? (seq ?? []) : []))
     if (seqs.length > 0) await chat.markRead(Math.max(...seqs))

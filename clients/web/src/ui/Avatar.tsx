@@ -1,16 +1,16 @@
 import type { Picture } from '@catbird/client'
 import { useEffect, useState } from 'preact/hooks'
 
-const COLORS = 6
+export const HUES = [25, 255, 145, 320, 85, 195, 290, 55, 355, 115]
 
-function colorOf(name: string): number {
+export function hueOf(name: string): number {
   let hash = 0
   for (let i = 0; i < name.length; i++) hash = (hash * 31 + name.charCodeAt(i)) % 65_521
-  return hash % COLORS
+  return HUES[hash % HUES.length] ?? 0
 }
 
 /** A picture, or else the first letter of the name. The CSS variable --size sets its size. */
-export function Avatar({ name, picture }: { name: string; picture?: Picture }) {
+export function Avatar({ name, picture, hue = hueOf(name) }: { name: string; picture?: Picture; hue?: number }) {
   const [url, setUrl] = useState<string>()
   useEffect(() => {
     const created = picture && URL.createObjectURL(new Blob([picture.data.slice()], { type: picture.type }))
@@ -20,7 +20,7 @@ export function Avatar({ name, picture }: { name: string; picture?: Picture }) {
     }
   }, [picture?.data])
   return (
-    <span class="avatar" data-color={colorOf(name)} aria-hidden="true">
+    <span class="avatar" style={{ '--hue': String(hue) }} aria-hidden="true">
       {url ? <img src={url} alt="" /> : (/[\p{L}\p{N}]/u.exec(name)?.[0].toUpperCase() ?? '#')}
     </span>
   )

@@ -1,6 +1,9 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { closesDialogs } from '../platform/route.js'
+import { useBack } from './hooks.js'
 import { Icon, type IconName } from './Icon.js'
+import { Toasts } from './Toasts.js'
 
 const MARGIN = 8
 const STEPS: Record<string, number | undefined> = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 }
@@ -36,6 +39,7 @@ export function Menu({ label, anchor, onClose, children }: Props) {
     ref.current?.close() // This returns the focus, before an item moves it elsewhere.
     onClose()
   }
+  useBack(close, !closesDialogs())
   const onKeyDown = (event: KeyboardEvent) => {
     const all = items()
     const step = STEPS[event.key]
@@ -62,6 +66,7 @@ export function Menu({ label, anchor, onClose, children }: Props) {
       <div role="menu" aria-label={label}>
         {children}
       </div>
+      <Toasts />
     </dialog>
   )
 }

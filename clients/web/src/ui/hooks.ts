@@ -1,6 +1,7 @@
 import type { Catbird, Events } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
+import { addLayer } from '../platform/route.js'
 import { describe } from '../text/errors.js'
 
 /** Renders the component again after each of the events. */
@@ -101,4 +102,19 @@ export function useRoute(): string {
     }
   }, [])
   return location.hash
+}
+
+/** Lets Back close something before it leaves the pane. */
+export function useBack(close: () => void, isOpen = true): void {
+  const latest = useRef(close)
+  latest.current = close
+  useLayoutEffect(
+    () =>
+      isOpen
+        ? addLayer(() => {
+            latest.current()
+          })
+        : undefined,
+    [isOpen],
+  )
 }

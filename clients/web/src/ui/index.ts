@@ -1,4 +1,5 @@
 export { Avatar } from './Avatar.js'
 export { Dialog } from './Dialog.js'
 export { Icon, type IconName } from './Icon.js'
-export { confirm, Overlays, toast } from './overlays.js'
+export { confirm, Overlays } from './overlays.js'
+export { toast } from './Toasts.js'

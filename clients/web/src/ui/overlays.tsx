@@ -1,10 +1,8 @@
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
-import { describe } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { Dialog } from './Dialog.js'
-
-const TOAST_MS = 6000
+import { Toasts } from './Toasts.js'
 
 interface Question {
   title: string
@@ -19,18 +17,8 @@ interface Question {
   instead?: [label: string, onClick: () => void]
 }
 
-let notice = ''
-let timer: number | undefined
 let question: (Question & { answer: (confirmed: boolean) => void }) | undefined
 let refresh: (() => void) | undefined
-
-/** Shows a text or an error for a few seconds. */
-export function toast(errorOrText: unknown): void {
-  notice = describe(errorOrText)
-  clearTimeout(timer)
-  if (notice) timer = window.setTimeout(toast, TOAST_MS, '')
-  refresh?.()
-}
 
 /** Asks before an action that cannot be undone. */
 export function confirm(asked: Question): Promise<boolean> {
@@ -49,12 +37,6 @@ export function confirm(asked: Question): Promise<boolean> {
 /** Shows what `toast` and `confirm` request. Render it once. */
 export function Overlays() {
   refresh = useRefresh()
-  const popover = useRef<HTMLDivElement>(null)
-  useLayoutEffect(() => {
-    // Showing the popover again puts it above a dialog that was opened later.
-    popover.current?.hidePopover()
-    popover.current?.showPopover()
-  }, [notice])
   const instead = question?.instead
   const cancel = () => question?.answer(false)
   useLayoutEffect(() => {
@@ -89,9 +71,7 @@ export function Overlays() {
           </div>
         </Dialog>
       )}
-      <div ref={popover} class="toasts" popover="manual" role="status">
-        {notice && <p class="toast">{notice}</p>}
-      </div>
+      <Toasts />
     </>
   )
 }

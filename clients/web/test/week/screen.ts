@@ -54,7 +54,8 @@ export function watchScreen(origin: string): void {
 
   function entryOf(element: HTMLElement): Entry {
     if (element.matches('h3')) return { kind: 'separator' }
-    if (element.matches('p')) return { kind: 'line', text: textOf(element) }
+    if (element.matches('p'))
+      return { kind: 'line', text: visible('.facts > *', element).map(textOf).join('. ') || textOf(element) }
     return {
       kind: 'message',
       sender: textOf(visible('.bubble > :first-child', element)[0]),
@@ -98,7 +99,7 @@ export function watchScreen(origin: string): void {
         route: location.hash,
         title: texts('.chat-title h2').join(),
         subtitle: texts('.chat-title small').join(),
-        entries: visible('.timeline-entries > :is(article, p, h3)').map(entryOf),
+        entries: visible('.timeline-entries > :is(article, p, h3):not(:has(.unnamed))').map(entryOf),
         writable: visible('.composer').length > 0,
       },
     }

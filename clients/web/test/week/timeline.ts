@@ -58,6 +58,7 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
     if (remark) readRemark(remark)
     const claims = claimsOf(remark ? text.replace(`. ${remark}`, '') : text)
     if (!claims) return fail('false line', text)
+    if (claims.some(({ by, who }) => by === '…' || who === '…')) return fail('false line', `no name yet: ${text}`)
     if (claims.some(({ by, who }) => [by, who].some(name => name !== undefined && !personIn(name, viewer))))
       return void reading.unnamed.push(text)
     if (isAboutMembers(entries[i]) && isAboutMembers(entries[i - 1])) fail('doubled line', `second in a row: ${text}`)

@@ -1,0 +1,48 @@
+// Saves pictures under names that sort by their time.
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { explainFiles } from '../text/fileerrors.js'
+import { t } from '../text/translate.js'
+import { confirm, toast } from '../ui/index.js'
+import { save } from './downloads.js'
+import { slidesOf, type Slide } from './gallery.js'
+
+/** Chromium drops downloads beyond ten in a second. */
+const PAUSE_MS = 150
+
+/** As in picture-2026-05-01-143005.jpg, with the local time of the message. Its further files get a number. */
+export function datedName({ entry, file, index }: Slide): string {
+  const at = new Date(entry.at)
+  const local = new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString()
+  const time = local.slice(0, 19).replace('T', '-').replaceAll(':', '')
+  const stem = file.name.replace(/\.[a-z]{3,4}$/i, '') || 'picture'
+  const extension = file.type.replace('image/', '').replace('jpeg', 'jpg')
+  return `${stem}-${time}${index > 0 ? `-${String(index + 1)}` : ''}.${extension}`
+}
+
+/** Saves the pictures of a message, and names those that it cannot get. */
+export async function saveAll(chat: Conversation, entry: MessageEntry): Promise<void> {
+  const files: File[] = []
+  const failed: { name: string; size: number; error: unknown }[] = []
+  for (const slide of slidesOf(entry)) {
+    const [name, { type, size }] = [datedName(slide), slide.file]
+    await chat.download(slide.file).then(
+      blob => files.push(new File([blob], name, { type })),
+      (error: unknown) => failed.push({ name, size, error }),
+    )
+  }
+  if (failed[0]) toast(explainFiles(failed[0].error, failed))
+  if ('standalone' in navigator && navigator.maxTouchPoints > 0 && files.length > 0) return shareToPhotos(files)
+  for (const file of files) {
+    save(file, file.name)
+    await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
+  }
+}
+
+/** An iPhone takes one download at a time. Its share sheet takes all, but only shortly after a tap. */
+async function shareToPhotos(files: File[]): Promise<void> {
+  const question = { title: t('Save all'), text: t('The photos are ready.'), action: t('Save'), harmless: true }
+  if (!navigator.userActivation.isActive && !(await confirm(question))) return
+  await navigator.share({ files }).catch((error: unknown) => {
+    if (!(error instanceof DOMException && error.name === 'AbortError')) throw error
+  })
+}

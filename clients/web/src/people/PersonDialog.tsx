@@ -1,0 +1,44 @@
+import type { Conversation } from '@catbird/client'
+import { navigate, routeOf } from '../platform/route.js'
+import { openDirect } from '../session/block.js'
+import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
+import { t } from '../text/translate.js'
+import { Form } from '../ui/Form.js'
+import { useAction } from '../ui/hooks.js'
+import { Dialog, toast } from '../ui/index.js'
+import { Face, Who } from './Person.js'
+import { mayRemove, removeMember } from './removal.js'
+
+/** Somebody who has written in a group. */
+export function PersonDialog({ chat, did }: { chat: Conversation; did: string }) {
+  const session = useSession()
+  const { hide } = useShell()
+  const { admins, members } = chat.info
+  async function write(signal: AbortSignal) {
+    const direct = await openDirect(session.me, did)
+    if (!direct || signal.aborted) return
+    hide()
+    navigate(routeOf(direct.id))
+  }
+  const remove = mayRemove(chat, session.me.did, did) && (
+    <button type="button" class="danger" onClick={() => void removeMember(session, chat, did, hide).catch(toast)}>
+      {t('Remove from group')}
+    </button>
+  )
+  return (
+    <Dialog
+      title={admins.includes(did) ? t('Admin') : members.includes(did) ? t('Member') : t('Former member')}
+      onClose={hide}
+    >
+      <Form action={useAction()} label={t('Message')} other={remove} onSubmit={write}>
+        <div class="details-profile">
+          <Face did={did} />
+          <h3>
+            <Who did={did} stacked />
+          </h3>
+        </div>
+      </Form>
+    </Dialog>
+  )
+}
