@@ -3217,6 +3217,9 @@ paths:
                   maxLength: 256
                   pattern: ^[!-~]+$
                   type: string
+                exceptMentions:
+                  description: Despite the mute, a message that has you in `notify` causes a push notification.
+                  type: boolean
               required:
                 - convoId
               type: object
@@ -4515,6 +4518,11 @@ paths:
                   description: The client's id of the message, and the default idempotencyKey.
                   maxLength: 64
                   type: string
+                notify:
+                  description: Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it.
+                  items:
+                    type: string
+                  type: array
                 senderDid:
                   description: Must be the caller.
                   type: string
@@ -5646,6 +5654,9 @@ components:
         epoch:
           format: int64
           type: integer
+        exceptMentions:
+          description: Despite the mute, a message that has you in `notify` causes a push notification.
+          type: boolean
         groupId:
           description: The MLS group id in hexadecimal. In lower case, it is the conversation's id.
           type: string

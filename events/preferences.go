@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 // Mute implements [persistence.Alerts]. It sends [Preferences] to the account, like PutBookmark.
-func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
-	return s.announcePreferences(convo, caller, s.Store.Mute(ctx, convo, caller, muted))
+func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error {
+	return s.announcePreferences(convo, caller, s.Store.Mute(ctx, convo, caller, mode))
 }
 
 // Archive implements [persistence.Archiving]. It sends [Preferences] to the account.

@@ -9,7 +9,7 @@ import (
 type Alerts interface {
 	// Mute sets whether an active member has muted a conversation. The setting outlasts a departure. A
 	// member who has never set it has the setting of the nearest of the last 8 predecessors.
-	Mute(ctx context.Context, convo, caller string, muted bool) error
+	Mute(ctx context.Context, convo, caller string, mode MuteMode) error
 	// Invitees returns the members whom Unread leaves out because they have not accepted, and who were
 	// invited within a window or got their first message in it. A first message that is deleted has no
 	// substitute, so each invitation matches at most two points in time. It leaves out members who have
@@ -29,6 +29,25 @@ type Alerts interface {
 	// Settled returns those of recipients who need no notification any more: they have left, muted or read the
 	// conversation, or blocked their inviter.
 	Settled(ctx context.Context, recipients []Recipient) ([]Recipient, error)
+	// Mentioned returns those of mentions that pass a mute, with Unread set. The member has [MutedExceptMentions], has
+	// accepted the conversation, and has neither read the message nor blocked its sender. The message still exists.
+	Mentioned(ctx context.Context, mentions []Mention) ([]Mention, error)
+}
+
+// MuteMode says which messages of a conversation notify a member.
+type MuteMode int
+
+// The modes of [Alerts.Mute].
+const (
+	Unmuted MuteMode = iota
+	Muted
+	MutedExceptMentions
+)
+
+// Mention is an account that the message with Seq names. It is never stored.
+type Mention struct {
+	DID, Convo  string
+	Seq, Unread int64
 }
 
 const (

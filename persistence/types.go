@@ -179,6 +179,7 @@ type ConvoView struct {
 	// the conversation.
 	Invited              bool
 	Protected, Muted     bool
+	ExceptMentions       bool   // see [MutedExceptMentions]
 	ReplacedBy, Replaces string // IDs of the successor and predecessor; "" if there is none
 	Direct               conversation.Pair
 	// When the newest timer and the newest late deletion were stored; zero if there is none. They

@@ -20,6 +20,7 @@ type sendMessageInput struct {
 	Silent         bool       `json:"silent"`
 	ExpiresIn      *int64     `json:"expiresIn"`
 	Attachments    []string   `json:"attachments"`
+	Notify         []string   `json:"notify"`
 }
 
 type sendMessageOutput struct {
@@ -39,6 +40,9 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 			return sendMessageOutput{}, err
 		}
 	}
+	if err := checkNotify(in.Notify); err != nil {
+		return sendMessageOutput{}, err
+	}
 	var expiresIn int64
 	if in.ExpiresIn != nil {
 		if expiresIn = *in.ExpiresIn; expiresIn < 1 {
@@ -57,6 +61,9 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 		return sendMessageOutput{}, err
 	}
 	result, err := rt.change(r, in.ConvoID, key, send)
+	if err == nil {
+		rt.reportMentions(in, result.Seq)
+	}
 	return sendMessageOutput{
 		MessageID: result.ID, ReceivedAt: viewTime(result.At), Seq: result.Seq, Epoch: result.Epoch,
 	}, err

@@ -124,6 +124,11 @@ func (rt *Router) testPush(r *request, in *testPushInput) (out testPushOutput, e
 	return out, err
 }
 
+type muteConvoInput struct {
+	ConvoID        string `json:"convoId" xrpc:"required"`
+	ExceptMentions bool   `json:"exceptMentions"`
+}
+
 type muteInput struct {
 	ConvoID string `json:"convoId" xrpc:"required"`
 }
@@ -131,19 +136,23 @@ type muteInput struct {
 type muteOutput struct{}
 
 // muteConvo stops the push notifications of a conversation for all of the caller's devices.
-func (rt *Router) muteConvo(r *request, in *muteInput) (muteOutput, error) {
-	return muteOutput{}, rt.setMuted(r, in.ConvoID, true)
+func (rt *Router) muteConvo(r *request, in *muteConvoInput) (muteOutput, error) {
+	mode := persistence.Muted
+	if in.ExceptMentions {
+		mode = persistence.MutedExceptMentions
+	}
+	return muteOutput{}, rt.setMuted(r, in.ConvoID, mode)
 }
 
 // unmuteConvo resumes them.
 func (rt *Router) unmuteConvo(r *request, in *muteInput) (muteOutput, error) {
-	return muteOutput{}, rt.setMuted(r, in.ConvoID, false)
+	return muteOutput{}, rt.setMuted(r, in.ConvoID, persistence.Unmuted)
 }
 
-func (rt *Router) setMuted(r *request, id string, muted bool) error {
+func (rt *Router) setMuted(r *request, id string, mode persistence.MuteMode) error {
 	convo, err := r.setConvo(id)
 	if err != nil {
 		return err
 	}
-	return rt.config.Store.Mute(r.ctx, convo, r.caller, muted)
+	return rt.config.Store.Mute(r.ctx, convo, r.caller, mode)
 }

@@ -50,7 +50,7 @@ type Store interface {
 	persistence.Archiving
 	persistence.Summaries
 	Backlog() time.Duration
-	Mute(ctx context.Context, convo, caller string, muted bool) error
+	Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error
 	DeletePushSubscription(ctx context.Context, did, device string) error
 	RequestErasure(ctx context.Context, account string) error
 	FindErasure(ctx context.Context, account string) (*persistence.Erasure, error)
@@ -110,6 +110,8 @@ type Config struct {
 	Files Files
 	// WebPush stores subscriptions. If it is nil, they are refused.
 	WebPush WebPush
+	// Mentioned is called with the accounts that a stored message names. It must not block, and may be nil.
+	Mentioned func(convo string, seq int64, dids []string)
 	// ErasureRequested is called when an account must be erased. It must not block, and may be nil.
 	ErasureRequested func()
 	// Gate and Quotas apply bans and the limits of accounts. Each may be nil.

@@ -50,6 +50,7 @@ type convoView struct {
 	LateDeletionAt *xrpc.Time    `json:"lateDeletionAt,omitempty"`
 	ArchivedAt     *xrpc.Time    `json:"archivedAt,omitempty"`
 	Muted          bool          `json:"muted,omitempty"`
+	ExceptMentions bool          `json:"exceptMentions,omitempty"`
 }
 
 type messageView struct {
@@ -79,7 +80,7 @@ func viewConvo(v persistence.ConvoView, caller string) convoView {
 		ID: v.ID, GroupID: v.GroupID, Creator: v.Creator, Members: make([]memberView, len(v.Members)),
 		Epoch: v.Epoch, CipherSuite: v.CipherSuite, CreatedAt: viewTime(v.CreatedAt),
 		LastSeq: v.LastSeq, UnreadCount: v.Unread, WelcomePending: v.WelcomePending, Metadata: viewMetadata(v.Name, v.Description),
-		Accepted: !v.Invited, Protected: v.Protected, Muted: v.Muted, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
+		Accepted: !v.Invited, Protected: v.Protected, Muted: v.Muted, ExceptMentions: v.ExceptMentions, ReplacedBy: v.ReplacedBy, Replaces: v.Replaces,
 		Direct: v.Direct != "", DirectWith: v.Direct.Other(caller),
 		LastMessageAt: viewKnownTime(v.LastMessageAt), LastEntryAt: viewKnownTime(v.LastEntryAt), ArchivedAt: viewKnownTime(v.ArchivedAt),
 		TimerAt: viewKnownTime(v.TimerAt), LateDeletionAt: viewKnownTime(v.LateDeletionAt),

@@ -77,6 +77,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		SupportsProtected: s.cluster.SupportsProtected,
 		ErasureRequested:  s.erasureRequested,
 		WebPush:           s.push.webPush,
+		Mentioned:         s.push.addMentions,
 		Gate:              s.moderator.gate,
 		Quotas:            s.moderator.quotas,
 		Files: router.Files{

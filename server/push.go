@@ -23,9 +23,10 @@ const subscriptionPoll = 3 * time.Second
 
 // pushState is a node's push notifications.
 type pushState struct {
-	recovery *push.Recovery // nil if there is neither a webhook nor Web Push
-	webPush  router.WebPush // nil if it is off
-	health   push.Health
+	recovery  *push.Recovery // nil if there is neither a webhook nor Web Push
+	webPush   router.WebPush // nil if it is off
+	health    push.Health
+	notifiers []*push.Notifier
 	// subscribed is set once any device has had a subscription. Until then, Web Push reads and writes nothing else.
 	subscribed atomic.Bool
 }
@@ -35,7 +36,7 @@ type pushState struct {
 func (s *Server) buildPush(log *slog.Logger) error {
 	base := push.Config{
 		Store: s.store, LatestMessages: s.store.LatestMessages, Invitations: s.store, Settled: s.store.Settled,
-		Logger: log.With("component", "events"),
+		Mentioned: s.store.Mentioned, Logger: log.With("component", "events"),
 	}
 	var notifiers []*push.Notifier
 	if s.cfg.Push.URL != "" {
@@ -61,6 +62,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 	if len(notifiers) == 0 {
 		return nil
 	}
+	s.push.notifiers = notifiers
 	s.push.recovery = push.StartRecovery(s.store, s.cfg.Cluster.LeaseTTL, notifiers...)
 	s.eventStore.OnMessageStored, s.eventStore.OnInvited = s.push.recovery.Add, s.push.recovery.AddInvitation
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
@@ -68,6 +70,12 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		return nil
 	})
 	return nil
+}
+
+func (p *pushState) addMentions(convo string, seq int64, dids []string) {
+	for _, n := range p.notifiers {
+		n.AddMentions(convo, seq, dids)
+	}
 }
 
 func (s *Server) buildWebPush(log *slog.Logger) *webpush.Sender {

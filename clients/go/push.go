@@ -66,6 +66,12 @@ func (a *Caller) MuteConvo(ctx context.Context, convoID string) error {
 	return a.c.do(ctx, request{endpoint: "muteConvo", did: a.did, body: map[string]any{"convoId": convoID}, idempotent: true}, nil)
 }
 
+// MuteConvoExceptMentions is like MuteConvo, but a message that has the account in Notify still causes a notification.
+func (a *Caller) MuteConvoExceptMentions(ctx context.Context, convoID string) error {
+	body := map[string]any{"convoId": convoID, "exceptMentions": true}
+	return a.c.do(ctx, request{endpoint: "muteConvo", did: a.did, body: body, idempotent: true}, nil)
+}
+
 // UnmuteConvo resumes the push notifications of a conversation.
 func (a *Caller) UnmuteConvo(ctx context.Context, convoID string) error {
 	return a.c.do(ctx, request{endpoint: "unmuteConvo", did: a.did, body: map[string]any{"convoId": convoID}, idempotent: true}, nil)

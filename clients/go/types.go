@@ -138,6 +138,8 @@ type SendMessage struct {
 	EmbedURI       string `json:"embedUri,omitempty"`
 	// Silent causes no unread count and no push notification.
 	Silent bool `json:"silent,omitempty"`
+	// Notify has up to 20 mentioned DIDs; see [Caller.MuteConvoExceptMentions].
+	Notify []string `json:"notify,omitempty"`
 	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
 	ExpiresIn int64 `json:"expiresIn,omitempty"`
 	// Attachments are ids from [Caller.Upload].
@@ -174,6 +176,7 @@ type Convo struct {
 	Protected      bool       `json:"protected"`
 	ArchivedAt     *time.Time `json:"archivedAt"` // see [Caller.ArchiveConvo]
 	Muted          bool       `json:"muted"`      // see [Caller.MuteConvo]
+	ExceptMentions bool       `json:"exceptMentions,omitempty"`
 	ReplacedBy     string     `json:"replacedBy"` // see [Caller.ReplaceConvo]
 	Replaces       string     `json:"replaces"`
 	Direct         bool       `json:"direct"`

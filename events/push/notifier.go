@@ -86,6 +86,8 @@ type Config struct {
 	Invitations    Invitations
 	// Settled finds out which notifications are no longer needed; see [persistence.Alerts].
 	Settled func(ctx context.Context, recipients []persistence.Recipient) ([]persistence.Recipient, error)
+	// Mentioned finds out which mentions pass a mute; see [persistence.Alerts].
+	Mentioned func(ctx context.Context, mentions []persistence.Mention) ([]persistence.Mention, error)
 	// Wanted reports whether anybody can receive a notification. If not, the Notifier reads nothing.
 	Wanted func() bool
 }
@@ -97,8 +99,9 @@ type Notifier struct {
 	cancel                context.CancelFunc
 	running               sync.WaitGroup
 
-	mu     sync.Mutex
-	convos map[string]*convo
+	mu       sync.Mutex
+	convos   map[string]*convo
+	mentions []mention // oldest first
 	// waitingSince is the time of the oldest message behind a waiting notification, or earlier.
 	waitingSince time.Time
 	slowReading  bool // until the result has been taken from slowDone
@@ -122,8 +125,9 @@ type recipient struct{ did, convo string }
 
 type waitingNotification struct {
 	Notification
-	since  time.Time // its message is not older
-	readAt time.Time // of its conversation
+	since   time.Time // its message is not older
+	readAt  time.Time // of its conversation
+	mention bool      // it passes a mute
 }
 
 // convo is a conversation with new messages.
@@ -271,7 +275,7 @@ func (n *Notifier) report(ctx context.Context, now time.Time) error {
 	for strikes := 0; strikes < slowStrikes && err == nil; strikes++ {
 		err = n.readBatches(ctx, byStrikes[strikes], batchSizes[strikes], due, now)
 	}
-	err = errors.Join(err, n.send(ctx, now))
+	err = errors.Join(err, n.readMentions(ctx, now), n.send(ctx, now))
 	var since time.Time
 	for _, w := range n.waiting {
 		since = earliest(since, w.since)
@@ -347,7 +351,7 @@ func (n *Notifier) wait(next Notification, since, now time.Time) {
 	to := recipient{next.DID, next.Tag()}
 	old := n.waiting[to]
 	next.Seq = max(next.Seq, old.Seq) // a retry may have added an older message again
-	n.waiting[to] = waitingNotification{next, earliest(old.since, since), now}
+	n.waiting[to] = waitingNotification{Notification: next, since: earliest(old.since, since), readAt: now}
 }
 
 // send repeats the request that failed, and then sends the waiting notifications of the accounts

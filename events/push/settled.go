@@ -17,7 +17,7 @@ func (n *Notifier) dropSettled(ctx context.Context, now time.Time) {
 	}
 	var held []persistence.Recipient
 	for to, w := range n.waiting {
-		if !w.Request && w.readAt.Before(now) && !n.throttled[to.did].After(now) {
+		if !w.Request && !w.mention && w.readAt.Before(now) && !n.throttled[to.did].After(now) {
 			held = append(held, persistence.Recipient{DID: to.did, Convo: to.convo})
 		}
 	}

@@ -16,7 +16,7 @@ const (
 	// memberAsked is true if the app of m shows c as an invitation.
 	memberAsked = `(` + memberInvited + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, m.member_did)))`
 
-	muteSQL = `UPDATE members SET catbird_muted = @muted WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
+	muteSQL = `UPDATE members SET catbird_muted = @muted, catbird_except_mentions = @except WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
 
 	recentInvitationsSQL = `
 SELECT convo_id, @since::timestamptz, max(created_at) FROM (
@@ -88,11 +88,13 @@ SELECT u.did, u.convo FROM unnest(@dids::text[], @convos::text[]) u (did, convo)
 )
 
 // Mute sets whether a member has muted a conversation.
-func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
+func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error {
 	var memberErr *error
 	err := s.pipeline(ctx, s.main, "mute a conversation", changes, func(b *pgx.Batch) {
 		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
-		b.Queue(muteSQL, pgx.NamedArgs{"convo": convo, "caller": caller, "muted": muted})
+		b.Queue(muteSQL, pgx.NamedArgs{
+			"convo": convo, "caller": caller, "muted": mode != persistence.Unmuted, "except": mode == persistence.MutedExceptMentions,
+		})
 	})
 	if err != nil {
 		return err

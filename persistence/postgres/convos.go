@@ -44,11 +44,11 @@ func (sch schema) viewSQL(members bool, welcomes string) string {
 	c.id IN (SELECT w.convo_id FROM welcome_messages w WHERE {welcomes} AND w.consumed IS NOT TRUE),
 	coalesce(c.catbird_name, ''), coalesce(c.catbird_description, ''), {lists},
 	{invited}, coalesce(c.catbird_replaced_by, ''), coalesce(c.catbird_replaces, ''), {last_entry}, c.catbird_protected IS TRUE,
-	coalesce(c.catbird_direct, ''), {muted}, m.catbird_archived_at,
+	coalesce(c.catbird_direct, ''), {muted}, {except_mentions}, m.catbird_archived_at,
 	(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.kind = 'timer'),
 	(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.late)`,
 		"group", group, "suite", suite, "current_epoch", currentEpoch, "last_message", lastMessage, "last_seq", currentSeq, "unread", shownUnread,
-		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited, "muted", memberMuted)
+		"welcomes", welcomes, "last_entry", lastEntryAt, "lists", lists, "invited", memberInvited, "muted", memberMuted, "except_mentions", exceptsMentions)
 }
 
 // lastEntryAt is the time of the newest row of c. If the log may have rows of the legacy server,
@@ -86,7 +86,7 @@ func (s *Store) newViewRow(members bool, more ...any) *viewRow {
 	r.columns = append([]any{
 		&v.ID, &v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, (*utcTime)(&v.CreatedAt), &r.last,
 		&v.LastSeq, &v.Unread, &v.WelcomePending, &v.Name, &v.Description, lists, &v.Invited, &v.ReplacedBy, &v.Replaces,
-		(*utcTime)(&v.LastEntryAt), &v.Protected, (*string)(&v.Direct), &v.Muted, (*utcTime)(&v.ArchivedAt),
+		(*utcTime)(&v.LastEntryAt), &v.Protected, (*string)(&v.Direct), &v.Muted, &v.ExceptMentions, (*utcTime)(&v.ArchivedAt),
 		(*utcTime)(&v.TimerAt), (*utcTime)(&v.LateDeletionAt),
 	}, more...)
 	return r

@@ -64,12 +64,13 @@ var (
 )
 
 // Mute sets whether a member has muted a conversation.
-func (s *Store) Mute(ctx context.Context, convo, caller string, muted bool) error {
+func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error {
 	return s.write(ctx, "mute a conversation", func(c *conn) error {
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
-		_, err := c.exec(`UPDATE members SET catbird_muted = ?3 WHERE convo_id = ?1 AND member_did = ?2`, convo, caller, muted)
+		_, err := c.exec(`UPDATE members SET catbird_muted = ?3, catbird_except_mentions = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
+			convo, caller, mode != persistence.Unmuted, mode == persistence.MutedExceptMentions)
 		return err
 	})
 }

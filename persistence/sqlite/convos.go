@@ -138,13 +138,13 @@ func (s *Store) convoViews(c *conn, caller string, cursors []cursor, members boo
 				EXISTS (SELECT 1 FROM welcome_messages w WHERE w.convo_id = c.id AND w.recipient_did = ?2 AND w.consumed = 0),
 				m.catbird_invited, c.catbird_replaced_by, c.catbird_replaces,
 				CASE WHEN c.catbird_seq = c.catbird_silent_seq THEN c.catbird_silent_at WHEN c.catbird_seq > 0 THEN c.catbird_last_activity END,
-				c.catbird_protected, coalesce(c.catbird_direct, ''), `+memberMuted+`, m.catbird_archived_at,
+				c.catbird_protected, coalesce(c.catbird_direct, ''), `+memberMuted+`, `+exceptsMentions+`, m.catbird_archived_at,
 				(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.kind = 'timer'),
 				(SELECT max(n.created_at) FROM catbird_notices n WHERE n.convo_id = c.id AND n.late)
 			FROM conversations c JOIN members m ON m.convo_id = c.id AND m.member_did = ?2
 			WHERE c.id = ?1`, cur.ID, caller).
 			scan(&v.GroupID, &v.Creator, &v.Epoch, &v.CipherSuite, &created, &last, &v.Name, &v.Description, &v.LastSeq, &v.Unread, &v.WelcomePending,
-				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected, &v.Direct, &v.Muted, &archived, &timer, &deletion)
+				&v.Invited, &v.ReplacedBy, &v.Replaces, &lastEntry, &v.Protected, &v.Direct, &v.Muted, &v.ExceptMentions, &archived, &timer, &deletion)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 
 var alertTests = []test{
 	{name: "MuteStopsNotifications", run: muteStopsNotifications},
+	{name: "MentionsPassAMute", run: mentionsPassAMute},
 	{name: "SuccessorsInheritMute", run: successorsInheritMute},
 	{name: "InviteesAreNotifiedTwiceAtMost", run: inviteesAreNotifiedTwiceAtMost},
 	{name: "InviteesWhoAreNotNotified", run: inviteesWhoAreNotNotified},
@@ -25,7 +26,11 @@ var alertTests = []test{
 
 func (f *fixture) mute(convo, did string, muted bool) {
 	f.t.Helper()
-	f.ok(f.Store.Mute(f.ctx, convo, did, muted), "mute")
+	mode := persistence.Unmuted
+	if muted {
+		mode = persistence.Muted
+	}
+	f.ok(f.Store.Mute(f.ctx, convo, did, mode), "mute")
 }
 
 // expectMuted checks a member who has an unread message.
@@ -51,8 +56,8 @@ func muteStopsNotifications(_ *testing.T, f *fixture) {
 	equal(f, f.unread(convo, bob), 1, "the unread count of a muted conversation")
 
 	f.executeDirect(convo, bob, conversation.Leave{})
-	f.failsWith(f.Store.Mute(f.ctx, convo, bob, false), conversation.NotMember, "unmute as a former member")
-	f.failsWith(f.Store.Mute(f.ctx, newConvoID(), bob, true), conversation.ConvoNotFound, "mute nothing")
+	f.failsWith(f.Store.Mute(f.ctx, convo, bob, persistence.Unmuted), conversation.NotMember, "unmute as a former member")
+	f.failsWith(f.Store.Mute(f.ctx, newConvoID(), bob, persistence.Muted), conversation.ConvoNotFound, "mute nothing")
 	f.executeDirect(convo, alice, add(bob))
 	equal(f, f.viewOf(convo, bob).Muted, true, "muted after another invitation")
 }

@@ -71,7 +71,7 @@ func notificationsBecomeOutdated(_ *testing.T, f *fixture) {
 	}
 	show(show(unread(), 1, false), 0, true)
 	f.deleteMessages(show(show(unread(), 2, false), 1, true), alice, 1)
-	f.ok(f.Store.Mute(f.ctx, show(unread(), 1, true), bob, true), "mute")
+	f.ok(f.Store.Mute(f.ctx, show(unread(), 1, true), bob, persistence.Muted), "mute")
 	f.executeDirect(show(unread(), 1, true), bob, conversation.Leave{})
 	_, err := f.Store.MarkRead(f.ctx, show(unread(), 1, true), bob, 2)
 	f.ok(err, "mark as read")

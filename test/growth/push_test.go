@@ -39,6 +39,11 @@ var pushSteps = []step{
 	call("push: settled", 0, func(ctx context.Context, w *world) error {
 		return errorOf(w.store.Settled(ctx, []persistence.Recipient{{DID: alice, Convo: live}}))
 	}),
+	call("push: mentioned", 0, func(ctx context.Context, w *world) error {
+		return errors.Join(w.store.Mute(ctx, live, alice, persistence.MutedExceptMentions),
+			errorOf(w.store.Mentioned(ctx, []persistence.Mention{{DID: alice, Convo: live, Seq: 1}})),
+			w.store.Mute(ctx, live, alice, persistence.Unmuted))
+	}),
 	call("push: badges", convos, func(ctx context.Context, w *world) error {
 		return errorOf(w.store.Badges(ctx, []string{alice, "did:plc:member3"}))
 	}),

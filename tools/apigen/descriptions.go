@@ -303,6 +303,8 @@ var fields = map[string]field{
 
 	"subscribeEvents.preferences": {text: "Requests #preferences events."},
 	".archivedAt":                 {text: "When you have archived the conversation. Show it again after a later message, unless it is muted."},
+	".exceptMentions":             {text: "Despite the mute, a message that has you in `notify` causes a push notification."},
+	".notify":                     {text: "Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it."},
 	".muted":                      {text: "True if you have muted the conversation. Nodes of release 0.3 omit it."},
 	".serverKey":                  {text: "The server's public key for Web Push (RFC 8292), in base64url."},
 	".endpoint":                   {text: "The URL of the subscription at its push service. It must be public, and use https.", max: conversation.MaxPushEndpoint},

@@ -105,6 +105,8 @@ export interface ConvoView {
   archivedAt?: string
   /** True if you have muted the conversation. Nodes of release 0.3 omit it. */
   muted?: boolean
+  /** Despite the mute, a message that has you in `notify` causes a push notification. */
+  exceptMentions?: boolean
 }
 
 export interface DeviceView {
@@ -562,6 +564,8 @@ export interface Methods {
       expiresIn?: number
       /** Ids of your completed uploads for this conversation. Each file lasts as long as any message that has it. */
       attachments?: string[]
+      /** Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it. */
+      notify?: string[]
     }
     output: {
       messageId: string
@@ -1131,6 +1135,8 @@ export interface Methods {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
       convoId: string
+      /** Despite the mute, a message that has you in `notify` causes a push notification. */
+      exceptMentions?: boolean
     }
     output: Record<string, never>
   }
