@@ -1,5 +1,6 @@
 // The entry point @catbird/client/push. See docs/push.md.
 import { CatbirdError } from './base/errors.js'
+import { showsMention } from './content/mentions.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
 import type { Custom, MessageSummary, Options } from './model/types.js'
@@ -30,6 +31,7 @@ export interface NotifiedMessage extends MessageSummary {
   /** The whole text. */
   text: string
   custom?: Custom
+  mentions?: string[]
   /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
   expiresAt?: string
 }
@@ -49,6 +51,8 @@ export interface PushContent extends NotifiedMessage {
   handle?: string
   /** The account has since read or muted the conversation. Make no sound, and do not trust the push's badge. */
   settled?: true
+  /** The message mentions the account, and so passes its mute. Give findOutdated() the kind `mention` for it. */
+  passesMute?: true
 }
 
 /**
@@ -74,8 +78,11 @@ export async function readPush(
   if (checked.kind === 'request') return content && { ...content, requests: checked.unread }
   // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
   if (!content || (content.invitation && content.sharedGroup === undefined)) return content
-  const handle = await findHandle(options, content.sender, Math.min(HANDLE_MS, deadline - performance.now()))
-  return handle === undefined ? content : { ...content, handle }
+  const handleOf = (did: string) => findHandle(options, did, Math.min(HANDLE_MS, deadline - performance.now()))
+  const { settled, passesMute, ...rest } = content
+  const [handle, own] = await Promise.all([handleOf(content.sender), passesMute && handleOf(options.did)])
+  const rings = passesMute && showsMention(content, { did: options.did, handle: own })
+  return { ...rest, ...(rings ? { passesMute } : settled && { settled }), ...(handle !== undefined && { handle }) }
 }
 
 /**
@@ -91,7 +98,7 @@ export async function readNotification(
 ): Promise<NotifiedMessage | undefined> {
   const content = await readContent(checkOptions(options), checkFields(fields), 'message', timeoutMs)
   if (!content) return undefined
-  const { direct: _direct, invitation: _invitation, settled: _settled, ...message } = content
+  const { direct: _direct, invitation: _invitation, settled: _settled, passesMute: _passes, ...message } = content
   return message
 }
 
@@ -113,7 +120,9 @@ async function readContent(
     if (!('item' in found)) return { ...about, invitation: false, sender: '', text: '', files: 0 }
     const preview = previewOf(found, convoId, api.session.now())
     const settled = found.settled && { settled: true as const }
-    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview, ...settled }
+    // readPush() still has to find the account's handle in the text.
+    const listed = found.awaitsMention && preview?.mentions?.includes(options.did) && { passesMute: true as const }
+    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview, ...settled, ...listed }
   })
 }
 

@@ -11,9 +11,8 @@ export interface AtprotoAgent {
 export function callPds(agent: AtprotoAgent, method: string, params: Record<string, string>, input?: object) {
   // An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not.
   const { sessionManager = agent } = agent as { sessionManager?: AtprotoAgent }
-  const init = input
-    ? { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(input) }
-    : { method: 'GET' }
+  const [type, body] = input instanceof Blob ? [input.type, input] : ['application/json', JSON.stringify(input)]
+  const init = input ? { method: 'POST', headers: { 'content-type': type }, body } : { method: 'GET' }
   const send = (signal: AbortSignal) => sessionManager.fetchHandler(xrpcPath(method, params), { ...init, signal })
   return requestJson(method, send, { mayBeEmpty: input !== undefined })
 }

@@ -15,6 +15,10 @@ export class Reader {
     return this.data.subarray(this.#at, (this.#at += length))
   }
 
+  rest(): Uint8Array {
+    return this.bytes(this.data.length - this.#at)
+  }
+
   integer(length: number): number {
     return this.bytes(length).reduce((value, byte) => value * 256 + byte, 0)
   }

@@ -337,9 +337,10 @@ export class Catbird {
   /**
    * Returns the stored handle, name and picture of an account, without waiting for the network. For this account and
    * the members of accepted conversations, it also looks them up hourly, and emits `person` if they have changed.
+   * With `refresh`, it looks them up first.
    */
-  async person(did: string): Promise<Person> {
-    return this.#backend.call('person', checkDid(did, { fragment: true }))
+  async person(did: string, { refresh = false }: { refresh?: boolean } = {}): Promise<Person> {
+    return this.#backend.call('person', checkDid(did, { fragment: true }), refresh)
   }
 
   /**

@@ -17,6 +17,7 @@ import {
   type Draft,
 } from '../content/compose.js'
 import { checkCustom } from '../content/custom.js'
+import { closingText } from '../content/poll.js'
 import type { Backend } from '../device/operations.js'
 import {
   discardUpload,
@@ -44,6 +45,7 @@ import type {
   Attachment,
   ConversationInfo,
   Custom,
+  ExtrasChange,
   FileUsage,
   Intent,
   MemberDevice,
@@ -56,7 +58,7 @@ import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
 import { checkCopies, checkMessageIds } from './copies.js'
-import { copyOf, postAgain } from './forward.js'
+import { copyOf, postAgain, postAnew } from './forward.js'
 import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
@@ -216,6 +218,48 @@ export class Conversation {
 
   async unreact(id: string, emoji: string): Promise<void> {
     await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
+  }
+
+  /** Returns the members of a group who have joined since a message was last sent, also as a copy. */
+  async joinedWithout(id: string): Promise<string[]> {
+    return this.#owner.call('joinedWithout', this.id, checkMessageId(id))
+  }
+
+  /** Posts one of your messages as a new one, and returns its id. Its pin moves too, if you may change the profile. */
+  async postAnew(id: string): Promise<string> {
+    const old = checkMessageId(id)
+    const pin = await postAnew(this, old)
+    if (this.#info.pins?.includes(old))
+      await this.#change(this.#profileChange({ pin, unpin: [old] })).catch(ignore('NotAuthorized'))
+    return pin
+  }
+
+  /** Casts or withdraws a vote for an option of a poll, counted from 0. In a `single` poll, it replaces earlier votes. */
+  async vote(id: string, option: number, chosen = true): Promise<void> {
+    await this.#act({ kind: 'vote', target: checkMessageId(id), option, chosen })
+  }
+
+  /** Returns false if the device has joined after a poll, or has missed anything since. Then show no totals. */
+  async hasAllVotes(id: string): Promise<boolean> {
+    return this.#owner.call('hasAllVotes', this.id, checkMessageId(id))
+  }
+
+  /** Ends one of your polls, with an edit that appends `heading` and the count. The device must have all votes. */
+  async closePoll(id: string, heading = ''): Promise<void> {
+    await this.edit(id, closingText(await this.entry(id), await this.hasAllVotes(id), checkText(heading)))
+  }
+
+  /** Pins a sent message for everybody, as a change of the profile. A sixth pin takes the place of the oldest. */
+  async pin(id: string): Promise<void> {
+    const change = this.entry(id).then(entry => {
+      if (entry?.status === 'sent' && !entry.deleted) return this.#profileChange({ pin: entry.id })
+      throw new CatbirdError('MessageNotFound', 'the message is gone, unsent, or not on this device')
+    })
+    await this.#change(change)
+  }
+
+  async unpin(id: string): Promise<void> {
+    await this.#change(this.#profileChange({ unpin: [checkMessageId(id)] }))
   }
 
   /**
@@ -447,10 +491,10 @@ export class Conversation {
   }
 
   /** Stops the push notifications of this conversation on all devices of the account. It needs the network. */
-  async mute(): Promise<void> {
+  async mute({ exceptMentions = false }: { exceptMentions?: boolean } = {}): Promise<void> {
     // A muted conversation stays archived, so it would return to an archive that a message has taken it out of.
     const hasReturned = this.#info.archivedAt !== undefined && !this.#info.archived
-    await Promise.all([hasReturned && this.unarchive(), this.#owner.call('mute', this.id, true)])
+    await Promise.all([hasReturned && this.unarchive(), this.#owner.call('mute', this.id, true, exceptMentions)])
   }
 
   /** Sets `info.archived` on all devices of the account. It needs the network. */
@@ -484,7 +528,7 @@ export class Conversation {
 
   /** Changes the name, description or picture of a protected conversation. */
   async setProfile(profile: ProfileChange): Promise<void> {
-    await this.#change({ kind: 'configure', profile: checkProfile(profile) })
+    await this.#change(this.#profileChange(checkProfile(profile)))
   }
 
   /** Changes who may add, remove, or change the profile. */
@@ -591,6 +635,14 @@ export class Conversation {
     } finally {
       this.#storing.delete(notify)
     }
+  }
+
+  /** Each change also drops the pins of erased messages. */
+  #profileChange(change: ProfileChange & ExtrasChange): Intent | Promise<Intent> {
+    if (!this.#info.pins) return { kind: 'configure', profile: change }
+    return this.#owner
+      .call('erasedPins', this.id)
+      .then(erased => ({ kind: 'configure', profile: { ...change, unpin: [...erased, ...(change.unpin ?? [])] } }))
   }
 
   #act(action: Action, changeId = randomId()): Promise<void> {

@@ -27,13 +27,13 @@ export async function copyOf(
   }
   const files: NewFile[] = []
   for (const file of entry.files) files.push(await copyFile(file, await download(file)))
-  return { ...pickContent(entry), files, forwarded: true }
+  return { ...pickContent(entry), files, forwarded: true, mentions: undefined }
 }
 
 interface Chat {
   entry(id: string): Promise<MessageEntry | undefined>
   downloadBytes(file: Attachment): Promise<Binary>
-  post(draft: Draft, options: { id: string }): Promise<string>
+  post(draft: Draft, options?: { id: string }): Promise<string>
 }
 
 /** Posts copies of messages of a predecessor. Repeating the call after a crash doubles none. */
@@ -42,6 +42,16 @@ export async function postAgain(chat: Chat, messages: { id: string; expiresIn?: 
     const copy = await repetitionOf(await chat.entry(id), file => chat.downloadBytes(file))
     if (copy) await chat.post({ ...copy, expiresIn }, { id: `again/${id}` })
   }
+}
+
+/** Posts the present content of an own message, for the time that it has left. */
+export async function postAnew(chat: Chat, id: string): Promise<string> {
+  const entry = await chat.entry(id)
+  if (entry && !entry.own) throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
+  const copy = await repetitionOf(entry, file => chat.downloadBytes(file))
+  if (!copy) throw new CatbirdError('MessageNotFound', 'the message or its files are gone')
+  const expiresIn = entry?.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined
+  return chat.post({ ...copy, expiresIn })
 }
 
 /** Returns a draft that says a message again, without the files that are gone. */
@@ -55,7 +65,7 @@ async function repetitionOf(
     const data = await download(file).catch(ignore('UploadNotFound'))
     if (data) files.push({ ...file, data })
   }
-  return entry.text || files.length > 0 ? { ...pickContent(entry), files } : undefined
+  return entry.text || files.length > 0 ? { ...pickContent(entry), files, mentions: undefined } : undefined
 }
 
 /**

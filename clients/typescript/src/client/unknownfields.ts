@@ -5,7 +5,7 @@ const MAX_REPORTED = 20
 
 const ARGUMENTS = {
   draft: {
-    known: ['text', 'replyTo', 'files', 'expiresIn', 'forwarded', 'custom'] satisfies (keyof Draft)[],
+    known: ['text', 'replyTo', 'files', 'expiresIn', 'forwarded', 'custom', 'mentions'] satisfies (keyof Draft)[],
     explain: (name: string) => `post() does not send the field ${name}: put your own data in custom`,
   },
   postOptions: {

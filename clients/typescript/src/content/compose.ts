@@ -8,6 +8,7 @@ import { checkAppearance, withAppearances } from './appearance.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { checkCustom, customPart } from './custom.js'
 import { MAX_EMOJI_LENGTH } from './meaning.js'
+import { checkMentions, withMentions } from './mentions.js'
 import {
   asForwarded,
   Disposition,
@@ -36,6 +37,8 @@ export interface Draft<File = Blob | NewFile | Attachment> {
   forwarded?: boolean
   /** Content of the app's own type. It needs `text`, which is shown where the type is unknown. */
   custom?: Custom
+  /** Up to 20 DIDs to call on, which the server learns. The text should have the `@handle` of each. */
+  mentions?: string[]
 }
 
 export interface Author {
@@ -79,7 +82,7 @@ export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normal
 export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Attachment> {
   if (typeof value === 'string') return { text: checkText(value) }
   if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
-  const { text, replyTo, files, expiresIn, forwarded, custom } = value as Record<string, unknown>
+  const { text, replyTo, files, expiresIn, forwarded, custom, mentions } = value as Record<string, unknown>
   const isSet = (field: unknown) => field !== undefined && field !== null
   return {
     text: checkText(text ?? ''),
@@ -88,6 +91,7 @@ export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Att
     ...(isSet(expiresIn) && { expiresIn: checkExpiresIn(expiresIn) }),
     ...(forwarded === true && { forwarded }),
     ...(isSet(custom) && { custom: checkCustom(custom) }),
+    ...(isSet(mentions) && { mentions: checkMentions(mentions) }),
   }
 }
 
@@ -132,7 +136,7 @@ export function composeMessage(
   draft: Draft<Attachment>,
   edit?: { replaces: string; order: number; sent?: number },
 ): Composed {
-  const { text = '', files = [], replyTo, expiresIn, custom } = draft
+  const { text = '', files = [], replyTo, expiresIn, custom, mentions = [] } = draft
   if (custom && text.trim() === '') throw invalid('custom content needs a text, for apps that do not know its type')
   const body = custom ? customPart(custom, textPart(text)) : textPart(text)
   const parts = [...(text === '' ? [] : [body]), ...files.map(file => toPart(file))]
@@ -144,9 +148,11 @@ export function composeMessage(
       : { disposition: Disposition.render, language: '', kind: 'multipart', semantics: EACH_BY_ITSELF, parts }
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
-  const typed = edit ? { silent: true } : attachments.length > 0 && { attachments }
+  const typed = edit
+    ? { silent: true }
+    : { ...(attachments.length > 0 && { attachments }), ...(mentions.length > 0 && { notify: mentions }) }
   const stated = edit ? withOrder(edit.order, edit.sent) : draft.forwarded ? asForwarded() : undefined
-  const fields = { replaces: edit?.replaces, extensions: withAppearances(files, stated) }
+  const fields = { replaces: edit?.replaces, extensions: withMentions(mentions, withAppearances(files, stated)) }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
 }
 

@@ -5,6 +5,7 @@ import type { Typed } from '../model/types.js'
 import { appearanceOf } from './appearance.js'
 import { fromPart } from './attachment.js'
 import { customIn } from './custom.js'
+import { mentionsOf } from './mentions.js'
 import {
   contentId,
   contentOf,
@@ -101,7 +102,7 @@ function classify(content: Content): Meaning {
     return { kind: 'reaction', target: inReplyTo, text, files: [] }
   const files = externalParts(part).map((external, i) => ({ ...fromPart(external), ...appearanceOf(content, i) }))
   const custom = customIn(part)
-  const shown = { text, files, ...(custom && { custom }) }
+  const shown = { text, files, ...(custom && { custom }), ...mentionsOf(content) }
   if (replaces !== undefined)
     return { kind: 'edit', target: replaces, ...shown, order: orderOf(content), targetSent: targetSentOf(content) }
   const kind = text === '' && files.length === 0 ? 'unknown' : 'message'

@@ -1,4 +1,5 @@
 import type { FileKind, MessageContent, MessageSummary } from '../model/types.js'
+import { readPoll } from './poll.js'
 
 /** The characters of text that a summary has at most. */
 export const SUMMARY_LENGTH = 500
@@ -19,11 +20,13 @@ const startOf = (text: string) =>
     .join('')
 
 /** Returns what a list of conversations, a quote or a notification needs of a message. */
-export function summarize({ text, files }: MessageContent): MessageSummary {
+export function summarize(content: MessageContent): MessageSummary {
+  const { text, files } = content
   const fileKind = fileKindOf(files)
   return {
     text: text.length > SUMMARY_LENGTH ? startOf(text) : text,
     files: files.length,
     ...(fileKind && { fileKind }),
+    ...(readPoll(content) && { poll: true }),
   }
 }

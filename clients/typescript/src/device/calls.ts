@@ -93,8 +93,12 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
 function ofConversations({ context, actors, directs, listing, people, timelines }: Components) {
   // Concurrent requests could overtake each other.
   const preferences = new Serial()
-  async function setPreference(method: `${'' | 'un'}${'mute' | 'archive'}Convo`, convoId: string) {
-    await preferences.run(() => context.api.call(method, { convoId }))
+  async function setPreference(
+    method: `${'' | 'un'}${'mute' | 'archive'}Convo`,
+    convoId: string,
+    exceptMentions = false,
+  ) {
+    await preferences.run(() => context.api.call(method, { convoId, ...(exceptMentions && { exceptMentions }) }))
     await listing.fetch(convoId)
   }
   return {
@@ -126,7 +130,8 @@ function ofConversations({ context, actors, directs, listing, people, timelines 
       const { state, mayEncrypt } = actors.get(convoId)
       return sendTyping(context, state.current, mayEncrypt)
     },
-    mute: (convoId, muted) => setPreference(muted ? 'muteConvo' : 'unmuteConvo', convoId),
+    mute: (convoId, muted, exceptMentions) =>
+      setPreference(muted ? 'muteConvo' : 'unmuteConvo', convoId, exceptMentions),
     archive: (convoId, archived) => setPreference(archived ? 'archiveConvo' : 'unarchiveConvo', convoId),
     direct: did => directs.find(did),
     async sharedGroup(convoId) {
@@ -152,6 +157,9 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     setTimer: (convoId, changeId, seconds) => timelines.setTimer(convoId, changeId, seconds),
     offerAgain: (convoId, ids) => timelines.offerAgain(convoId, ids),
     invitees: convoId => timelines.invitees(convoId),
+    joinedWithout: (convoId, id) => timelines.joinedWithout(convoId, id),
+    hasAllVotes: (convoId, id) => timelines.hasAllVotes(convoId, id),
+    erasedPins: convoId => timelines.erasedPins(convoId),
     newcomers: (convoId, id) => timelines.newcomers(convoId, id),
     lackedInPredecessors: convoId => timelines.lackedInPredecessors(convoId),
     timeline(convoId, query) {
@@ -198,7 +206,7 @@ function ofAccount({ context, actors, directs, people }: Components) {
   const { api, registration } = context
   const blocks = new Serial()
   return {
-    person: did => people.get(did),
+    person: (did, refresh) => people.get(did, refresh),
     reachable: dids => findReachable(context, dids),
     async block(did) {
       await blocks.run(() => api.call('blockAccount', { did }))

@@ -25,7 +25,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   accept(convoId: string): Promise<void>
   /** Returns undefined if the log still ends at `knownSeq`. */
   preview(convoId: string, knownSeq?: number): Promise<Previewed | undefined>
-  person(did: string): Promise<Person>
+  person(did: string, refresh?: boolean): Promise<Person>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string, ids?: string[]): Promise<void>
   countUnsent(): Promise<number>
@@ -46,7 +46,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   block(did: string): Promise<void>
   unblock(did: string): Promise<void>
   blocks(): Promise<string[]>
-  mute(convoId: string, muted: boolean): Promise<void>
+  mute(convoId: string, muted: boolean, exceptMentions?: boolean): Promise<void>
   archive(convoId: string, archived: boolean): Promise<void>
   pushKey(): Promise<string>
   subscribePush(registration: PushRegistration): Promise<void>

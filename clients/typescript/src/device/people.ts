@@ -28,7 +28,8 @@ export class People {
   }
 
   /** Returns what the store has, and starts a lookup if one is due. */
-  async get(did: string): Promise<Person> {
+  async get(did: string, refresh = false): Promise<Person> {
+    if (refresh && this.#isContact(did)) await this.#slots.run(() => this.#lookUp(did))
     const stored = await this.#cache.get(did)
     const isOld = Math.abs(Date.now() - (stored.checkedAt ?? 0)) >= REFRESH_MS
     if (isOld && this.#isContact(did)) this.#schedule(did)

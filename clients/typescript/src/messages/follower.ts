@@ -13,6 +13,7 @@ import { isOwnErased } from './indexer.js'
 import type { MessagesView } from './messages.js'
 import { Index } from './queries.js'
 import { Cache } from './rows.js'
+import { unreadMentionsIn } from './unread.js'
 
 /** Their last pages must fit into the cache. */
 const LOADED_TOGETHER = 100
@@ -219,8 +220,11 @@ export class Follower {
     const { activeAt } = history.rows.progress
     const lastMessage = await this.lastMessageOf(history)
     const mayLack = lacksIn(history.state.current).map(({ did }) => did)
+    const mentions: string[] = []
+    for (const owner of history.chain()) mentions.unshift(...(await unreadMentionsIn(owner.rows)))
     history.state.summarize({
       lastMessage,
+      unreadMentions: mentions.length > 0 ? mentions : undefined,
       mayLack: mayLack.length > 0 ? mayLack : undefined,
       toSendAgain: await countToSendAgain(history),
       unread: history.chain().reduce((sum, owner) => sum + owner.rows.progress.reading.count, 0),

@@ -25,7 +25,7 @@ import { compareSettings, timerIn } from './timers.js'
 import type { History } from './history.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'
-import { arrive, leave } from './unread.js'
+import { arrive, leave, noteMention } from './unread.js'
 
 /** A receipt counts for this many messages. */
 export const MAX_RECEIPT = 100
@@ -42,7 +42,7 @@ export type Deletable = {
 }
 
 /** What the index needs of a message. It is small, however large the message is. */
-export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, keyof MessageContent> {
+export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, Exclude<keyof MessageContent, 'mentions'>> {
   id: string
   summary: MessageSummary
   /** The files that it holds. */
@@ -205,6 +205,8 @@ async function appendMessage(history: History, fact: Fact, row: MessageRow): Pro
   progress.activeAt = Math.max(progress.activeAt, time)
   if (row.source.offset === undefined) {
     const unread = arrive(progress.reading, { own: fact.sender === history.did, ...fact })
+    if (unread && fact.firstSent === undefined && fact.mentions?.includes(history.did))
+      noteMention(progress.reading, row.id)
     history.rows.append(MAIN, unread ? { unread, ...row } : row)
     return
   }

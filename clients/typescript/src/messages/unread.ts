@@ -12,7 +12,11 @@ export interface Reading {
   lastSeq: number
   /** Set while the server does not have `seq`. */
   unsent?: boolean
+  /** The latest messages that have mentioned the account. Finding them anew would read every unread message. */
+  mentions?: string[]
 }
+
+const MAX_MENTIONS = 20
 
 type Index = Rows<{ reading: Reading }>
 
@@ -29,6 +33,20 @@ export function arrive(reading: Reading, { seq, late, own }: { seq: number; late
   const unread = !own && seq > reading.seq
   if (unread) reading.count++
   return unread
+}
+
+export function noteMention(reading: Reading, id: string): void {
+  reading.mentions = [...(reading.mentions ?? []), id].slice(-MAX_MENTIONS)
+}
+
+export async function unreadMentionsIn(rows: Index): Promise<string[]> {
+  const { mentions = [], marker } = rows.progress.reading
+  const ids: string[] = []
+  for (const id of mentions) {
+    const found = await rows.find(id)
+    if (found && found.index >= marker && counts(found.row)) ids.push(id)
+  }
+  return ids
 }
 
 /** Must be called before a message is deleted or expires. */
@@ -51,6 +69,7 @@ export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<st
     else break
   }
   Object.assign(reading, { marker, count })
+  if (count === 0) delete reading.mentions
   return ids
 }
 

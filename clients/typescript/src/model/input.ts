@@ -71,8 +71,10 @@ function checkPicture(picture: unknown): Picture {
 /** Returns only the fields that are set. */
 export function checkProfile(profile: unknown): ProfileChange {
   if (typeof profile !== 'object' || profile === null) throw invalid('the profile must be an object such as { name }')
-  const { name, description, picture } = profile as Record<string, unknown>
+  const { name, description, picture, announce } = profile as Record<string, unknown>
+  if (announce !== undefined && typeof announce !== 'boolean') throw invalid('announce must be true or false')
   return {
+    ...(announce !== undefined && { announce }),
     ...(name !== undefined && { name: checkText('name', name, MAX_NAME_LENGTH) }),
     ...(description !== undefined && { description: checkText('description', description, MAX_DESCRIPTION_LENGTH) }),
     ...(picture !== undefined && { picture: picture === null ? null : checkPicture(picture) }),

@@ -91,7 +91,14 @@ export interface Profile {
 }
 
 /** Fields that are left out stay as they are. `null` removes the picture. */
-export type ProfileChange = Partial<Omit<Profile, 'picture'>> & { picture?: Picture | null }
+export type ProfileChange = Partial<Omit<Profile, 'picture'>> & { picture?: Picture | null; announce?: boolean }
+
+/** It names single pins, never the list, so that simultaneous changes both hold. */
+export interface ExtrasChange {
+  pin?: string
+  unpin?: string[]
+  announce?: boolean
+}
 
 export interface CreateOptions extends Partial<Profile> {
   members?: string[]
@@ -166,6 +173,8 @@ export interface MessageContent {
   custom?: Custom
   /** Set if its sender states that it is a copy of another message. */
   forwarded?: true
+  /** The DIDs that its sender calls on; see findMentions(). */
+  mentions?: string[]
 }
 
 /** What a typed message is. Nothing here proves that its sender may edit or delete the target. */
@@ -289,6 +298,10 @@ export interface ConversationInfo extends Profile {
   mayLack?: string[]
   /** Set while the device lacks the current profile. It shows an earlier one or none, until a member passes it on. */
   profileMissing?: true
+  /** The ids of the pinned messages, oldest first. The device may lack some. */
+  pins?: string[]
+  /** Set if the group is for announcements; see `mayPost()`. */
+  announce?: true
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
   /**
@@ -320,6 +333,8 @@ export interface ConversationInfo extends Profile {
   replaces?: string
   /** Set if the account gets no push notifications for the conversation. */
   muted?: true
+  /** Set if mentions pass that mute. */
+  exceptMentions?: true
   /** Set from `archive()` until `unarchive()` or, unless the conversation is muted, until its next message. */
   archived?: true
   /** When the account has last archived the conversation. Only `unarchive()` and `mute()` remove it. */
@@ -334,6 +349,8 @@ export interface ConversationInfo extends Profile {
   lastMessage?: LastMessage
   /** The number of messages from other accounts that no device of this account has read, without edits and reactions. */
   unread: number
+  /** The ids of the last 20 unread messages that mention this account, oldest first. */
+  unreadMentions?: string[]
   /** When the newest message was sent, or the account has joined. */
   activeAt: string
 }
@@ -348,6 +365,8 @@ export interface MessageSummary {
   files: number
   /** Set if all of them are of one kind. */
   fileKind?: FileKind
+  /** Set for an open poll, whose question is the first line of the text. */
+  poll?: true
 }
 
 export interface LastMessage extends MessageSummary {
@@ -356,7 +375,10 @@ export interface LastMessage extends MessageSummary {
   at: string
 }
 
-export type Summary = Pick<ConversationInfo, 'lastMessage' | 'unread' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps'>
+export type Summary = Pick<
+  ConversationInfo,
+  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps'
+>
 
 /** Up to 20 of the account's messages in a group, and who would get them. Show it before `sendAgain()`. */
 export interface CopyOffer {
@@ -409,6 +431,8 @@ export interface Sending {
   expiresIn?: number
   /** The ids of its uploads. */
   attachments?: string[]
+  /** The mentioned accounts. */
+  notify?: string[]
   /** The positions of the stored messages that the server must delete together with this change. */
   erases?: number[]
   /** The same for messages that are imported, or in a predecessor. */
@@ -431,8 +455,16 @@ export type Intent =
       replaces?: string
       /** The hash of the profile that the conversation keeps, even if this device lacks it. */
       profileHash?: string
+      /** The map at the end of the predecessor's profile. */
+      extras?: Uint8Array
     } & Omit<CreateOptions, 'members'>)
-  | { kind: 'configure'; appoint?: string; dismiss?: string; policy?: Partial<Policy>; profile?: ProfileChange }
+  | {
+      kind: 'configure'
+      appoint?: string
+      dismiss?: string
+      policy?: Partial<Policy>
+      profile?: ProfileChange & ExtrasChange
+    }
   | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
   | { kind: 'remove'; did: string }

@@ -5,6 +5,7 @@ import { concat, Reader, vector } from '../base/tls.js'
 import type { Group } from '../mls/engine.js'
 import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from '../model/limits.js'
 import type { Profile } from '../model/types.js'
+import { decodeExtras } from './extras.js'
 
 const SALT_BYTES = 16
 export const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096
@@ -15,13 +16,15 @@ export type EncodedProfile = { bytes: Uint8Array; hash: string }
 export const NO_PROFILE: EncodedProfile = { bytes: new Uint8Array(), hash: '' }
 
 /** Returns the first profile of a conversation. An empty one is none. */
-export const encodeProfile = (profile: Profile) =>
-  profile.name || profile.description || profile.picture ? encodeChangedProfile(profile) : NO_PROFILE
+export const encodeProfile = (profile: Profile, extras?: Uint8Array) =>
+  profile.name || profile.description || profile.picture || extras?.length
+    ? encodeChangedProfile(profile, extras)
+    : NO_PROFILE
 
 /** Even an empty profile gets a hash. A device that has missed the change would take none for a lost one. */
-export function encodeChangedProfile({ name, description, picture }: Profile): EncodedProfile {
+export function encodeChangedProfile({ name, description, picture }: Profile, extras?: Uint8Array): EncodedProfile {
   const fields = [toUtf8(name), toUtf8(description), toUtf8(picture?.type ?? ''), picture?.data ?? new Uint8Array()]
-  return withHash(concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector)]))
+  return withHash(concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector), extras ?? []]))
 }
 
 export const withHash = (bytes: Uint8Array): EncodedProfile => ({ bytes, hash: toHex(sha256(bytes)) })
@@ -40,6 +43,24 @@ export function decodeProfile({ bytes }: EncodedProfile): Profile {
     return { name: '', description: '', picture: undefined }
   }
 }
+
+/** Returns what follows the four fields, which release 0.5 ignores. */
+export function extrasOf({ bytes }: EncodedProfile = NO_PROFILE): Uint8Array {
+  const reader = new Reader(bytes)
+  try {
+    reader.bytes(SALT_BYTES)
+    for (let field = 0; field < 4; field++) reader.vector()
+    return reader.rest().slice()
+  } catch {
+    return new Uint8Array()
+  }
+}
+
+/** Returns the fields of `info` that a profile sets. */
+export const profileInfo = (profile: EncodedProfile) => ({
+  ...decodeProfile(profile),
+  ...decodeExtras(extrasOf(profile)),
+})
 
 /** Returns the profile if `bytes` is the one with this hash. */
 export function matchProfile(hash: string, bytes?: Uint8Array): EncodedProfile | undefined {

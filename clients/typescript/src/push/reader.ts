@@ -28,6 +28,8 @@ export interface Found {
   later: Item[]
   /** The account has read or muted the conversation. */
   settled: boolean
+  /** The conversation is unread, and muted except for mentions. */
+  awaitsMention: boolean
 }
 
 /** A conversation that the account has not accepted. */
@@ -106,7 +108,8 @@ export class Reader {
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
     if (!found) return (await view.isStale()) ? RETRY : undefined
-    return { ...found, settled: onServer.convo.muted === true || onServer.convo.unreadCount === 0 }
+    const { muted = false, exceptMentions = false, unreadCount } = onServer.convo
+    return { ...found, settled: muted || unreadCount === 0, awaitsMention: exceptMentions && unreadCount > 0 }
   }
 
   /** Merges an entry of getConvos as the app does, with what a roster can start from: a predecessor, or a bookmark. */
@@ -189,7 +192,7 @@ async function invitationIn(context: WorkerContext, actor: Actor, { members, cre
 async function findItem(
   { state, messages }: Actor,
   { seq, createdAt }: Entry,
-): Promise<Omit<Found, 'settled'> | undefined> {
+): Promise<Omit<Found, 'settled' | 'awaitsMention'> | undefined> {
   const later: Item[] = []
   for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
     const item = await messages.read(position)

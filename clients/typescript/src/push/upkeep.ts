@@ -15,7 +15,7 @@ import { DEFAULT_TIMEOUT_MS, openContext, visit } from './visit.js'
 /** Proxies limit the length of a URL. */
 const MAX_PER_REQUEST = 50
 
-type Shown = Pick<Push, 'convoId' | 'seq'> & Partial<Pick<Push, 'kind'>>
+type Shown = Pick<Push, 'convoId' | 'seq'> & { kind?: Push['kind'] | 'mention' }
 
 function asDevice<T>(options: Options, timeoutMs: number, work: (device: WorkerContext) => Promise<T>): Promise<T> {
   return visit(options, { timeoutMs }, async ({ api, lifetime, store }) => {
@@ -29,8 +29,8 @@ function asDevice<T>(options: Options, timeoutMs: number, work: (device: WorkerC
 
 /**
  * Returns those of the notifications whose conversation was read, muted or left, or whose message was deleted or has
- * expired. An invitation has the seq 0. One of the kind `request` is outdated once nobody waits. It decrypts nothing,
- * and writes nothing to the store.
+ * expired. An invitation has the seq 0. One of the kind `request` is outdated once nobody waits, and one of the kind
+ * `mention` outlasts a mute with `exceptMentions`. It decrypts nothing, and writes nothing to the store.
  */
 export async function findOutdated<T extends Shown>(
   options: Options,
@@ -59,18 +59,18 @@ async function findSettled(api: Api, shown: Shown[]): Promise<Shown[]> {
   for (let start = 0; start < shown.length; start += MAX_PER_REQUEST) {
     const some = shown.slice(start, start + MAX_PER_REQUEST)
     const found = await api.call('getOutdated', { notifications: some.map(nameOf) }).catch(ignore('MethodNotFound'))
-    settled.push(
-      ...(await Promise.all(some.map(async one => found?.outdated.includes(nameOf(one)) ?? isSettled(api, one)))),
-    )
+    const check = async (one: Shown) =>
+      found && one.kind !== 'mention' ? found.outdated.includes(nameOf(one)) : isSettled(api, one)
+    settled.push(...(await Promise.all(some.map(check))))
   }
   return shown.filter((_, i) => settled[i])
 }
 
-/** For a server of release 0.5. */
-async function isSettled(api: Api, { convoId, seq }: Shown): Promise<boolean> {
+/** For a mention, and for a server of release 0.5. */
+async function isSettled(api: Api, { convoId, seq, kind }: Shown): Promise<boolean> {
   const { conversations } = await api.call('getConvos', { convoId, members: false })
   const convo = conversations.find(({ id }) => id === convoId)
-  if (!convo || convo.muted) return true
+  if (!convo || (convo.muted && !(kind === 'mention' && convo.exceptMentions))) return true
   if (!convo.accepted) return false
   if (convo.unreadCount === 0 || seq === 0) return true
   const page = await api

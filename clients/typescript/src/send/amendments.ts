@@ -6,9 +6,11 @@ import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
 import { ASK_ENDORSEMENT, ASK_PROFILE, encodeProtection } from '../mls/header.js'
 import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
+import { changeExtras } from '../protection/extras.js'
 import {
   decodeProfile,
   encodeChangedProfile,
+  extrasOf,
   NO_PROFILE,
   sealProfile,
   type EncodedProfile,
@@ -159,7 +161,8 @@ export class Amendments {
       this.requireRight(group, 'profile')
       const old = decodeProfile(this.#shown ?? NO_PROFILE)
       const { name = old.name, description = old.description, picture = old.picture } = profile
-      return { profile: encodeChangedProfile({ name, description, picture: picture ?? undefined }) }
+      const extras = changeExtras(extrasOf(this.#shown), profile)
+      return { profile: encodeChangedProfile({ name, description, picture: picture ?? undefined }, extras) }
     }
     if (!charter.admins.includes(did)) throw notAuthorized('only an admin can change the roles')
     if (appoint !== undefined && !charter.members.includes(appoint))

@@ -7,8 +7,9 @@ import { erasedEntries } from '../messages/copies.js'
 import type { Change } from '../model/types.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
+import { extrasOf } from '../protection/profile.js'
 import { noteSuccessor, successorOf, trustedFrom } from '../state/chain.js'
-import { lackedHashIn } from '../state/profiles.js'
+import { lackedHashIn, shownProfile } from '../state/profiles.js'
 import type { Outgoing, Queued, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
@@ -44,6 +45,7 @@ export async function replace(
     protect ? both(info.members, membersIn(basisOf(state.current, context.signer.did))) : info.members,
     without,
   )
+  const extras = extrasOf(shownProfile(state.current, context.signer.did))
   await change({
     kind: 'create',
     id,
@@ -52,7 +54,13 @@ export async function replace(
     protect,
     directWith,
     replaces: state.id,
-    ...(protect && { description, picture, policy, profileHash: lackedHash(state.current, context.signer.did) }),
+    ...(protect && {
+      description,
+      picture,
+      extras,
+      policy,
+      profileHash: lackedHash(state.current, context.signer.did),
+    }),
   })
   const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
   try {

@@ -270,9 +270,12 @@ export class Requests {
   }
 
   /** A device that lacks the profile sets only its hash. The members who have it then pass it on. */
-  #firstProfile({ name = '', description = '', picture }: Partial<Profile>, hash: string | undefined): EncodedProfile {
+  #firstProfile(
+    { name = '', description = '', picture, extras }: Partial<Profile> & { extras?: Uint8Array },
+    hash: string | undefined,
+  ): EncodedProfile {
     const { profile, spareProfile } = this.state.current
-    if (hash === undefined) return profile ?? encodeProfile({ name, description, picture })
+    if (hash === undefined) return profile ?? encodeProfile({ name, description, picture }, extras)
     return [profile, spareProfile].find(known => known?.hash === hash) ?? { hash, bytes: new Uint8Array() }
   }
 

@@ -130,7 +130,8 @@ export class Submitter {
     if (deletes !== undefined) await this.stamps.ensureStored(deletes)
     if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer })
     const has = (feature: string) => api.session.features.includes(feature)
-    const input = { ...message, ...(has('deletions') && { silent, expiresIn }) }
+    const notify = repeated === undefined ? sending.notify : undefined
+    const input = { ...message, ...(has('deletions') && { silent, expiresIn }), ...(notify && { notify }) }
     const send = (ids: string[]) =>
       api.call('sendMessage', { ...input, ...(ids.length > 0 && { attachments: ids }) }, 1)
     try {

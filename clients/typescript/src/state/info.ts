@@ -4,7 +4,7 @@ import type { ConversationInfo, Unconfirmed } from '../model/types.js'
 import { both, charterOf, minus, type Standing } from '../protection/extension.js'
 import { fromLists, member, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
-import { decodeProfile } from '../protection/profile.js'
+import { profileInfo } from '../protection/profile.js'
 import { hasStarted, unconfirmedIn, unprovenAmong } from '../protection/roster.js'
 import { hasSuccessor } from './chain.js'
 import { lacksProfile, shownProfile } from './profiles.js'
@@ -73,7 +73,7 @@ export function deriveInfo(
     JSON.stringify(value) !== JSON.stringify(info[name as keyof ConversationInfo])
   return {
     ...Object.fromEntries(Object.entries(derived).filter(differs)),
-    ...(profile && profile.hash !== shownProfile(before, self)?.hash && decodeProfile(profile)),
+    ...(profile && profile.hash !== shownProfile(before, self)?.hash && profileInfo(profile)),
   }
 }
 

@@ -105,6 +105,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
       ...joinLinks(view, info),
       muted: view.muted ? true : undefined,
+      exceptMentions: view.exceptMentions ? true : undefined,
       archivedAt: view.archivedAt,
     },
   })

@@ -31,7 +31,7 @@ type Patcher<K extends keyof Fields, I extends keyof ConversationInfo = never> =
   fields: Only<Omit<Fields, 'info'>, Exclude<K, 'info'>> & { info?: Only<ConversationInfo, I> },
 ) => Patch
 
-type ListedInfo = 'status' | 'accepted' | 'members' | 'name' | 'description' | 'muted' | 'archivedAt'
+type ListedInfo = 'status' | 'accepted' | 'members' | 'name' | 'description' | 'muted' | 'exceptMentions' | 'archivedAt'
 type LinkedInfo = 'directWith' | 'invitedBy' | 'replaces' | 'replacedBy'
 
 const seal = (fields: Fields) => fields as Patch

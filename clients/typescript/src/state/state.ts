@@ -3,7 +3,7 @@ import { Deferred } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Group } from '../mls/engine.js'
 import type { ConversationInfo, Summary } from '../model/types.js'
-import { decodeProfile } from '../protection/profile.js'
+import { profileInfo } from '../protection/profile.js'
 import { Parts } from '../store/parts.js'
 import { drop, type Write } from '../store/store.js'
 import { withArchived } from './archiving.js'
@@ -89,7 +89,7 @@ export class State {
     const { info } = loaded
     const profile = shownProfile(loaded, this.context.signer.did)
     const derived = deriveInfo(loaded, loaded, listedIn(loaded), this.context.signer.did)
-    this.#current = { ...loaded, info: { ...info, ...derived, ...(profile && decodeProfile(profile)) } }
+    this.#current = { ...loaded, info: { ...info, ...derived, ...(profile && profileInfo(profile)) } }
     this.#stored = this.#current
   }
 

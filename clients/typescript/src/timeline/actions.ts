@@ -7,6 +7,7 @@ import { nextOrder, sameSource, type MessageRow, type Source } from '../content/
 import { meaningOf } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
+import { reactionsFor, readPoll } from '../content/poll.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { Attachment, LogEntry } from '../model/types.js'
@@ -54,7 +55,7 @@ export async function plan(
   const author = { did: history.did, convoId: history.id }
   const isOwn = row.sender === author.did
   if (row.erased) {
-    if (action.kind === 'edit' || action.kind === 'react') throw notFound(row.id)
+    if (action.kind === 'edit' || action.kind === 'react' || action.kind === 'vote') throw notFound(row.id)
     return []
   }
   const secondsUntil = (time: number) =>
@@ -96,6 +97,11 @@ export async function plan(
     }
     case 'unreact':
       return Promise.all(reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id)))
+    case 'vote': {
+      const steps = reactionsFor(readPoll(await view.contentOf(message)), action)
+      const planned = steps.map(step => plan(history, view, message, { ...step, target: action.target }, now))
+      return (await Promise.all(planned)).flat()
+    }
     default:
       return []
   }
@@ -105,6 +111,7 @@ export async function plan(
 export function isSameAction(change: Queued, action: Action): change is Extract<Queued, { kind: 'send' }> {
   if (change.kind !== 'send' || !change.typed) return false
   const { kind, target } = meaningOf({ data: change.data, typed: true, createdAt: '' })
+  if (action.kind === 'vote') return kind !== 'message' && decodeContent(change.data).inReplyTo === action.target
   if (action.kind === 'unreact') return kind === 'deletion' && decodeContent(change.data).inReplyTo === action.target
   const wanted = action.kind === 'delete' ? 'deletion' : action.kind === 'react' ? 'reaction' : action.kind
   return kind === wanted && target === action.target

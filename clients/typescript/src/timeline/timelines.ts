@@ -5,6 +5,7 @@ import { CatbirdError, fromData, ignore } from '../base/errors.js'
 import { compose, composeTimer, type Composed } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
+import { joinedSinceLastCopy } from '../messages/unserved.js'
 import type { NewDevice } from '../model/types.js'
 import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
@@ -40,6 +41,7 @@ import type {
 } from './types.js'
 import { readUpTo } from '../messages/unread.js'
 import { lastMessageOf, View } from './view.js'
+import { hasAllSince } from './votes.js'
 
 const IMPORT_BATCH = 1024
 
@@ -114,6 +116,29 @@ export class Timelines {
     const message = await this.follower.read(history, () => new View(history).find(id))
     if (!message) throw notFound(id)
     return newcomersSince(this.context, history, message)
+  }
+
+  joinedWithout(convoId: string, id: string): Promise<string[]> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => joinedSinceLastCopy(history, id))
+  }
+
+  hasAllVotes(convoId: string, id: string): Promise<boolean> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, async () => {
+      const message = await new View(history).find(id)
+      return message !== undefined && hasAllSince(history, message)
+    })
+  }
+
+  erasedPins(convoId: string): Promise<string[]> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, async () => {
+      const erased: string[] = []
+      for (const id of history.state.current.info.pins ?? [])
+        if ((await new View(history).find(id))?.row.erased) erased.push(id)
+      return erased
+    })
   }
 
   invitees(convoId: string): Promise<string[]> {

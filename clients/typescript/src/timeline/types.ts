@@ -181,6 +181,7 @@ export interface ScanStep {
 export type Action = { target: string } & (
   | { kind: 'edit'; text: string; custom?: Custom }
   | { kind: 'react' | 'unreact'; emoji: string }
+  | { kind: 'vote'; option: number; chosen: boolean }
   | { kind: 'delete' | 'retry' | 'discard' }
 )
 
@@ -210,6 +211,10 @@ export interface TimelineOperations {
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
   offerAgain(convoId: string, ids?: string[]): Promise<CopyOffer>
+  joinedWithout(convoId: string, id: string): Promise<string[]>
+  hasAllVotes(convoId: string, id: string): Promise<boolean>
+  /** Returns the pins whose messages were deleted or have expired. */
+  erasedPins(convoId: string): Promise<string[]>
   invitees(convoId: string): Promise<string[]>
   /** Returns the predecessors' messages that `info.toSendAgain` counts, with the seconds that they have left. */
   lackedInPredecessors(convoId: string): Promise<{ id: string; expiresIn?: number }[]>

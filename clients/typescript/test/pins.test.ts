@@ -1,0 +1,68 @@
+// tier: more
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { mayPost, newPoll } from '@catbird/client'
+import { decodeCbor, encodeCbor } from '../src/content/cbor.js'
+import { changeExtras, decodeExtras } from '../src/protection/extras.js'
+import { joined, open, pair, texts, until } from './support/clients.js'
+
+test('the map of a profile keeps unknown keys and five pins, and a malformed one is empty', () => {
+  const ids = Array.from('123456', digit => digit.repeat(64))
+  const bytes = ids.reduce((map, pin) => changeExtras(map, { pin }), encodeCbor({ later: 1, announce: true }))
+  assert.deepEqual(decodeExtras(bytes), { pins: ids.slice(1), announce: true })
+  assert.deepEqual(decodeCbor(changeExtras(bytes, { unpin: ids, announce: false })), new Map([['later', 1]]))
+  const odd = [[], { pins: [1, 'a'], announce: 1 }, { announce: true, long: 'x'.repeat(1024) }].map(encodeCbor)
+  for (const bad of [bytes.subarray(0, 9), ...odd])
+    assert.deepEqual(decodeExtras(bad), { pins: undefined, announce: undefined })
+})
+
+test('simultaneous pins both hold, and reach newcomers and a successor', async t => {
+  const { alice, bob, aliceChat, bobChat } = await pair(t)
+  const [address, date] = [await aliceChat.post('address'), await aliceChat.post('date')]
+  await texts(bobChat, 'date')
+  await assert.rejects(bobChat.pin(date), { code: 'NotAuthorized' })
+  await assert.rejects(aliceChat.pin('0'.repeat(64)), { code: 'MessageNotFound' })
+  await aliceChat.setProfile({ announce: true })
+  assert.deepEqual([mayPost(aliceChat.info, alice.did), mayPost(aliceChat.info, bob.did)], [true, false])
+  await aliceChat.setPolicy({ profile: 'members' })
+  await until(bob, 'change', () => bobChat.info.policy?.profile === 'members')
+  assert.ok(mayPost(bobChat.info, bob.did))
+
+  await Promise.all([aliceChat.pin(address), bobChat.pin(date)])
+  await until(alice, 'change', () => aliceChat.info.pins?.length === 2)
+  await aliceChat.delete(date)
+  await aliceChat.setProfile({ name: 'Club' })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const { info } = await joined(carol, aliceChat.id)
+  assert.deepEqual([info.name, info.pins, info.announce], ['Club', [address], true])
+
+  const successor = await aliceChat.replace()
+  assert.deepEqual([successor.info.pins, (await successor.entry(address))?.text], [[address], 'address'])
+  await successor.unpin(address)
+  assert.equal(successor.info.pins, undefined)
+
+  const direct = await alice.direct(bob.did)
+  await direct.pin(await direct.post('key'))
+  assert.equal(direct.info.pins?.length, 1)
+})
+
+test('a late joiner gets a copy of a poll without its count, and only the present text of an edited pin', async t => {
+  const { bob, aliceChat, bobChat } = await pair(t)
+  const poll = await aliceChat.post(newPoll({ question: 'Day?', options: ['Tuesday', 'Friday'] }))
+  const address = await aliceChat.post({ text: 'Old Street', expiresIn: 3600 })
+  await aliceChat.edit(address, 'New Street')
+  await aliceChat.pin(address)
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  assert.deepEqual(await aliceChat.joinedWithout(poll), [carol.did])
+  await aliceChat.sendAgain(await aliceChat.offerAgain([poll, address]))
+  const anew = await aliceChat.postAnew(address)
+  const chat = await joined(carol, aliceChat.id)
+  await texts(chat, 'New Street')
+  for (const me of [bob, carol]) await until(me, 'change', () => me.conversation(chat.id).info.pins?.join() === anew)
+  await assert.rejects(bobChat.postAnew(anew), { code: 'NotAuthorized' })
+  assert.ok((await chat.entry(anew))?.expiresAt && (await chat.entry(poll)) && !(await chat.entry(address)))
+  assert.deepEqual([await chat.hasAllVotes(poll), await bobChat.hasAllVotes(poll)], [false, true])
+  for (const known of [aliceChat, bobChat]) assert.deepEqual(await known.joinedWithout(poll), [])
+})
