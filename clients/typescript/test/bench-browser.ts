@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import * as current from '@catbird/client'
@@ -31,13 +31,20 @@ const SAVE_MS = 11_000
 const BATCH = 2000
 const VERSIONS = ['released', 'current'] as const
 
-type Version = (typeof VERSIONS)[number]
-type Tab = Awaited<ReturnType<typeof launchTab>>
+export type Version = (typeof VERSIONS)[number]
+export type Tab = Awaited<ReturnType<typeof launchTab>>
 
 /** Starts a browser with a profile on disk. A private window would keep IndexedDB in memory. */
-async function launchTab(cluster: Cluster, version: Version) {
-  const entry = version === 'current' ? 'dist/index.js' : fileURLToPath(releasedUrl(RELEASES['0.4']))
-  const bundle = await build({ entryPoints: [entry], bundle: true, minify: true, write: false, globalName: 'client' })
+export async function launchTab(
+  cluster: Cluster,
+  version: Version,
+  release: keyof typeof RELEASES = '0.4',
+  withPush = false,
+) {
+  const entry = version === 'current' ? 'dist/index.js' : fileURLToPath(releasedUrl(RELEASES[release]))
+  const contents = `export * from './index.js'; ${withPush ? "export * from './push.js'" : ''}`
+  const stdin = { contents, resolveDir: dirname(entry) }
+  const bundle = await build({ stdin, bundle: true, minify: true, write: false, globalName: 'client' })
   const profile = await mkdtemp(join(tmpdir(), 'catbird-bench-'))
   const context = await chromium.launchPersistentContext(profile, { ...launchOptions([]), bypassCSP: true })
   await context.exposeFunction('token', (did: string) => cluster.token(did))
@@ -69,7 +76,7 @@ async function launchTab(cluster: Cluster, version: Version) {
 }
 
 /** Copies the records into the IndexedDB store `name`. */
-async function fill(page: Page, name: string, values: Values): Promise<void> {
+export async function fill(page: Page, name: string, values: Values): Promise<void> {
   const records = Array.from(values, ([key, bytes]) => [key, Buffer.from(bytes).toString('base64')])
   await page.evaluate(async name => (await client.indexedDBStore(name).open()).close(), name)
   while (records.length > 0)
@@ -96,7 +103,7 @@ async function fill(page: Page, name: string, values: Values): Promise<void> {
  * Opens the client, and returns the number of conversations that show a last message. With `halt`, an alert then stops
  * the page, so that the client's background work waits.
  */
-function open(page: Page, did: string, { online = false, halt = false } = {}): Promise<number> {
+export function open(page: Page, did: string, { online = false, halt = false } = {}): Promise<number> {
   return page.evaluate(
     async ({ did, online, halt }) => {
       const offline = () => Promise.reject(new Error('offline'))
@@ -136,11 +143,22 @@ async function compare(
   } finally {
     for (const tab of tabs) await tab.close()
   }
-  const ratio = median(times.current) / median(times.released)
-  const list = (version: Version) => times[version].map(ms => ms.toFixed(ms < 100 ? 1 : 0)).join(', ')
+  report({ name, required, goal }, ['release 0.4', times.released], ['current', times.current])
+}
+
+type Series = [label: string, milliseconds: number[]]
+
+/** Prints the ratio of the medians, and makes the benchmark fail if that is above `required`. */
+export function report(
+  { name, required, goal }: { name: string; required: number; goal: number },
+  base: Series,
+  measured: Series,
+): void {
+  const ratio = median(measured[1]) / median(base[1])
+  const list = ([label, times]: Series) => `${label}: ${times.map(ms => ms.toFixed(ms < 100 ? 1 : 0)).join(', ')} ms`
   const verdict = (limit: number, missed: string) => `${String(limit)} ×: ${ratio <= limit ? 'holds' : missed}`
   console.log(`${name}, CPU time in Chromium`)
-  console.log(`  release 0.4: ${list('released')} ms; current: ${list('current')} ms`)
+  console.log(`  ${list(base)}; ${list(measured)}`)
   console.log(`  ${ratio.toFixed(3)} ×, at most ${verdict(required, 'DOES NOT HOLD')}; goal ${verdict(goal, 'missed')}`)
   if (!(ratio <= required)) process.exitCode = 1
 }

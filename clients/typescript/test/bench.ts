@@ -1,8 +1,10 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names.
 import { list, live, scan } from './bench-browser.js'
 import { catchup } from './bench-catchup.js'
+import { commit } from './bench-commit.js'
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { disk } from './bench-disk.js'
+import { large } from './bench-large.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
 import { timeline } from './bench-timeline.js'
@@ -27,6 +29,8 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   list,
   scan,
   live,
+  large,
+  commit,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)
 const unknown = chosen.filter(name => !(name in figures))

@@ -1,9 +1,10 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Group } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { fieldsOf } from '../src/state/patch.js'
-import { afterRotation, afterWelcome, postponeIfLate } from '../src/state/rotation.js'
+import { afterRotation, afterWelcome, postponeIfLate, timeToRotation } from '../src/state/rotation.js'
 import { emptySnapshot } from '../src/state/snapshot.js'
 import {
   assertTexts,
@@ -72,5 +73,23 @@ test('the rotations of 1,000 devices are spread out, and each is at most a week 
       times.every((time, i) => i < 20 || time - times[i - 20]! > 30_000),
       'more than 20 commits in 30 seconds',
     )
+  }
+})
+
+test('above 50 devices, the interval and the guard against wrong clocks grow with the group, up to 90 days', () => {
+  for (const [leaves, min, max] of [
+    [2, 4, 6],
+    [50, 4, 6],
+    [200, 16, 24],
+    [750, 60, 90],
+    [5000, 60, 90],
+  ] as const) {
+    const current = { ...emptySnapshot('00'), group: { peers: new Array(leaves - 1) } as Group }
+    for (let i = 0; i < 100; i++) {
+      const { rotateAt } = fieldsOf(afterRotation(current), { current, self: '' })
+      const days = timeToRotation({ ...current, rotateAt }) / DAY
+      assert(days > min - 0.01 && days <= max)
+    }
+    assert.equal(timeToRotation({ ...current, rotateAt: Date.now() + 1.2 * max * DAY }), -Infinity)
   }
 })

@@ -130,7 +130,7 @@ export const forgetEpochs = (before: Snapshot) =>
 /** Returns the patch for a commit that continues the device's group. */
 export function noteJoins(before: Snapshot, { peers, epoch }: Group): Patch {
   const { group, trail } = before
-  if (!group || !trail?.stored.length) return []
+  if (!group || group.peers === peers || !trail?.stored.length) return []
   const known = new Set(group.peers.map(shortKey))
   const added = peers.map(shortKey).flatMap(key => (known.has(key) ? [] : [{ key, epoch }]))
   return added.length > 0 ? withTrail(before, { joins: [...(trail.joins ?? []), ...added].slice(-MAX_JOINS) }) : []

@@ -17,7 +17,7 @@ import { emptySnapshot, type Mark, type Pending, type Snapshot } from '../state/
 import { toVersion4 } from './version4.js'
 
 /** The migration at index i converts version i + 1. */
-const migrations = [splitConversations, toVersion3, toVersion4]
+const migrations = [splitConversations, toVersion3, toVersion4, toVersion5]
 
 const STORE_VERSION = migrations.length + 1
 /** The first version with transactions, and with the record "migrated", which says how far the migrations have come. */
@@ -51,6 +51,11 @@ export async function migrate(
     await migration(records, did, engine)
     await records.set('migrated', i + 2)
   }
+}
+
+/** Earlier clients cannot read the ratchets that the engine now writes. It still reads theirs. */
+function toVersion5(): Promise<void> {
+  return Promise.resolve()
 }
 
 async function toVersion3(records: Records, self: string, engine: Engine): Promise<void> {

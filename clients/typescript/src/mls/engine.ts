@@ -103,7 +103,10 @@ export interface Group {
   /** The group id in hexadecimal. */
   readonly id: string
   readonly epoch: number
-  /** All leaves except this device's own. All states of an epoch share this array: do not change it. */
+  /**
+   * All leaves except this device's own. Do not change the array. All states of an epoch share it, and the next epoch
+   * may keep it if neither these leaves nor `extension` have changed.
+   */
   readonly peers: Leaf[]
   readonly hasProposals: boolean
   /** The data of the extension that makes a conversation protected. */
@@ -129,7 +132,7 @@ export interface Group {
   /**
    * Returns the state in at most 70 parts, with names of lowercase letters and digits. A part that has
    * not changed is the same object as in the previous state, or as in the argument of `decodeParts`.
-   * An application message changes one small part. No part contains a key that has been used.
+   * An application message changes only small parts. No part contains a key that has been used.
    */
   encodeParts?(): Record<string, Uint8Array>
 }

@@ -19,6 +19,7 @@ import {
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage, keyPackageCreatedAt } from './tsmls/keypackages.js'
 import { follow, observeChecked } from './tsmls/observer.js'
+import { deferSecretTrees } from './tsmls/ratchets.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
 import * as mls from 'ts-mls'
 
@@ -36,6 +37,7 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
   await checkCurves()
   const setup = await createSetup(oldGroupInfo)
   const { suite, config } = setup
+  deferSecretTrees(suite)
 
   async function createSigner(did: string, deviceId: string) {
     const { publicKey, signKey } = await suite.signature.keygen()

@@ -33,7 +33,7 @@ export const grantsOf = ({ members, admins, policy }: Standing): Grant[] =>
   fromLists({ members, admins, permissions: ACTIONS.filter(action => policy[action] === 'members') })
 
 export function changesOf(from: Standing, to: Standing) {
-  const [before, after] = [grantsOf(from), grantsOf(to)]
+  const [before, after] = from === to ? [[], []] : [grantsOf(from), grantsOf(to)]
   return { gained: minus(after, before), lost: minus(before, after) }
 }
 

@@ -34,12 +34,13 @@ export interface Link {
 /** Returns the last four bytes of a message's id. */
 export const shortId = (id: string) => parseInt(id.slice(-2 * WORD_BYTES), 16)
 
-/** By the peers, which all states of an epoch share. */
-const keys = new WeakMap<object, Promise<Uint8Array>>()
+/** By the peers, which all states of an epoch share. A key update keeps them too. */
+const keys = new WeakMap<object, { epoch: number; key: Promise<Uint8Array> }>()
 
 function keyOf(group: Group): Promise<Uint8Array> {
-  const key = keys.get(group.peers) ?? group.exportSecret('blue.catbird.mls.link')
-  keys.set(group.peers, key)
+  const known = keys.get(group.peers)
+  const key = known?.epoch === group.epoch ? known.key : group.exportSecret('blue.catbird.mls.link')
+  keys.set(group.peers, { epoch: group.epoch, key })
   return key
 }
 

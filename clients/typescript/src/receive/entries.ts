@@ -101,7 +101,7 @@ export class Entries {
     if (patch && (header?.isProposal || (isCommit && !group)))
       patch = [patch, await this.guard.notePublic(message, header)]
     if (!patch) return state.current.group && this.#dropKeys(message)
-    await (isCommit || !context.messages.hasRoom ? state.update(read, patch) : state.updateSoon(read, patch))
+    await (context.messages.hasRoom ? state.updateSoon(read, patch) : state.update(read, patch))
   }
 
   /** Applies the pending request, which the server has stored at `mark`. */
@@ -122,7 +122,7 @@ export class Entries {
       else patch.push(noteJoins(state.current, group))
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
-      if (pending.rotates) patch.push(afterRotation(state.current))
+      if (pending.rotates) patch.push(afterRotation({ ...state.current, group }))
       // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }

@@ -67,8 +67,8 @@ export class Requests {
   readonly #clearance: Clearance
   /** The request for the profile that this device's commits have last made. */
   #askedFor?: string
-  /** The peers of the epoch in which this device has last tried an upgrade. */
-  #upgraded?: Leaf[]
+  /** The epoch in which this device has last tried an upgrade. */
+  #upgraded?: Pick<Group, 'peers' | 'epoch'>
 
   constructor(
     private readonly context: TaskContext,
@@ -299,9 +299,10 @@ export class Requests {
   /** Returns 0 if it has prepared a commit towards protecting a plain group, or else the milliseconds until it can. */
   async upgrade(group: Group): Promise<number> {
     const { amendments, roster } = this.parts
-    const wait = this.#upgraded === group.peers ? Infinity : await amendments.timeToUpgrade(group)
+    const hasTried = this.#upgraded?.peers === group.peers && this.#upgraded.epoch === group.epoch
+    const wait = hasTried ? Infinity : await amendments.timeToUpgrade(group)
     if (wait > 0) return wait
-    this.#upgraded = group.peers
+    this.#upgraded = { peers: group.peers, epoch: group.epoch }
     const remove = await roster.unwantedInCommit(group)
     if (remove.length > 0) return this.#commit(group, remove).then(() => 0)
     const { info } = this.state.current

@@ -16,14 +16,18 @@ function stillIn({ extension, peers }: Group, { departed }: Snapshot): string[] 
   return departed?.length ? both(departed, members()) : undefined
 }
 
-/** `start` is the commit that has started the epoch, if the device has read it. */
-export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch {
+function enteredIn(group: Group, before: Snapshot): readonly Reader[] {
   const readers = readersIn(group, before.group ? readersOf(before) : [], before.info.messageCount)
   const later = readers.flatMap(([did, position, keys = []]): Reader[] => {
     const laterKeys = keys.filter(([, from]) => from > position)
     return laterKeys.length > 0 ? [[did, position, laterKeys]] : position > 0 ? [[did, position]] : []
   })
-  const entered = JSON.stringify(later) === JSON.stringify(before.entered) ? before.entered : later
+  return JSON.stringify(later) === JSON.stringify(before.entered) ? before.entered : later
+}
+
+/** `start` is the commit that has started the epoch, if the device has read it. */
+export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch {
+  const entered = group.peers === before.group?.peers ? before.entered : enteredIn(group, before)
   return [
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
     patchKeys({ lastProfileHash: lastProfileHash(before), departed: stillIn(group, before) }),

@@ -9,6 +9,14 @@ const WEEK = 7 * DAY
 /** A rotation that is later than this was missed while the device was off, perhaps together with many others. */
 const LATE_MS = 60 * SECOND
 
+/** Every device reads every key update. Above this size, each one updates less often, so that their sum stays the same. */
+const SMALL_GROUP_LEAVES = 50
+/** It makes the longest interval 90 days. */
+const MAX_STRETCH = 15
+
+export const stretchFor = (leaves: number) => Math.min(Math.max(1, leaves / SMALL_GROUP_LEAVES), MAX_STRETCH)
+const stretchOf = ({ group }: Snapshot) => stretchFor((group?.peers.length ?? 0) + 1)
+
 const between = (min: number, max: number) => Math.round(min + Math.random() * (max - min))
 
 /** The leaf key of a welcome is from a key package, which may be months old or, as a last resort, shared between groups. */
@@ -18,15 +26,23 @@ export const afterWelcome = (leaves: number): Patch =>
     postponed: undefined,
   })
 
-export const afterRotation = ({ info }: Snapshot): Patch =>
-  patchKeys({ rotateAt: Date.now() + between(4 * DAY, 6 * DAY), rotatedAt: info.messageCount, postponed: undefined })
+export const afterRotation = (snapshot: Snapshot): Patch =>
+  patchKeys({
+    rotateAt: Date.now() + Math.round(between(4 * DAY, 6 * DAY) * stretchOf(snapshot)),
+    rotatedAt: snapshot.info.messageCount,
+    postponed: undefined,
+  })
 
 /** The server keeps commits for ever, so a key is replaced only once a message was written under it, or is about to be. */
 export const isKeyUnused = ({ info, rotatedAt = 0 }: Snapshot) => info.messageCount === rotatedAt
 
-/** Returns the milliseconds until the rotation. A time that is too far ahead means that the clock was set back. */
-export function timeToRotation({ rotateAt = 0 }: Snapshot): number {
-  return rotateAt - Date.now() > WEEK ? -Infinity : rotateAt - Date.now()
+/**
+ * Returns the milliseconds until the rotation. A time that is too far ahead means that the clock was set back, or that
+ * the group has shrunk.
+ */
+export function timeToRotation(snapshot: Snapshot): number {
+  const wait = (snapshot.rotateAt ?? 0) - Date.now()
+  return wait > WEEK * stretchOf(snapshot) ? -Infinity : wait
 }
 
 /** Reports whether the key must be replaced before the device sends. */

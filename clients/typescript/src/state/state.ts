@@ -122,8 +122,13 @@ export class State {
       return await work()
     } finally {
       this.#batching = false
-      if (this.#deferred) await this.#write({})
+      await this.flush()
     }
+  }
+
+  /** Stores what updateSoon() has left for later. */
+  async flush(): Promise<void> {
+    if (this.#deferred) await this.#write({})
   }
 
   /** Like update, but skips the write if nothing differs. */

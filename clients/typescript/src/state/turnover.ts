@@ -32,6 +32,7 @@ export const removedIn = (header?: Header) => header?.removed && fromUtf8(header
 /** Returns undefined if the commit changes no account. */
 export function turnoverBetween(before: Group, after: Group, self: string, header?: Header): Turnover | undefined {
   const removed = removedIn(header)
+  if (before.peers === after.peers && !removed) return undefined
   const [earlier, now] = [accountsIn(before, self), accountsIn(after, self)]
   const [added, lost] = [minus(now, earlier), minus(earlier, now)]
   if (added.length + lost.length === 0 && !removed) return undefined

@@ -60,7 +60,15 @@ export class Bookmarks {
   /** Call it after each step. */
   review(): void {
     const { rosterLog, group, info, loss } = this.state.current
-    const sources = [rosterLog, group?.peers, info.accepted, info.unconfirmed, loss?.until, this.context.online]
+    const sources = [
+      rosterLog,
+      group?.peers,
+      group?.epoch,
+      info.accepted,
+      info.unconfirmed,
+      loss?.until,
+      this.context.online,
+    ]
     if (!rosterLog || sources.every((source, i) => source === this.#reviewed[i])) return
     this.#reviewed = sources
     this.#task.wake()

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Group } from '@catbird/client'
 import * as mls from 'ts-mls'
-import { ratchetUntil } from 'ts-mls/secretTree.js'
+import { expandWithLabel } from 'ts-mls/crypto/kdf.js'
+import { createSecretTree, ratchetUntil } from 'ts-mls/secretTree.js'
 import { toUtf8 } from '../../src/base/bytes.js'
 import { stepLimit } from '../../src/mls/tsmls/application.js'
 import { createSetup } from '../../src/mls/tsmls/config.js'
-import { createGroup, decodeAs, engine, next, stateOf, suite } from './support.js'
+import { createGroup, decodeAs, engine, newSigner, next, stateOf, suite } from './support.js'
+import { importClient, releasedUrl, RELEASES } from '../support/released.js'
 import { LONG } from '../support/tier.js'
 
 const hello = toUtf8('hello')
@@ -57,7 +59,9 @@ test('changed, replayed, forged and old messages are refused', async () => {
 })
 
 test('a message changes one small part, and leaves no used secret behind', async () => {
-  const [alice, joined] = (await createGroup(LONG ? 1000 : 20)).groups
+  const [creator, member] = (await createGroup(LONG ? 1000 : 20)).groups
+  const { group: alice, message: first } = await creator.encrypt(hello)
+  const joined = await next(member, first)
   const stored = Object.fromEntries(Object.entries(partsOf(joined)).map(([name, part]) => [name, part.slice()]))
   assert(Object.keys(stored).length <= 70 && Object.keys(stored).every(name => /^[a-z0-9]+$/.test(name)))
   const bob = engine.decodeParts(stored)
@@ -70,7 +74,7 @@ test('a message changes one small part, and leaves no used secret behind', async
     [alice, sent.group],
     [bob, received],
   ] as const) {
-    assert.equal(sizeOf(changedParts(partsOf(before), after)), 576)
+    assert.equal(sizeOf(changedParts(partsOf(before), after)), 41)
     assert.equal(after.peers, before.peers)
     assert(Buffer.concat(Object.values(partsOf(before))).includes(used))
     assert(!Buffer.concat([...Object.values(partsOf(after)), after.encode()]).includes(used))
@@ -79,6 +83,51 @@ test('a message changes one small part, and leaves no used secret behind', async
     await assert.rejects(restored.process(sent.message), /already been used/)
     await next(restored, (await sent.group.encrypt(hello)).message)
   }
+})
+
+test('the first message of each member deletes every secret that its key was derived from', async () => {
+  const [creator, ...members] = (await createGroup(20, 19)).groups
+  const { kdf } = (await createSetup(false)).suite
+  const derive = (secret: Uint8Array, label: string, context = '') =>
+    expandWithLabel(secret, label, toUtf8(context), 32, kdf)
+  const { tree: _tree, state: _state, ...secrets } = partsOf(creator)
+  assert.equal(sizeOf(Object.values(secrets)), 41, 'a commit derives no ratchet')
+  const root = Buffer.concat(Object.values(secrets)).subarray(-32)
+  const leavesOf = (tree: mls.SecretTree) => tree.filter((_, node) => node % 2 === 0)
+  assert.deepEqual(leavesOf(stateOf(creator).secretTree), leavesOf(await createSecretTree(32, root, kdf)))
+
+  let reader = creator
+  for (const leaf of [7, 19, 6, 1, 16, 15]) {
+    const { message, group: sender } = await members[leaf - 1]!.encrypt(hello)
+    reader = engine.decodeParts(partsOf(await next(reader, message)))
+    const used: Uint8Array[] = [root]
+    for (const bit of [16, 8, 4, 2, 1]) used.unshift(await derive(used[0]!, 'tree', leaf & bit ? 'right' : 'left'))
+    used.unshift(await derive(used[0]!, 'application'))
+    const stored = Buffer.concat([reader, sender].flatMap(group => Object.values(partsOf(group))))
+    assert(!used.some(secret => stored.includes(Buffer.from(secret))))
+    await assert.rejects(reader.process(message), /already been used/)
+  }
+})
+
+test('a group that release 0.5 has stored in several parts goes on, without its used keys', async () => {
+  const released = await (await importClient(releasedUrl(RELEASES['0.5']))).tsMls()
+  const { groups } = await createGroup(20, 19)
+  const { group: last, message } = await groups[19]!.encrypt(hello)
+  const reader = engine.decodeParts(partsOf(await next(released.decode(groups[0].encode()), message)))
+  await assert.rejects(reader.process(message), /already been used/)
+  for (const sender of [last, groups[1]]) await next(reader, (await sender.encrypt(hello)).message)
+})
+
+test('only a commit that changes no member and no role keeps the peers', async () => {
+  const [alice, bob] = (await createGroup(3)).groups
+  const keeps = async (...change: Parameters<Group['commit']>) =>
+    (await next(bob, (await alice.commit(...change)).message)).peers === bob.peers
+  const { message } = await engine.createKeyPackage(await newSigner())
+  assert(await keeps([], []))
+  assert(!(await keeps([message], [])))
+  assert(!(await keeps([], alice.peers.slice(1))))
+  assert(!(await keeps([message], alice.peers.slice(1))))
+  assert(!(await keeps([], [], { extension: hello })))
 })
 
 test('a missing or short part is a StoreFailed error', async () => {

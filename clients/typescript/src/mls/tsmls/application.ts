@@ -53,7 +53,7 @@ export async function encryptApplication(
   const content = { contentType, applicationData, auth: { contentType, signature } } as const
   const plaintext = write(privateMessageContentEncoder(config.paddingConfig)(content), buffer)
 
-  const ratchet = ratchets.application(leafIndex)
+  const { ratchet, replace } = ratchets.application(leafIndex)
   const reuseGuard = suite.rng.randomBytes(4) as ReuseGuard
   const { key, nonce, next } = await consume(suite, ratchet, reuseGuard)
   const ciphertext = await suite.hpke.encryptAead(key, nonce, encodePrivateContentAAD(header), plaintext)
@@ -68,7 +68,7 @@ export async function encryptApplication(
   const privateMessage = { ...header, encryptedSenderData, ciphertext }
   return {
     message: write(mlsMessageEncoder({ version: 'mls10', wireformat: 'mls_private_message', privateMessage }), buffer),
-    ratchets: ratchets.withApplication(leafIndex, next),
+    ratchets: replace(next),
   }
 }
 
@@ -86,7 +86,8 @@ export async function decryptApplication(
   const sender = senderData && epoch.leaf(senderData.leafIndex)
   if (!sender) throw invalid('the sender is not in the group')
 
-  const ratchet = await advance(suite, ratchets.application(sender.index), senderData.generation, maxSteps)
+  const { ratchet: unused, replace } = ratchets.application(sender.index)
+  const ratchet = await advance(suite, unused, senderData.generation, maxSteps)
   const { key, nonce, next } = await consume(suite, ratchet, senderData.reuseGuard)
   const plaintext = await suite.hpke.decryptAead(key, nonce, encodePrivateContentAAD(message), message.ciphertext)
   const content = decodePrivateMessageContent('application')(plaintext, 0)?.[0]
@@ -95,7 +96,7 @@ export async function decryptApplication(
   const signed = signedContent(groupContext, sender.index, content.applicationData, message.authenticatedData)
   if (!(await verifyEd25519(sender.signatureKey, write(signed), content.auth.signature)))
     throw invalid('the signature of the message is invalid')
-  return { sender, data: content.applicationData, ratchets: ratchets.withApplication(sender.index, next) }
+  return { sender, data: content.applicationData, ratchets: replace(next) }
 }
 
 /** Returns how far a ratchet may advance for one message after `skipped` missed entries of the log. */

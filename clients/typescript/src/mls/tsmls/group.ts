@@ -21,8 +21,8 @@ export class TsMlsGroup implements Group {
     this.#ratchets = ratchets
   }
 
-  static fromState(setup: Setup, state: mls.GroupState) {
-    return new TsMlsGroup(setup, Epoch.fromState(state), Ratchets.fromSecretTree(state.secretTree))
+  static fromState(setup: Setup, state: mls.GroupState, before?: Epoch) {
+    return new TsMlsGroup(setup, Epoch.fromState(state, before), Ratchets.fromState(state))
   }
 
   static fromParts(setup: Setup, parts: Record<string, Uint8Array>) {
@@ -140,9 +140,9 @@ export class TsMlsGroup implements Group {
     const { newState } = result
     if (newState.groupActiveState.kind !== 'active') throw invalid('ReInit is not supported')
     if (newState.groupContext.epoch !== state.groupContext.epoch)
-      return { kind: 'commit', group: TsMlsGroup.fromState(this.#setup, newState) }
+      return { kind: 'commit', group: TsMlsGroup.fromState(this.#setup, newState, this.#epoch) }
     const epoch = this.#epoch.withProposals(newState.unappliedProposals)
-    const ratchets = encrypted ? this.#ratchets.withHandshakes(newState.secretTree) : this.#ratchets
+    const ratchets = encrypted ? Ratchets.fromState(newState) : this.#ratchets
     return { kind: 'proposal', group: new TsMlsGroup(this.#setup, epoch, ratchets) }
   }
 

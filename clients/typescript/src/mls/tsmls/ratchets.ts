@@ -1,5 +1,9 @@
+import { expand } from '@noble/hashes/hkdf.js'
+import { sha256 } from '@noble/hashes/sha2.js'
 import type * as mls from 'ts-mls'
+import { toUtf8 } from '../../base/bytes.js'
 import { CatbirdError } from '../../base/errors.js'
+import { concat, vector } from '../../base/tls.js'
 
 /** The next unused secret of one sender. */
 export interface Ratchet {
@@ -7,108 +11,184 @@ export interface Ratchet {
   secret: Uint8Array
 }
 
-const RECORD_BYTES = 4 + 32 // The generation and the secret.
-const MIN_LEAVES_PER_PART = 16
-const MAX_PARTS = 64
-const HANDSHAKE = 'h'
-const applicationPart = (index: number) => `a${String(index)}`
+/** What a secret is for. That of a subtree has not been used to derive anything yet. */
+const [SUBTREE, HANDSHAKE, APPLICATION] = [0, 1, 2]
 
-const leavesPerPart = (width: number) => Math.min(width, Math.max(MIN_LEAVES_PER_PART, width / MAX_PARTS))
+/** `node` is an index of the tree (RFC 9420, appendix C). */
+type Secret = Ratchet & { kind: number; node: number }
+type Parts = Readonly<Record<string, Uint8Array>>
+
+const SECRET_BYTES = 32
+const RECORD_BYTES = 1 + 4 + 4 + SECRET_BYTES // The kind, the node, the generation and the secret.
+const MIN_LEAVES_PER_PART = 16
+const MAX_PARTS_PER_KIND = 32
+
+/** Returns ExpandWithLabel for this label and context. */
+function expander(label: string, context = '') {
+  const info = concat([[0, SECRET_BYTES], vector(toUtf8(`MLS 1.0 ${label}`)), vector(toUtf8(context))])
+  return ({ secret }: Secret, kind: number, node: number): Secret => ({
+    kind,
+    node,
+    generation: 0,
+    secret: expand(sha256, secret, info, SECRET_BYTES),
+  })
+}
+
+const [left, right] = [expander('tree', 'left'), expander('tree', 'right')]
+const [handshake, application] = [expander('handshake'), expander('application')]
+
+const leavesUnder = (node: number) => (node + 1) & ~node
+
+/** Replaces the secret of a subtree with those below it, as far as `isWanted` holds for their nodes. */
+function derive(from: Secret, isWanted: (node: number) => boolean): Secret[] {
+  const { kind, node } = from
+  if (kind !== SUBTREE || !isWanted(node)) return [from]
+  if (node % 2 === 0) return [handshake(from, HANDSHAKE, node), application(from, APPLICATION, node)]
+  const half = leavesUnder(node) / 2
+  return [left(from, SUBTREE, node - half), right(from, SUBTREE, node + half)].flatMap(child => derive(child, isWanted))
+}
+
+/** Makes ts-mls leave the secret tree of each new epoch to `Ratchets.fromState`. */
+export function deferSecretTrees({ kdf }: mls.CiphersuiteImpl): void {
+  Object.assign(kdf, { defersSecretTree: true })
+}
 
 /**
- * The ratchets of all leaves in one epoch, in the form in which they are stored. It is immutable.
+ * The secret tree of one epoch (RFC 9420, section 9), in the form in which it is stored. It is immutable.
  *
- * The application ratchets are spread over up to 64 parts, so that a message changes only one small part.
- * The handshake ratchets rarely change and share one part. No secret of a parent node is kept.
+ * It starts as the secret of the root. The first message of a leaf derives the path to that leaf, and deletes the
+ * secrets on it. The secrets are spread over up to 64 parts, so that each further message changes one small part.
  */
 export class Ratchets {
   private constructor(
     /** The number of leaves, including blank ones. It is a power of two. */
     private readonly width: number,
-    readonly parts: Readonly<Record<string, Uint8Array>>,
+    readonly parts: Parts = {},
   ) {}
 
-  static fromSecretTree(tree: mls.SecretTree): Ratchets {
-    const leaves = tree.filter((_, node) => node % 2 === 0)
-    const parts: Record<string, Uint8Array> = { [HANDSHAKE]: encodeRecords(leaves.map(leaf => leaf.handshake)) }
-    const size = leavesPerPart(leaves.length)
-    for (let i = 0; i * size < leaves.length; i++)
-      parts[applicationPart(i)] = encodeRecords(leaves.slice(i * size, (i + 1) * size).map(leaf => leaf.application))
-    return new Ratchets(leaves.length, parts)
-  }
-
-  /** Picks the parts of a tree with `width` leaves from `stored`. */
-  static fromParts(width: number, stored: Record<string, Uint8Array>): Ratchets {
-    const parts: Record<string, Uint8Array> = {}
-    function pick(name: string, records: number) {
-      const part = stored[name]
-      if (part?.length !== records * RECORD_BYTES)
-        throw new CatbirdError('StoreFailed', `part ${name} of the stored MLS state is missing or invalid`)
-      parts[name] = part
-    }
-    pick(HANDSHAKE, width)
-    const size = leavesPerPart(width)
-    for (let i = 0; i * size < width; i++) pick(applicationPart(i), size)
-    return new Ratchets(width, parts)
-  }
-
-  /** Returns the form of ts-mls. Its entries for parent nodes are never read, and stay empty. */
-  toSecretTree(): mls.SecretTree {
-    const empty = { generation: 0, secret: new Uint8Array(), unusedGenerations: {} }
-    return Array.from({ length: 2 * this.width - 1 }, (_, node) =>
-      node % 2 === 1
-        ? { handshake: empty, application: empty }
-        : {
-            handshake: { ...readRecord(this.#part(HANDSHAKE), node / 2), unusedGenerations: {} },
-            application: { ...this.application(node / 2), unusedGenerations: {} },
-          },
+  static fromState({ ratchetTree, secretTree }: mls.GroupState): Ratchets {
+    const width = (ratchetTree.length + 1) / 2
+    const { rootSecret } = secretTree as { rootSecret?: Uint8Array }
+    const ofLeaf = (ratchets: mls.SecretTree[number], node: number) => [
+      { ...ratchets.handshake, kind: HANDSHAKE, node },
+      { ...ratchets.application, kind: APPLICATION, node },
+    ]
+    return new Ratchets(width).#with(
+      rootSecret
+        ? [{ kind: SUBTREE, node: width - 1, generation: 0, secret: rootSecret }]
+        : secretTree.flatMap((ratchets, node) => (node % 2 === 0 ? ofLeaf(ratchets, node) : [])),
     )
   }
 
-  application(leaf: number): Ratchet {
-    const { name, index } = this.#locate(leaf)
-    return readRecord(this.#part(name), index)
+  /** Picks the parts of a tree with `width` leaves from `stored`. */
+  static fromParts(width: number, stored: Parts): Ratchets {
+    const ratchets = stored.h
+      ? new Ratchets(width).#with(readReleased(stored))
+      : new Ratchets(width, Object.fromEntries(Object.entries(stored).filter(([name]) => /^[rs]\d+$/.test(name))))
+    const count = ratchets.#all.reduce((sum, { kind, node }) => sum + (kind === SUBTREE ? 2 * leavesUnder(node) : 1), 0)
+    if (count !== 2 * width)
+      throw new CatbirdError('StoreFailed', 'a part of the stored MLS state is missing or invalid')
+    return ratchets
   }
 
-  withApplication(leaf: number, ratchet: Ratchet): Ratchets {
-    const { name, index } = this.#locate(leaf)
-    const part = new Uint8Array(this.#part(name))
-    writeRecord(part, index, ratchet)
-    return new Ratchets(this.width, { ...this.parts, [name]: part })
+  /** Derives all ratchets, in the form of ts-mls. Its entries for parent nodes are never read, and stay empty. */
+  toSecretTree(): mls.SecretTree {
+    const empty = { generation: 0, secret: new Uint8Array(), unusedGenerations: {} }
+    const tree: mls.SecretTree = Array.from({ length: 2 * this.width - 1 }, () => ({
+      handshake: empty,
+      application: empty,
+    }))
+    for (const { kind, node, generation, secret } of this.#all.flatMap(one => derive(one, () => true))) {
+      const leaf = tree[node]
+      if (leaf) leaf[kind === HANDSHAKE ? 'handshake' : 'application'] = { generation, secret, unusedGenerations: {} }
+    }
+    return tree
   }
 
-  /** Takes the handshake ratchets from `tree`, which belongs to the same epoch. */
-  withHandshakes(tree: mls.SecretTree): Ratchets {
-    const part = Ratchets.fromSecretTree(tree).#part(HANDSHAKE)
-    return new Ratchets(this.width, { ...this.parts, [HANDSHAKE]: part })
+  /** Returns the application ratchet of a leaf. `replace` returns the tree without it and all that it was derived from. */
+  application(leaf: number): { ratchet: Ratchet; replace: (next: Ratchet) => Ratchets } {
+    const source = this.#sourceOf(leaf)
+    const derived = derive(source, node => Math.abs(node - 2 * leaf) < leavesUnder(node))
+    const ratchet = derived.find(({ kind }) => kind === APPLICATION)
+    if (!ratchet) throw new TypeError('the subtree does not have the leaf')
+    const replace = (next: Ratchet) =>
+      this.#with(
+        derived.map(one => (one === ratchet ? { ...one, generation: next.generation, secret: next.secret } : one)),
+        source,
+      )
+    return { ratchet, replace }
   }
 
-  #part(name: string): Uint8Array {
-    const part = this.parts[name]
-    if (!part) throw new TypeError(`the ratchets have no part ${name}`)
-    return part
+  get #all(): Secret[] {
+    return Object.values(this.parts).flatMap(part => decodePart(part))
   }
 
-  #locate(leaf: number) {
-    const size = leavesPerPart(this.width)
-    return { name: applicationPart(Math.floor(leaf / size)), index: leaf % size }
+  /** Returns the application ratchet of a leaf, or else the secret of the subtree that has the leaf. */
+  #sourceOf(leaf: number): Secret {
+    const find = (kind: number, node: number) =>
+      decodePart(this.parts[this.#partOf({ kind, node })]).find(one => one.kind === kind && one.node === node)
+    let source = find(APPLICATION, 2 * leaf)
+    for (let size = 1; size <= this.width; size *= 2) source ??= find(SUBTREE, 2 * (leaf - (leaf % size)) + size - 1)
+    if (!source) throw new RangeError(`the secret tree has no leaf ${String(leaf)}`)
+    return source
+  }
+
+  #with(added: Secret[], removed?: Secret): Ratchets {
+    const changed = new Map<string, Secret[]>()
+    const stays = ({ kind, node }: Secret) => kind !== removed?.kind || node !== removed.node
+    for (const secret of removed ? [removed, ...added] : added) {
+      const name = this.#partOf(secret)
+      if (!changed.has(name)) changed.set(name, decodePart(this.parts[name]).filter(stays))
+      if (secret !== removed) changed.get(name)?.push(secret)
+    }
+    const parts = Object.fromEntries(Object.entries(this.parts).filter(([name]) => !changed.has(name)))
+    for (const [name, secrets] of changed) if (secrets.length > 0) parts[name] = encodePart(secrets)
+    return new Ratchets(this.width, parts)
+  }
+
+  #partOf({ kind, node }: Pick<Secret, 'kind' | 'node'>): string {
+    const size = Math.max(MIN_LEAVES_PER_PART, this.width / MAX_PARTS_PER_KIND)
+    return `${kind === APPLICATION ? 'r' : 's'}${String(Math.floor(node / 2 / size))}`
   }
 }
 
-function encodeRecords(ratchets: Ratchet[]) {
-  const part = new Uint8Array(ratchets.length * RECORD_BYTES)
-  ratchets.forEach((ratchet, index) => {
-    writeRecord(part, index, ratchet)
+function encodePart(secrets: Secret[]): Uint8Array {
+  const part = new Uint8Array(secrets.length * RECORD_BYTES)
+  const view = new DataView(part.buffer)
+  secrets.forEach(({ kind, node, generation, secret }, i) => {
+    const at = i * RECORD_BYTES
+    view.setUint8(at, kind)
+    view.setUint32(at + 1, node)
+    view.setUint32(at + 5, generation)
+    part.set(secret, at + 9)
   })
   return part
 }
 
-function writeRecord(part: Uint8Array, index: number, { generation, secret }: Ratchet) {
-  new DataView(part.buffer, part.byteOffset).setUint32(index * RECORD_BYTES, generation)
-  part.set(secret, index * RECORD_BYTES + 4)
+function decodePart(part?: Uint8Array): Secret[] {
+  if (!part) return []
+  const view = new DataView(part.buffer, part.byteOffset)
+  const secrets: Secret[] = []
+  for (let at = 0; at + RECORD_BYTES <= part.length; at += RECORD_BYTES) {
+    const secret = part.subarray(at + 9, at + RECORD_BYTES)
+    secrets.push({ kind: view.getUint8(at), node: view.getUint32(at + 1), generation: view.getUint32(at + 5), secret })
+  }
+  return secrets
 }
 
-const readRecord = (part: Uint8Array, index: number): Ratchet => ({
-  generation: new DataView(part.buffer, part.byteOffset).getUint32(index * RECORD_BYTES),
-  secret: part.subarray(index * RECORD_BYTES + 4, (index + 1) * RECORD_BYTES),
-})
+/** Up to release 0.5, the part h had every leaf's handshake ratchet, and a0 to a63 had the application ratchets. */
+function readReleased(stored: Parts): Secret[] {
+  const size = 4 + SECRET_BYTES
+  function read(kind: number, names: string[]) {
+    const bytes = concat(names.map(name => stored[name] ?? []))
+    const view = new DataView(bytes.buffer, bytes.byteOffset)
+    return Array.from({ length: Math.floor(bytes.length / size) }, (_, leaf) => ({
+      kind,
+      node: 2 * leaf,
+      generation: view.getUint32(leaf * size),
+      secret: bytes.subarray(leaf * size + 4, (leaf + 1) * size),
+    }))
+  }
+  const numbered = Array.from({ length: 64 }, (_, i) => `a${String(i)}`)
+  return [...read(HANDSHAKE, ['h']), ...read(APPLICATION, numbered)]
+}
