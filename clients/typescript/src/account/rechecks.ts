@@ -26,7 +26,8 @@ export interface KeyHolder {
 }
 
 // A time that is more than a day away was stored before the clock was set back.
-const isDue = ({ verified, dueAt }: Verdict) => verified && (dueAt <= Date.now() || dueAt > Date.now() + DAY_MS)
+const isTooFar = ({ dueAt }: Verdict) => dueAt > Date.now() + DAY_MS
+const isDue = (verdict: Verdict) => verdict.verified && (verdict.dueAt <= Date.now() || isTooFar(verdict))
 
 /** Looks up verified keys again, once for all conversations: daily, and when an account's devices change. */
 export class Rechecks {
@@ -117,10 +118,8 @@ export class Rechecks {
       [...this.#watchers].flatMap(w => w.verifiedPeers().map(key => [fingerprint(key), key] as const)),
     )
     let sleep = MAX_SLEEP_MS
-    for (const key of keys.values()) {
+    for (const key of await this.#longestOverdueFirst([...keys.values()])) {
       if (lifetime.reason) return
-      // Older stores have verified keys without a verdict.
-      if (!(await lookups.verdicts.find(key))) await lookups.verdicts.put(key, {})
       const verdict = await lookups.verdicts.find(key)
       if (!verdict?.verified || this.#urgent.has(key.did)) continue
       if (isDue(verdict)) {
@@ -131,6 +130,17 @@ export class Rechecks {
       }
     }
     this.#daily.wakeWithin(sleep)
+  }
+
+  /** A visit may end after a few lookups, and the next one must go on with the others. */
+  async #longestOverdueFirst(keys: DeviceKey[]): Promise<DeviceKey[]> {
+    const { verdicts } = this.context.lookups
+    const dated = keys.map(async key => {
+      const verdict = await verdicts.find(key)
+      if (!verdict) await verdicts.put(key, {}) // Older stores have verified keys without a verdict.
+      return { key, dueAt: !verdict || isTooFar(verdict) ? 0 : verdict.dueAt }
+    })
+    return (await Promise.all(dated)).sort((a, b) => a.dueAt - b.dueAt).map(({ key }) => key)
   }
 
   /** Returns early if the host is slow. A key that cannot be checked stays verified. */
