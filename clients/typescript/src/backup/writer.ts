@@ -104,7 +104,9 @@ export class Writer {
     const { parts = [], createdAt = '' } = (await openManifest(this.me, this.own.secret, view)) ?? {}
     const wanted = new Set(
       sources.flatMap(({ info, blocks }) =>
-        [...blocks, { name: CLOSING }].map(({ name }) => keyOf({ convoId: info.id, name })),
+        [...blocks.flatMap(({ name, replaces = [] }) => [name, ...replaces]), CLOSING].map(name =>
+          keyOf({ convoId: info.id, name }),
+        ),
       ),
     )
     for (const part of parts) if (wanted.has(keyOf(part))) this.#parts.set(keyOf(part), part)
@@ -120,7 +122,7 @@ export class Writer {
     let { covers = [] } = closing
     for (const block of blocks.toReversed()) {
       const label = { convoId: info.id, name: block.name, version: block.version }
-      const { leftOut } = await this.#ensure(label, () => this.#writeBlock(conversation, block))
+      const { leftOut } = await this.#ensure(label, () => this.#writeBlock(conversation, block), block.replaces)
       if (leftOut) covers = without(covers, leftOut)
     }
     const last = toConversation({ ...conversation, ...closing, covers })
@@ -160,12 +162,13 @@ export class Writer {
     return { ...written, leftOut, ...(tooLarge > 0 && { tooLarge }) }
   }
 
-  /** Returns the part with this label, and writes it unless the server has it. */
-  async #ensure(label: Label, write: () => Promise<Omit<Part, keyof Label>>): Promise<Part> {
+  /** Returns the part with this label, and writes it unless the server has it. What it `replaces` stays until then. */
+  async #ensure(label: Label, write: () => Promise<Omit<Part, keyof Label>>, replaces: string[] = []): Promise<Part> {
     const known = this.#parts.get(keyOf(label))
     if (known?.version === label.version && this.#isOnServer(known)) return known
     const part = { ...label, ...(await write()) }
     this.#parts.set(keyOf(part), part)
+    for (const name of replaces) this.#parts.delete(keyOf({ ...label, name }))
     for (const id of idsOf(part)) this.#uploads.add(id)
     this.room.used += bytesIn([part])
     this.#isStored = false

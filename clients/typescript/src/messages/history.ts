@@ -4,7 +4,7 @@ import type { KeptFiles } from '../files/kept.js'
 import type { Progress as UploadProgress } from '../files/uploader.js'
 import type { MessageSummary, Setting } from '../model/types.js'
 import { haveSameLinks, predecessorOf, shownAfter, shownBefore } from '../state/chain.js'
-import { blockOf } from './blocks.js'
+import { countersOf } from './blocks.js'
 import { Events } from './events.js'
 import { gapsOf, gapVersion, type Cleared } from './gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
@@ -282,8 +282,8 @@ export class History {
   }
 
   #countErasure(location: Location): void {
-    const [erasures, block] = [(this.rows.progress.erasures ??= {}), blockOf(location)]
-    erasures[block] = (erasures[block] ?? 0) + 1
+    const erasures = (this.rows.progress.erasures ??= {})
+    for (const name of countersOf(location, this.rows.progress)) erasures[name] = (erasures[name] ?? 0) + 1
     this.#unsaved++
   }
 
