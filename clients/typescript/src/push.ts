@@ -12,7 +12,7 @@ import { DEFAULT_TIMEOUT_MS, visit } from './push/visit.js'
 
 export { decryptPush, newPushReceiver, type PushReceiver } from './push/encryption.js'
 export { findOutdated, resubscribePush } from './push/upkeep.js'
-export { readPerson } from './push/person.js'
+export { readGroupName, readPerson } from './push/names.js'
 export { parsePush, type Push } from './push/payload.js'
 
 const HANDLE_MS = 3000

@@ -209,7 +209,7 @@ test('notifications on phones', async t => {
 
     // The server does not respond, and the worker must still end in time.
     await running().evaluate(() => (self.fetch = () => new Promise(() => undefined)))
-    const general = { ...card(''), text: 'Catbird: 4 new messages' }
+    const general = { ...card(''), text: 'Climbing: 4 new messages' }
     assert.deepEqual(await safari.push(pushOf(await post(climbing, 'Four'), 4), { secondsLater: 60 }), [general])
 
     bob = await openApp()

@@ -31,6 +31,8 @@ import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
 const JOIN_PATIENCE_MS = 10_000
+/** The frames that are imported within this time share one reading of the notices. */
+const IMPORT_PATIENCE_MS = 10_000
 const DELETION_PATIENCE_MS = 20_000
 
 /**
@@ -276,11 +278,12 @@ export class Actor {
     await this.#ensure(current => settleLacks(current, positions))
   }
 
-  /** An archive may have brought messages that were deleted since it was made. */
-  async doubtImported(): Promise<void> {
+  /** An archive may have brought messages that were deleted since it was made. With `hasMore`, it goes on. */
+  async doubtImported(hasMore: boolean): Promise<void> {
     await this.#ensure(current => noteImport(current, this.context.signer.did))
     // Nothing else shows that the account has left a successor.
     if (this.state.current.info.members.length === 0) this.checkMembers()
+    else if (hasMore) this.#task.wakeWithin(IMPORT_PATIENCE_MS)
     else this.wake()
   }
 
@@ -330,7 +333,8 @@ export class Actor {
   }
 
   /** Runs the only step of a stopped actor, which reads the log and verifies the messages of `sender`. */
-  readOnly(sender: string): Promise<void> {
+  readOnly(sender: string, beforeEntry?: Parts['log']['beforeEntry']): Promise<void> {
+    this.#parts.log.beforeEntry = beforeEntry
     return this.#state.mailbox.step(() => this.#sync.readOnly(sender))
   }
 

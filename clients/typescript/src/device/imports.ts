@@ -23,8 +23,9 @@ export async function importMessages(
   await actor.keepStamps(messages)
   if (conversation.offer) await actor.importOffer(conversation.offer)
   await actor.noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
+  const hasMore = conversation.covers?.length === 0 && !conversation.gaps
   for (const heir of timelines.withSuccessors(conversation.id).map(id => actors.get(id))) {
     if (heir !== actor) await heir.adoptProfileOf(actor)
-    await heir.doubtImported()
+    await heir.doubtImported(hasMore)
   }
 }

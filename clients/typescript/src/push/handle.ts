@@ -2,7 +2,7 @@ import { Handles } from '../atproto/handles.js'
 import { Lifetime, within } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Options } from '../model/types.js'
-import { readStoredPerson } from './person.js'
+import { readStoredPerson } from './names.js'
 import { PushStore } from './pushstore.js'
 
 const RECORD = 'handles'

@@ -1,7 +1,7 @@
 import type { WorkerContext } from '../account/context.js'
 import type { ConvoView, Entry } from '../api/api.js'
 import { backoff, type Lifetime } from '../base/async.js'
-import { importKey } from '../base/bytes.js'
+import { importKey, type Key } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import type { Actor } from '../device/actor.js'
 import { isLinked, LinkChecker, MAX_PREDECESSORS } from '../device/links.js'
@@ -17,6 +17,8 @@ import { replayJournal } from '../store/journal.js'
 import { Records, type OpenStore } from '../store/store.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { StoppedActors } from './actors.js'
+import { Checkpoint } from './checkpoint.js'
+import { PushStore } from './pushstore.js'
 import type { ReadOnlyApi } from './readonlyapi.js'
 import { openContext } from './visit.js'
 import { StoreView } from './view.js'
@@ -59,6 +61,9 @@ const RETRY = Symbol()
  */
 export class Reader {
   #onServer?: Promise<{ convo: ConvoView; entry?: Entry } | undefined>
+  #checkpoint?: Checkpoint
+  /** Cleared if the checkpoint has not led to the message, as after a restore of the server. */
+  #resumes = true
 
   constructor(
     private readonly options: Options,
@@ -76,21 +81,27 @@ export class Reader {
     for (let attempt = 0; ; attempt++) {
       const view = new StoreView(store)
       const records = new Records(view, this.lifetime, key)
-      const found = await this.#attempt(options, records, view).catch(async (error: unknown): Promise<typeof RETRY> => {
-        if (this.lifetime.reason || !(await view.isStale())) throw error
-        return RETRY
-      })
+      const found = await this.#attempt(options, records, view, key).catch(
+        async (error: unknown): Promise<typeof RETRY> => {
+          if (this.lifetime.reason || !(await this.#deservesRetry(view))) throw error
+          return RETRY
+        },
+      )
       if (found !== RETRY) return found
       await this.lifetime.sleep(backoff(attempt, 1000) / 10)
       this.lifetime.throwIfEnded()
     }
   }
 
-  async #attempt(options: Options, records: Records, view: StoreView): Promise<Result | typeof RETRY> {
+  async #attempt(options: Options, records: Records, view: StoreView, storeKey?: Key): Promise<Result | typeof RETRY> {
     await replayJournal(view) // It is the first value that isStale() reads again, so no transaction passes unnoticed.
     const context = await openContext(options, this.lifetime, records, this.api)
     const actors = new StoppedActors(context)
     if (this.wanted === 'name') return { info: (await actors.load(this.convoId)).state.current.info }
+    const pushStore = PushStore.of(options)
+    this.#checkpoint =
+      pushStore && (await Checkpoint.open({ pushStore, view, records, storeKey }, this.convoId, this.seq))
+    if (this.#resumes) await this.#checkpoint?.restore()
     const onServer = await (this.#onServer ??= this.#askServer(actors))
     if (!onServer) return undefined
 
@@ -104,12 +115,18 @@ export class Reader {
       return { ...(await invitationIn(context, actor, onServer.convo)), sharedGroup: shared?.info.name }
     }
     await this.#observe(context, actors, onServer.convo)
-    await actor.readOnly(onServer.entry.sender)
+    await actor.readOnly(onServer.entry.sender, this.#checkpoint?.beforeEntry)
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
-    if (!found) return (await view.isStale()) ? RETRY : undefined
+    if (!found) return (await this.#deservesRetry(view)) ? RETRY : undefined
     const { muted = false, exceptMentions = false, unreadCount } = onServer.convo
     return { ...found, settled: muted || unreadCount === 0, awaitsMention: exceptMentions && unreadCount > 0 }
+  }
+
+  async #deservesRetry(view: StoreView): Promise<boolean> {
+    if (!this.#resumes || !this.#checkpoint?.isRestored) return view.isStale()
+    this.#resumes = false
+    return true
   }
 
   /** Merges an entry of getConvos as the app does, with what a roster can start from: a predecessor, or a bookmark. */

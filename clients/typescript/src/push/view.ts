@@ -14,6 +14,11 @@ export class StoreView implements OpenStore {
 
   constructor(private readonly source: Pick<OpenStore, 'get'>) {}
 
+  /** The latest write to each key. A value stays the same object until the next one. */
+  get written(): Write[] {
+    return [...this.#written]
+  }
+
   async get(key: string): Promise<Value> {
     if (this.#written.has(key)) return this.#written.get(key)?.slice()
     if (!this.#read.has(key)) this.#keep(this.#read, key, await this.source.get(key))
@@ -38,9 +43,9 @@ export class StoreView implements OpenStore {
   }
 
   /** Reports whether a value that was read has changed since. If none has, the values belong to one state of the store. */
-  async isStale(): Promise<boolean> {
-    for (const [key, before] of [...this.#read]) {
-      const now = await this.source.get(key)
+  async isStale(keys = [...this.#read.keys()]): Promise<boolean> {
+    for (const key of keys) {
+      const [before, now] = [this.#read.get(key), await this.source.get(key)]
       if (before && now ? !equal(before, now) : before !== now) return true
     }
     return false

@@ -46,6 +46,8 @@ export const beforeAnchor = ({ seq, anchor }: Snapshot) => (seq === 0 ? 0 : (anc
  * starts at the last entry that the device has, and the device goes on only if that entry is unchanged.
  */
 export class Log {
+  /** Runs before each entry of a page is applied. `flush` stores the entries so far. */
+  beforeEntry?: (entry: Mark, flush: () => Promise<void>) => Promise<void>
   readonly #buffer = new Map<number, Entry>()
   #lastSeq = 0
   /** The value of api.interruptions at which the log was last found to agree with the device. */
@@ -204,6 +206,7 @@ export class Log {
       if (entry.seq <= this.state.current.seq) continue
       if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), periods)
       if (!canApply() || entry.seq > end) return false
+      await this.beforeEntry?.(entry, () => this.state.flush())
       await this.entries.apply(entry)
     }
     return true

@@ -79,6 +79,19 @@ export class Parts {
     return [this.key, ...Array.from(this.#slots, name => this.#keyOf(name))]
   }
 
+  /** Reads one part, without load(). */
+  async read(name: string): Promise<unknown> {
+    const head = await this.records.get<Head>(this.key)
+    const inline = head?.inline.find(([other]) => other === name)
+    return inline ? decode(inline[1]) : this.records.get(this.#keyOf(name))
+  }
+
+  /** Like `keys`, without load(). */
+  async storedKeys(): Promise<string[]> {
+    const head = await this.records.get<Head>(this.key)
+    return [this.key, ...(head?.slots ?? []).map(name => this.#keyOf(name))]
+  }
+
   #keyOf(name: string): string {
     return `part/${this.key}/${name}`
   }

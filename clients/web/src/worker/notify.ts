@@ -1,5 +1,5 @@
 // Shows a notification for each push, and opens its conversation on a click.
-import { parsePush, readPerson, readPush, type Push } from '@catbird/client/push'
+import { parsePush, readGroupName, readPerson, readPush, type Push } from '@catbird/client/push'
 import { closeAlerts, countNew, showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
 import { setBadge } from '../notifications/badge.js'
 import { display } from '../notifications/display.js'
@@ -43,6 +43,11 @@ async function groupName(push: Push, recipient: Recipient, optionsOf: OptionsOf)
   return plain((await readPush(await optionsOf(recipient), push, readLimit()))?.name ?? '')
 }
 
+/** Returns the title for a message that cannot be read in time. */
+async function storedName(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<string> {
+  return push.kind === 'message' ? plain(await readGroupName(await optionsOf(recipient), push.convoId)).trim() : ''
+}
+
 async function showRequests(push: Push, { url, storeName }: Recipient, title: string, navigate?: string) {
   const data: AlertData = { url, storeName, convoId: push.convoId, seq: 0, kind: 'request' }
   const options = { body: askToJoin(push.unread), data, tag: tagOf(push), renotify: true, navigate }
@@ -69,13 +74,17 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
     const [name] = await Promise.all([groupName(push, recipient, optionsOf).catch(() => ''), tidying])
     return showRequests(push, recipient, name, navigate)
   }
-  const alert = await Promise.race([decrypt(push, recipient, optionsOf).catch(console.warn), after(patienceMs())])
+  const inTime = <T>(work: Promise<T>) => Promise.race([work.catch(console.warn), after(patienceMs())])
+  const [alert, name = ''] = await Promise.all([
+    inTime(decrypt(push, recipient, optionsOf)),
+    inTime(storedName(push, recipient, optionsOf)),
+  ])
   await tidying
   // A push can be hours old, and an app that is in use counts for itself.
   const isInUse = (await appPages()).some(page => page.focused)
   if (push.badge !== undefined && !alert?.settled && !isInUse) setBadge(push.badge)
   const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : push.seq
-  const shown = alert ?? { title: 'Catbird', body: generalText(push) }
+  const shown = alert ?? { title: name || 'Catbird', body: generalText(push) }
   await showAlert(worker.registration, recipient, shown, { convoId: push.convoId, seq, navigate }, 'push')
   if (alert?.settled && isInUse) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
 }
