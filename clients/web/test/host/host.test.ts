@@ -122,7 +122,8 @@ test('either port is enough for a certificate, and the log warns about the DID o
 
 test('an upgrade keeps the settings, and so does a mistake', async () => {
   const output = await systemd.install([`PUBLIC_HTTP_PORT=${http}`, `PUBLIC_HTTPS_PORT=${https}`])
-  assert.match(output, /the service is public.*Catbird is running/s)
+  assert.match(output, /node ready.*Catbird is running/s)
+  await systemd.server!.logs(/the service is public/)
   const settings = readFileSync(SETTINGS, 'utf8')
   await assert.rejects(systemd.install(['SERVICE_DOMAIN=other.test']), { stdout: /Change the domain\?/ })
   await assert.rejects(systemd.install(['PRIVATE_SERVICE=true']), { stderr: /OPERATOR_CONTACT.*nothing was changed/s })
@@ -163,8 +164,8 @@ async function talk(text: string): Promise<void> {
 }
 
 test('two people are allowed by their handles, sign in with OAuth, and chat', async () => {
-  const output = await systemd.install(['PRIVATE_SERVICE=true', 'OPERATOR_CONTACT=@alice.test'])
-  assert.match(output, /the service is private/)
+  await systemd.install(['PRIVATE_SERVICE=true', 'OPERATOR_CONTACT=@alice.test'])
+  await systemd.server!.logs(/the service is private/)
   const account = await network.createAccount('alice')
   assert.match(run('catbirdctl', 'allow', '@Alice.Test'), /@alice\.test .* is allowed/)
   alice = await signIn(account, '@Alice.Test.')
