@@ -81,8 +81,10 @@ await build({
 const programs = {}
 const add = (program, path) => (programs[program] ??= []).push(`import ${JSON.stringify(resolve(path))}`)
 for (const path of process.argv.slice(2)) add('test/all', path)
+// The slower tests mostly wait, so they form several programs, of which two run at a time.
+const shardOf = path => `rest-${path.length % 4}`
 for (const { path, tier, group } of programs['test/all'] ? [] : await testFiles()) {
-  add(tier === 'long' ? `test/${group}` : tier === 'more' ? `more/${group ?? 'rest'}` : 'test/core', path)
+  add(tier === 'long' ? `test/${group}` : tier === 'more' ? `more/${group ?? shardOf(path)}` : 'test/core', path)
   // The long tests mostly wait. Each file becomes a program with its own cluster, so that several can run at once.
   if (process.env.LONG && tier !== 'long')
     add(`long/${group ?? path.slice('test/'.length, -'.ts'.length).replaceAll('/', '-')}`, path)
