@@ -86,13 +86,13 @@ test('a phone', async t => {
   await t.test('people become chips', async () => {
     await button(alice, 'Back').tap()
     await button(alice, 'New group').tap()
-    await submit(alice, 'People', 'lindq')
+    await submit(alice, 'People', 'bo')
     await alice.keyboard.type('nobody,carol,')
     await alice.locator('.chip.danger').getByText('nobody').waitFor()
     await screenshots(alice, 'chips')
     await button(alice, 'Remove nobody').tap()
     await alice.keyboard.press('Backspace')
-    await becomes(() => alice.locator('.chip bdi').allInnerTexts(), ['Bob Lindqvist'])
+    await becomes(() => alice.locator('.chip bdi').allInnerTexts(), ['bob'])
   })
 
   await t.test('our own links open in place, also when they are damaged', async () => {

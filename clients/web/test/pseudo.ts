@@ -74,3 +74,27 @@ export const clippedControls = (page: Page) =>
       .filter(control => control.checkVisibility() && /\p{L}/u.test(control.textContent) && isClipped(control))
       .map(control => control.textContent)
   })
+
+/** Returns the words and the controls that are outside the screen, and the words that lack the room for ten letters. */
+export const squeezed = (page: Page) =>
+  page.evaluate(() => {
+    const top = [...document.querySelectorAll(':modal')].at(-1) ?? document.body
+    const isOutside = ({ left, right }: DOMRect) => left < -1 || right > innerWidth + 1
+    const found = [...top.querySelectorAll('*')].flatMap(element => {
+      if (!element.checkVisibility() || element.closest('.visually-hidden, .emoji-categories, noscript')) return []
+      const [box, em] = [element.getBoundingClientRect(), parseFloat(getComputedStyle(element).fontSize)]
+      const isBelow = top === document.body && element.closest('.composer') && box.bottom > innerHeight
+      if (element.matches('button, input, select, textarea') && (isOutside(box) || isBelow)) return element.ariaLabel ?? element.textContent
+      if (element.closest('.ellipsis')) return element.scrollWidth > element.clientWidth && box.width < 3 * em ? element.textContent : []
+      return [...element.childNodes].flatMap(node =>
+        [...(node instanceof Text ? node.data : '').matchAll(/\p{L}+/gu)].flatMap(({ index, 0: word }) => {
+          const range = new Range()
+          range.setStart(node, index)
+          range.setEnd(node, index + word.length)
+          const isBroken = word.length <= 10 && range.getClientRects().length > 1
+          return isBroken || isOutside(range.getBoundingClientRect()) ? word : []
+        }),
+      )
+    })
+    return [...new Set(found)]
+  })

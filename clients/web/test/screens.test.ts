@@ -1,14 +1,14 @@
-// Walks through the app on a phone, and checks each screen in two made-up languages, in German and in Japanese.
+// Walks through the app on a phone, and checks each screen in two made-up languages, in Japanese, and in German, also at 200%.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { list, openSettings, press, row } from './actions.js'
 import { box, button, choose, createGroup, drawPicture, log, message, say, show } from './chat-support.js'
-import { clippedControls, cyrillic, latinWords, longer } from './pseudo.js'
+import { clippedControls, cyrillic, latinWords, longer, squeezed } from './pseudo.js'
 import { Demo } from './support.js'
 
-/** What people have written, names, and the units of Japanese. */
-const DATA = /^(Catbird|alice|bob|carol|laptop|phone|Choir|Hello|Wow|hill|png|kB|KB|byte)$/
+/** What people have written, names, the hexadecimal ends of devices' ids, and the units of Japanese. */
+const DATA = /^(Catbird|alice|bob|carol|laptop|phone|Choir|Hello|Wow|hill|png|kB|KB|byte|[a-f]{2,4})$/
 
 /** Does what a choice in another tab does. */
 async function switchTo(page: Page, tag: string, catalog?: object): Promise<void> {
@@ -41,6 +41,12 @@ test('no screen has a text from outside the catalog, or a clipped button', async
         catalog === foreign ? (await latinWords(page)).filter(word => !DATA.test(word)) : await clippedControls(page)
       if (found.length > 0) faults.push(`${name}, ${label}: ${found.join(' | ')}`)
       if (!catalog || found.length > 0) await page.screenshot({ path: `build/shots/language-${label}-${name}.png` })
+      if (label === 'de') {
+        await page.evaluate(() => (document.documentElement.style.fontSize = '200%'))
+        await page.screenshot({ path: `build/shots/large-${name}.png` })
+        faults.push(...(await squeezed(page)).map(text => `${name}, large: ${text}`))
+        await page.evaluate(() => (document.documentElement.style.fontSize = ''))
+      }
       if (open) await page.keyboard.press('Escape')
     }
     await switchTo(page, 'en')
@@ -156,6 +162,6 @@ test('no screen has a text from outside the catalog, or a clipped button', async
   await check(bob, 'planted')
   assert.deepEqual(
     faults,
-    ['foreign', 'long', 'de', 'ja'].map(label => `planted, ${label}: Planted`),
+    ['foreign', 'long', 'de', 'large', 'ja'].map(label => `planted, ${label}: Planted`),
   )
 })

@@ -1,8 +1,8 @@
 import { summarize, type Conversation, type MessageEntry, type Timeline } from '@catbird/client'
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { useSession } from '../session/session.js'
 import { countFiles, wordSummary } from '../text/summary.js'
-import { t } from '../text/translate.js'
+import { currentLanguage, t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
 
 const WATCHED = 20
@@ -42,7 +42,7 @@ function useArrivals(chat: Conversation): MessageEntry[] {
 
 /** Keeps its first words, because a screen reader would announce each change. */
 function Arrival({ entry, name }: { entry: MessageEntry; name: string }) {
-  const [text] = useState(() => {
+  const text = useMemo(() => {
     const summary = summarize(entry)
     const words = wordSummary(summary, SPOKEN_LINES)
     const hasCaption = summary.files > 0 && summary.text.trim() !== ''
@@ -50,7 +50,7 @@ function Arrival({ entry, name }: { entry: MessageEntry; name: string }) {
       ? t('{sentence}. {nextSentence}', { sentence: countFiles(summary.files, summary.fileKind), nextSentence: words })
       : words
     return t('New message from {name}. {message}', { name, message })
-  })
+  }, [currentLanguage()])
   return <div>{text}</div>
 }
 
