@@ -1,7 +1,7 @@
 // Builds the app into dist/ and its demo into build/demo/. With --tests, it also builds build/test/.
 import { createHash } from 'node:crypto'
 import { appendFile, copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { basename, resolve } from 'node:path'
+import { basename, relative, resolve } from 'node:path'
 import { build } from 'esbuild'
 import { testFiles } from '../typescript/tiers.js'
 import { EMOJI_PACKAGE } from './build-emoji.js'
@@ -103,6 +103,23 @@ async function buildLibraries(names, outdir) {
   return { file, plugin, inputs: Object.keys(metafile.inputs) }
 }
 
+/**
+ * Makes each part that loads on demand import the whole app. Otherwise, esbuild splits the app into a file for each
+ * combination of those parts, and small files compress badly.
+ */
+const oneSharedFile = {
+  name: 'one-shared-file',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\./ }, ({ path, kind, resolveDir }) =>
+      kind === 'dynamic-import' ? { path: relative('.', resolve(resolveDir, path)), namespace: 'part' } : null,
+    )
+    bundler.onLoad({ filter: /./, namespace: 'part' }, ({ path }) => ({
+      contents: `import './src/Client.js'; export * from './${path}'`,
+      resolveDir: resolve('.'),
+    }))
+  },
+}
+
 async function buildPage(main, worker, outdir, connectSources, shared) {
   await rm(outdir, { recursive: true, force: true })
   const libraries = await buildLibraries(shared, outdir)
@@ -114,7 +131,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     metafile: true,
     splitting: true,
     banner: { js: `import'./${libraries.file}';` },
-    plugins: [libraries.plugin, client(false)],
+    plugins: [libraries.plugin, oneSharedFile, client(false)],
   })
   const chunks = kind =>
     metafile.outputs[`${outdir}/main.js`].imports.filter(file => file.kind === kind).map(({ path }) => basename(path))

@@ -4,7 +4,7 @@ import { showsMention } from './content/mentions.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
 import type { Custom, MessageSummary, Options } from './model/types.js'
-import { findHandle } from './push/handle.js'
+import { findHandle, findName } from './push/handle.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
 import { Reader, type Wanted } from './push/reader.js'
@@ -49,6 +49,8 @@ export interface PushContent extends NotifiedMessage {
   requests?: number
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
+  /** With a pushStore, its name. Anybody can choose any name. */
+  displayName?: string
   /** The account has since read or muted the conversation. Make no sound, and do not trust the push's badge. */
   settled?: true
   /** The message mentions the account, and so passes its mute. Give findOutdated() the kind `mention` for it. */
@@ -78,11 +80,20 @@ export async function readPush(
   if (checked.kind === 'request') return content && { ...content, requests: checked.unread }
   // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
   if (!content || (content.invitation && content.sharedGroup === undefined)) return content
-  const handleOf = (did: string) => findHandle(options, did, Math.min(HANDLE_MS, deadline - performance.now()))
+  const left = Math.min(HANDLE_MS, deadline - performance.now())
   const { settled, passesMute, ...rest } = content
-  const [handle, own] = await Promise.all([handleOf(content.sender), passesMute && handleOf(options.did)])
+  const [handle, displayName, own] = await Promise.all([
+    findHandle(options, content.sender, left),
+    findName(options, content.sender, left),
+    passesMute && findHandle(options, options.did, left),
+  ])
   const rings = passesMute && showsMention(content, { did: options.did, handle: own })
-  return { ...rest, ...(rings ? { passesMute } : settled && { settled }), ...(handle !== undefined && { handle }) }
+  return {
+    ...rest,
+    ...(rings ? { passesMute } : settled && { settled }),
+    ...(handle !== undefined && { handle }),
+    ...(displayName && { displayName }),
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 // The app of `make chat`. The query names the `user` and the `device`, and `plain` omits the panel, the tour and the profiles.
 // With `offline`, the browser keeps the app, as it does in production. `maxFileBytes` is as in config.json.
+import '../src/main.css'
 import type { Catbird } from '@catbird/client'
 import { render } from 'preact'
 import { DevServer } from '../../typescript/test/support/dev.js'

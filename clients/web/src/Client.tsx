@@ -1,4 +1,3 @@
-import './main.css'
 import { Catbird, CatbirdError, readJoinLink } from '@catbird/client'
 import { useEffect, useErrorBoundary, useMemo, useRef, useState } from 'preact/hooks'
 import { App } from './App.js'
@@ -92,6 +91,11 @@ export function Client({ account, problem, pending, onOpen }: Props) {
 
   const perform = withConfirmation(account, {
     deleteAccount,
+    async setProfile({ displayName, jpeg }) {
+      await account.setProfile?.({ displayName, picture: jpeg && { type: 'image/jpeg', data: new Uint8Array(jpeg) } })
+      await current.current?.me.person(account.did, { refresh: true }).catch(console.warn)
+      toast(t('Saved. It can take an hour until others see it.'))
+    },
     async exportAccount() {
       saveFile(await Catbird.exportAccount(await account.options()), 'catbird-account', 'jsonl')
     },

@@ -1,15 +1,25 @@
+import './main.css'
 import { render } from 'preact'
 import { Client } from './Client.js'
 import { setFileLimit } from './drafts/filelimit.js'
 import { agreeToAsk } from './join/Join.js'
 import { preparePage } from './platform/page.js'
 import { registerWorker } from './platform/register.js'
+import type { Account } from './session/account.js'
 import { loadConfig } from './signin/config.js'
 import { OAuth } from './signin/oauth.js'
 import { SignIn } from './signin/SignIn.js'
 import { describe } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Screen, Waiting } from './ui/Screen.js'
+
+async function askForName({ setProfile }: Account): Promise<void> {
+  if (!setProfile) return
+  const { FirstProfile } = await import('./settings/OwnProfile.js')
+  await new Promise<void>(onDone => {
+    render(<FirstProfile save={setProfile} onDone={onDone} />, document.body)
+  })
+}
 
 async function start() {
   // A policy in the page cannot forbid frames, and a static host may send no headers.
@@ -19,10 +29,11 @@ async function start() {
   const config = await loadConfig()
   setFileLimit(config.maxFileBytes)
   const oauth = await OAuth.load(config)
-  const { problem, pending, isNew } = await oauth.finishSignIn()
+  const { problem, pending, isNew, isSignUp } = await oauth.finishSignIn()
   if (isNew) agreeToAsk()
   const account = oauth.account()
   if (!account) return <SignIn oauth={oauth} problem={problem} />
+  if (isSignUp) await askForName(account).catch(console.warn)
   return <Client account={account} problem={problem} pending={pending} />
 }
 

@@ -18,6 +18,7 @@ const UNTRANSLATED = [
   'Recovery code of ',
   'Enter',
   'Escape',
+  'Tab',
   'End',
   'Files',
   'Notification',

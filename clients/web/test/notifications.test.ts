@@ -97,6 +97,31 @@ test('notifications', async t => {
     await worker.shows()
   })
 
+  await t.test('pass a mute only for a mention, from the page and from a push', async () => {
+    await press(bob, 'Conversation actions')
+    await bob.getByRole('menuitem', { name: 'Mute' }).click()
+    await bob.getByText('Mentions still notify you.').waitFor()
+    await setWindow(bob, 'hidden')
+    const first = await chat.post({ text: '@bob the key?', mentions: [BOB] })
+    await chat.post('Chatter')
+    await worker.shows('alice in Climbing: @bob the key?')
+    await chat.delete(first)
+    await worker.shows()
+    await bob.close()
+    const second = await chat.post({ text: '@bob the rope?', mentions: [BOB] })
+    await chat.post('More chatter')
+    await worker.deliver(await pushFor(second))
+    await worker.shows('alice in Climbing: @bob the rope?')
+    await worker.wake('notificationclose')
+    await worker.deliver(await pushFor(await chat.post({ text: 'A hidden mention', mentions: [BOB] })))
+    await worker.shows('alice in Climbing: @bob the rope? (silent)')
+    bob = await openApp(`${home}#/chat/${chat.id}`)
+    await message(bob, 'A hidden mention').waitFor()
+    await bob.waitForFunction(id => me.conversation(id).info.unread === 0, chat.id)
+    await bob.evaluate(id => me.conversation(id).unmute(), chat.id)
+    await worker.shows()
+  })
+
   await t.test('come while nobody is at an open chat, which reads only after new input', async () => {
     await bob.evaluate(() => {
       const { now } = Date

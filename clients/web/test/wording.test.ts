@@ -17,6 +17,13 @@ test('a notification has no raw id', () => {
   assert.equal(wordAlert(content, { did }, shown).title, 'Somebody in Climbing')
 })
 
+test('a notification starts with the name, unless another person has one that looks the same', () => {
+  const dana = { did, handle: 'dana.test', displayName: 'Dana' }
+  const titleBeside = (displayName: string) =>
+    wordAlert(content, dana, { ...shown, people: [dana, { did: 'other', displayName }] }).title
+  assert.deepEqual(['Erin', 'Dаna'].map(titleBeside), ['Dana in Climbing', 'dana.test (Dana) in Climbing'])
+})
+
 test('a notification says what kind of files a message has', () => {
   const bodyOf = (files: number, fileKind?: 'image' | 'video' | 'audio') =>
     wordAlert({ ...content, files, fileKind }, { did }, shown).body

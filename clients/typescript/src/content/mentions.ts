@@ -8,7 +8,7 @@ import type { Content } from './mimi.js'
 const EXTENSION = 'blue.catbird.mentions'
 export const MAX_MENTIONS = 20
 /** It is no part of an email address or a path. A handle is read to its end, so @bob.test.evil is not @bob.test. */
-const HANDLE = /(?<![a-z\d/@])[@＠]([a-z\d](?:[a-z\d]|-{1,9}(?=[a-z\d])|\.(?=[a-z\d])){0,253})/gi
+const HANDLE = /(?<![a-z\d/@=])[@＠]([a-z\d](?:[a-z\d]|-{1,9}(?=[a-z\d])|\.(?=[a-z\d])){0,253})/gi
 
 /** The place of `@handle` in a text. */
 export interface Mention {

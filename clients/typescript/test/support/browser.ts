@@ -6,7 +6,7 @@ export function launchOptions(args: string[]) {
   const onPath = process.env.PATH?.split(delimiter).map(directory => join(directory, 'chromium'))
   const executablePath = process.env.CHROMIUM ?? onPath?.find(existsSync)
   if (!executablePath) throw new Error('install chromium, or set CHROMIUM to the path of Chrome')
-  return { executablePath, args: ['--disable-gpu', '--disable-quic', ...args] }
+  return { executablePath, args: ['--disable-gpu', '--disable-quic', '--use-fake-device-for-media-stream', ...args] }
 }
 
 export const launch = (args: string[] = []) => chromium.launch(launchOptions(args))

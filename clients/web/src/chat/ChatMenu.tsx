@@ -2,7 +2,7 @@ import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { isMember } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
@@ -19,9 +19,9 @@ export function ChatMenu({
   const info = useInfo(chat)
   const [anchor, setAnchor] = useState<Element>()
   if (!info.accepted || !isMember(info)) return null
-  const mute = async () => {
-    await chat.mute()
-    toast(t('Muted on all your devices.'))
+  const mute = async (exceptMentions = !info.direct) => {
+    await chat.mute({ exceptMentions })
+    toast(sentences(t('Muted on all your devices.'), chat.info.exceptMentions && t('Mentions still notify you.')))
   }
   const archive = async () => {
     await chat.archive()
@@ -58,6 +58,11 @@ export function ChatMenu({
           >
             {info.muted ? t('Unmute') : t('Mute')}
           </MenuItem>
+          {info.exceptMentions && (
+            <MenuItem icon="muted" onClick={() => void mute(false).catch(toast)}>
+              {t('Silence mentions too')}
+            </MenuItem>
+          )}
           <MenuItem icon="archive" onClick={() => void (info.archived ? chat.unarchive() : archive()).catch(toast)}>
             {info.archived ? t('Unarchive') : t('Archive')}
           </MenuItem>

@@ -1,7 +1,8 @@
-import type { Conversation, ConversationInfo } from '@catbird/client'
+import { mayPost, type Conversation, type ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
-import { Details } from '../details/Details.js'
+import { Details, loadShared } from '../details/Details.js'
+import { NewcomersBar } from '../join/Newcomers.js'
 import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
@@ -14,11 +15,14 @@ import { t } from '../text/translate.js'
 import { useJumps } from '../timeline/jumps.js'
 import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
+import { Bar } from '../ui/Bar.js'
+import { useLoaded } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
 import { DeliveryBar } from './Delivery.js'
+import { Pins } from './Pins.js'
 import { InvitationBar, UnconfirmedBar } from './Questions.js'
 
 interface Props {
@@ -43,8 +47,10 @@ export function ChatView({ chat, onBack }: Props) {
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
+  useLoaded(loadShared, []) // That keeps it for use without a connection.
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
+  const posts = writable && mayPost(info, session.me.did)
   const { directWith, unconfirmed } = info
   const hasName = directWith !== undefined && session.personOf(directWith).displayName !== undefined
   const subtitle = subtitleOf(info, hasName)
@@ -92,14 +98,18 @@ export function ChatView({ chat, onBack }: Props) {
         <ChatMenu chat={chat} onDetails={openDetails} onArchived={onLeft} />
       </header>
       {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
+      <Pins chat={chat} />
       <Timeline chat={chat} viewport={viewport} />
       <Activity chat={chat} />
       {isOpen(info) && !alone && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
       {writable && !unconfirmed && <RequestsBar chat={chat} />}
       {writable && <DeliveryBar chat={chat} />}
-      {!writable && <UnsentBar chat={chat} />}
-      {session.me.deviceRemoved || isCatchingUp(info) ? null : writable ? (
+      {posts && !unconfirmed && info.pins && <NewcomersBar chat={chat} />}
+      {!posts && <UnsentBar chat={chat} />}
+      {session.me.deviceRemoved || isCatchingUp(info) ? null : posts ? (
         <Composer chat={chat} viewport={viewport} />
+      ) : writable ? (
+        <Bar label={t('Announcements')} text={<p>{t('Only admins write here. You can react and vote.')}</p>} />
       ) : alone && directWith ? (
         <AloneBar did={directWith} />
       ) : isInvitation(info) ? (

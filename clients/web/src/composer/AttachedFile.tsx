@@ -1,6 +1,8 @@
 import type { Attached } from '../drafts/attached.js'
 import type { Draft } from '../drafts/draft.js'
+import { isVoice } from '../media/downloads.js'
 import { usePreviewUrl } from '../media/Frame.js'
+import { Voice } from '../media/Voice.js'
 import { formatSize } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
@@ -31,33 +33,41 @@ function statusOf({
 /** A file in the composer, with what will be sent of it. */
 export function AttachedFile({ draft, attached }: { draft: Draft; attached: Attached }) {
   const url = usePreviewUrl(attached.prepared?.preview)
-  const name = plain(attached.file.name)
+  const isRecording = isVoice(attached.file)
+  const name = isRecording ? t('Voice note') : plain(attached.file.name)
   const { problem, progress } = attached
   const isScaling = progress !== undefined
   return (
     <li>
-      <span class="upload-preview">
-        {url ? <img src={url} alt="" /> : <Icon name={problem ? 'warning' : 'file'} />}
-      </span>
-      <span class="upload-text">
-        <bdi class="ellipsis">{name}</bdi>
-        <small class={problem ? 'danger' : undefined}>{statusOf(attached)}</small>
-        {isScaling && <progress value={progress} aria-label={t('Scaling down {name}', { name })} />}
-        {attached.kind !== 'other' && (
-          <label class="choice upload-choice">
-            <input
-              type="checkbox"
-              checked={attached.asFile}
-              disabled={attached.isSending}
-              onChange={({ currentTarget }) => {
-                draft.sendAsFile(attached, currentTarget.checked)
-              }}
-            />
-            {t('Send as file')}
-            <span class="visually-hidden">: {name}</span>
-          </label>
-        )}
-      </span>
+      {isRecording ? (
+        <Voice blob={attached.prepared?.data ?? attached.file} />
+      ) : (
+        <>
+          {' '}
+          <span class="upload-preview">
+            {url ? <img src={url} alt="" /> : <Icon name={problem ? 'warning' : 'file'} />}
+          </span>
+          <span class="upload-text">
+            <bdi class="ellipsis">{name}</bdi>
+            <small class={problem ? 'danger' : undefined}>{statusOf(attached)}</small>
+            {isScaling && <progress value={progress} aria-label={t('Scaling down {name}', { name })} />}
+            {attached.kind !== 'other' && (
+              <label class="choice upload-choice">
+                <input
+                  type="checkbox"
+                  checked={attached.asFile}
+                  disabled={attached.isSending}
+                  onChange={({ currentTarget }) => {
+                    draft.sendAsFile(attached, currentTarget.checked)
+                  }}
+                />
+                {t('Send as file')}
+                <span class="visually-hidden">: {name}</span>
+              </label>
+            )}
+          </span>
+        </>
+      )}{' '}
       <button
         type="button"
         class="icon-button"

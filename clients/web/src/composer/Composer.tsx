@@ -1,44 +1,52 @@
-import { summarize, type Conversation, type MessageEntry } from '@catbird/client'
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { readPoll, summarize, type Conversation, type MessageEntry } from '@catbird/client'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { draftOf, type Draft } from '../drafts/draft.js'
 import { EmojiButton } from '../emoji/EmojiButton.js'
 import { Summary } from '../message/Summary.js'
 import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { formatTimer } from '../text/format.js'
 import { excerpt, plain } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import type { Viewport } from '../timeline/viewport.js'
-import { isTouch } from '../ui/hooks.js'
+import { isTouch, useLoaded } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 import { AttachedFile } from './AttachedFile.js'
+import { isComposing } from './keys.js'
+import { mentionsIn } from './mentionable.js'
 import { TimerButton } from './Timer.js'
 
-/** Safari ends a composition before it reports the key that has confirmed it, and marks that key only with this code. */
-const COMPOSING_KEY = 229
 /** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
 const QUOTE_CHECK_MS = 1000
 
-const isComposing = (event: KeyboardEvent) => event.isComposing || Reflect.get(event, 'keyCode') === COMPOSING_KEY
+const loadTools = () => import('./tools.js')
 
 export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
-  const draft = draftOf(chat, useSession().me)
+  const session = useSession()
+  const { show, hide } = useShell()
+  const draft = draftOf(chat, session.me)
+  // Loading them before the first click also keeps them for use without a connection.
+  const tools = useLoaded(loadTools, [session.me.online]).value
+  const [isRecording, setRecording] = useState(false)
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
   const { text, editing, replyTo, shownFiles: attached } = draft
   const { timer } = chat.info
   const note = noteOn(draft)
+  const mentions = editing ? [] : mentionsIn(text, chat, session)
+  const isBlank = draft.isEmpty && !editing
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
   useLayoutEffect(() => {
     if (editing ?? replyTo ?? !isTouch()) input.current?.focus()
-  }, [editing, replyTo?.id])
+  }, [editing, replyTo?.id, isRecording])
 
   const submit = () => {
-    if (draft.submit() && !editing) {
+    if (draft.submit(mentions) && !editing) {
       viewport.toNewest()
       if (chat.info.unread > 0) chat.markRead().catch(() => undefined) // The client repeats it when it reconnects.
     }
@@ -47,7 +55,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const editLast = () => {
     const last = viewport.timeline?.entries.findLast(
       (entry): entry is MessageEntry =>
-        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '',
+        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '' && !readPoll(entry),
     )
     if (last && !viewport.timeline?.hasNewer) draft.edit(last)
   }
@@ -95,6 +103,15 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           {plain(excerpt(draft.sending, 4))}
         </small>
       )}
+      {tools && !editing && <tools.MentionPicker chat={chat} field={input} />}
+      {tools && isRecording && (
+        <tools.Recorder
+          draft={draft}
+          onEnd={() => {
+            setRecording(false)
+          }}
+        />
+      )}
       <div class="composer-line">
         <input
           ref={chooser}
@@ -135,17 +152,53 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           />
         </div>
         <EmojiButton field={input} />
+        {tools && isBlank && (
+          <button
+            type="button"
+            class="icon-button"
+            aria-label={t('New poll')}
+            title={t('New poll')}
+            onClick={() => {
+              show(
+                <tools.PollForm
+                  chat={chat}
+                  onClose={hide}
+                  onSent={() => {
+                    viewport.toNewest()
+                  }}
+                />,
+              )
+            }}
+          >
+            <Icon name="poll" />
+          </button>
+        )}
         <TimerButton chat={chat} disabled={editing !== undefined} />
-        <button
-          class="icon-button primary"
-          aria-label={editing ? t('Save') : t('Send')}
-          aria-disabled={draft.isEmpty || draft.fileProblem !== undefined}
-          onMouseDown={event => {
-            event.preventDefault()
-          }} // An on-screen keyboard stays open.
-        >
-          <Icon name={editing ? 'check' : 'send'} />
-        </button>
+        {tools && isBlank ? (
+          <button
+            key="record"
+            type="button"
+            class="icon-button primary"
+            aria-label={t('Record a voice note')}
+            title={t('Record a voice note')}
+            onClick={({ detail }) => {
+              setRecording(detail < 2) // A double click on Send ends here.
+            }}
+          >
+            <Icon name="microphone" />
+          </button>
+        ) : (
+          <button
+            class="icon-button primary"
+            aria-label={editing ? t('Save') : t('Send')}
+            aria-disabled={draft.isEmpty || draft.fileProblem !== undefined}
+            onMouseDown={event => {
+              event.preventDefault()
+            }} // An on-screen keyboard stays open.
+          >
+            <Icon name={editing ? 'check' : 'send'} />
+          </button>
+        )}
       </div>
     </form>
   )

@@ -1,16 +1,23 @@
 import type { Conversation, Permission, Policy } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { FileSpace } from '../media/FileSpace.js'
+import { Words } from '../message/Words.js'
 import { ChatFace, Handle } from '../people/Person.js'
-import { isDeserted, isMember, may, mayGovern } from '../session/rights.js'
+import { showResult } from '../session/jump.js'
+import { isDeserted, isInvitation, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
+import { cannotLoad } from '../text/errors.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { useAction } from '../ui/hooks.js'
+import { Problem } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
+import { Announcements } from './Announcements.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
+
+export const loadShared = () => import('./SharedDialog.js')
 
 const policies = (): [keyof Policy, string][] => [
   ['add', t('Who can add people')],
@@ -54,7 +61,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
         <Handle did={info.directWith} />
         {info.description && (
           <p class="muted" dir="auto">
-            {plain(info.description)}
+            {info.accepted ? <Words text={info.description} /> : plain(info.description)}
           </p>
         )}
         {may(info, session.me.did, 'profile') && (
@@ -67,6 +74,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
           </button>
         )}
       </div>
+      {!isInvitation(info) && <SharedButton chat={chat} onClose={onClose} />}
       <Members chat={chat} />
       {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}
       {!info.protected && info.accepted && isMember(info) && (
@@ -114,6 +122,31 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   )
 }
 
+function SharedButton({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
+  const [isOpen, setOpen] = useState(false)
+  const { value: shared, error } = useLoaded(loadShared, [isOpen])
+  const close = () => {
+    setOpen(false)
+  }
+  const showInChat = (id: string) => {
+    onClose()
+    showResult(chat, id, '')
+  }
+  return (
+    <>
+      <button
+        onClick={() => {
+          setOpen(true)
+        }}
+      >
+        {t('Media, files and links')}
+      </button>
+      {isOpen && error && <Problem text={cannotLoad()} />}
+      {isOpen && shared && <shared.SharedDialog chat={chat} onShow={showInChat} onClose={close} />}
+    </>
+  )
+}
+
 function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) {
   const { me } = useSession()
   const [unsaved, setUnsaved] = useState<Partial<Policy>>({})
@@ -138,6 +171,7 @@ function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) 
           </select>
         </label>
       ))}
+      <Announcements chat={chat} />
     </section>
   )
 }

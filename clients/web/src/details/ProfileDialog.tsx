@@ -1,13 +1,13 @@
-import { prepareGroupPicture, type Conversation, type ProfileChange } from '@catbird/client'
-import { useRef, useState } from 'preact/hooks'
+import type { Conversation, ProfileChange } from '@catbird/client'
+import { useState } from 'preact/hooks'
 import { useInfo } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
-import { Avatar, Dialog, toast } from '../ui/index.js'
+import { Dialog, toast } from '../ui/index.js'
+import { PictureField } from '../ui/PictureField.js'
 
 /** Edits a group's profile. It sends only the changed fields, so that it undoes nobody else's change. */
 export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
-  const chooser = useRef<HTMLInputElement>(null)
   const [change, setChange] = useState<ProfileChange>({})
   const { busy, run } = useAction(toast)
   const [agreed, setAgreed] = useState(false)
@@ -16,11 +16,6 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
   const { name, description, picture } = { ...info, ...change }
   const set = (fields: ProfileChange) => {
     setChange(before => ({ ...before, ...fields }))
-  }
-  const choose = async (input: HTMLInputElement) => {
-    const [file] = input.files ?? []
-    input.value = ''
-    if (file) set({ picture: await prepareGroupPicture(file) })
   }
   const save = async () => {
     const whole = { name, description, picture: picture ?? null }
@@ -36,29 +31,13 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
           run(save)
         }}
       >
-        <div class="details-picture">
-          <Avatar name={name} picture={picture ?? undefined} />
-          <input
-            ref={chooser}
-            type="file"
-            accept="image/*"
-            hidden
-            onChange={event => void choose(event.currentTarget).catch(toast)}
-          />
-          <button type="button" onClick={() => chooser.current?.click()}>
-            {picture ? t('Change') : t('Choose picture')}
-          </button>
-          {picture && (
-            <button
-              type="button"
-              onClick={() => {
-                set({ picture: null })
-              }}
-            >
-              {t('Remove')}
-            </button>
-          )}
-        </div>
+        <PictureField
+          name={name}
+          picture={picture}
+          onChange={picture => {
+            set({ picture })
+          }}
+        />
         <label class="field">
           {t('Name')}
           <input

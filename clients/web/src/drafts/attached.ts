@@ -1,5 +1,6 @@
 // A file that waits in the composer.
 import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
+import { isVoice } from '../media/downloads.js'
 import { explainUnreadable } from '../text/fileerrors.js'
 import { isolate } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
@@ -16,6 +17,7 @@ const VIDEO_START = /^.{4}ftyp(qt|3g[p2]|mp4|iso|avc1|M4V)/s
 /** The formats whose metadata the client removes. */
 const MP4_START = /^.{4}(ftyp|moov|mdat|wide|free|skip)/s
 const START_BYTES = 12
+const REWRITE_MS = 15_000
 /** Scaling a smaller video is not worth the download of its library. */
 const SMALL_VIDEO_BYTES = 4_000_000
 
@@ -40,6 +42,16 @@ export function kindOf({ type, name }: File): Kind {
   if (type.startsWith('image/') || PICTURE_NAME.test(name)) return 'picture'
   return type.startsWith('video/') || VIDEO_NAME.test(name) ? 'video' : 'other'
 }
+
+/** If rewriting a recording fails or takes too long, the original is sent. */
+const withLength = (file: File) =>
+  new Promise<File>(resolve => {
+    setTimeout(resolve, REWRITE_MS, file)
+    void import('./shrink.js')
+      .then(({ rewriteRecording }) => rewriteRecording(file))
+      .catch(() => file)
+      .then(resolve)
+  })
 
 export class Attached {
   kind: Kind
@@ -131,7 +143,7 @@ export class Attached {
     this.#isGone = start === undefined
     if (this.kind === 'other') this.kind = kindByStart(file, start ?? '')
     try {
-      if (this.kind === 'other') this.prepared = { data: file }
+      if (this.kind === 'other') this.prepared = { data: isVoice(file) ? await withLength(file) : file }
       else if (this.kind === 'picture') this.prepared = await preparePicture(file)
       else {
         const video = await this.#shrink(signal)

@@ -1,5 +1,5 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
-import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
+import { MAX_MENTIONS, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { codeOf } from '../text/errors.js'
 import { explainFiles } from '../text/fileerrors.js'
 import { countFiles } from '../text/summary.js'
@@ -108,6 +108,8 @@ export class Draft {
   #quoted?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
   editing?: Edit
+  /** A recording is stored only when it ends. */
+  isRecording = false
   /** The edit that the client is about to store. */
   #sentEdit?: Edit
   readonly #files: Attachments
@@ -214,7 +216,7 @@ export class Draft {
 
   /** Whether the browser has stored the text and the files. */
   get isSaved(): boolean {
-    return this.#files.isSaved && !this.#isUnsaved
+    return this.#files.isSaved && !this.#isUnsaved && !this.isRecording
   }
 
   get isFragile(): boolean {
@@ -315,16 +317,17 @@ export class Draft {
   }
 
   /** Sends the message or the edit. It returns false if the draft is not ready. */
-  submit(): boolean {
+  submit(mentions: string[] = []): boolean {
     if (this.isEmpty || this.fileProblem) return false
-    const problem = this.#problem()
+    const problem = this.#problem(mentions)
     if (problem) toast(problem)
     else if (this.editing) void this.#submitEdit(this.editing)
-    else this.#post()
+    else this.#post(mentions)
     return !problem
   }
 
-  #problem(): string | undefined {
+  #problem(mentions: string[]): string | undefined {
+    if (mentions.length > MAX_MENTIONS) return t('A message can mention at most {max} people.', { max: MAX_MENTIONS })
     if (this.text.length > MAX_TEXT_LENGTH)
       return t('A message can have at most {max, number} characters. Send this text as a file.', {
         max: MAX_TEXT_LENGTH,
@@ -355,9 +358,9 @@ export class Draft {
     else this.editing = failed
   }
 
-  #post(): void {
+  #post(mentions: string[]): void {
     const files = this.files.map(({ id }) => id)
-    const sent = { id: crypto.randomUUID(), text: this.#text, replyTo: this.#replyId, files }
+    const sent = { id: crypto.randomUUID(), text: this.#text, replyTo: this.#replyId, mentions, files }
     keepSent(this.#key, sent)
     this.#text = ''
     this.#replyId = undefined
@@ -367,7 +370,7 @@ export class Draft {
 
   /** Hands a sent message to the client. If that fails, it is a draft again. */
   async #deliver(sent: Sent): Promise<void> {
-    const { id, text, replyTo } = sent
+    const { id, text, replyTo, mentions } = sent
     const attached = () => this.#files.all.filter(file => sent.files.includes(file.id))
     const onStored = () => {
       dropSent(this.#key, sent)
@@ -384,7 +387,7 @@ export class Draft {
       // A text must not overtake pictures that are still being prepared.
       const turn = this.#lastTurn.then(prepare)
       this.#lastTurn = turn.catch(() => undefined)
-      await this.chat.post({ text: tidy(text), replyTo, files: await turn }, { id, onStored })
+      await this.chat.post({ text: tidy(text), replyTo, mentions, files: await turn }, { id, onStored })
       onStored() // Another tab may have stored it.
     } catch (error) {
       // The next client sends it, or the timeline has it.

@@ -5,6 +5,7 @@ export interface Sent {
   id: string
   text: string
   replyTo?: string
+  mentions?: string[]
   /** The ids of the draft's files. */
   files: string[]
 }

@@ -18,6 +18,8 @@ import {
   type InputTrack,
 } from 'mediabunny'
 
+export { rewriteRecording } from './rewrite.js'
+
 /** In bits per second. Below the minimum, a video is not worth watching. */
 const [MIN_BITRATE, MAX_BITRATE, AUDIO_BITRATE] = [200_000, 2_500_000, 128_000]
 const MAX_FRAME_RATE = 30

@@ -80,6 +80,11 @@ export function Row({ info, route, draft }: { info: ConversationInfo; route: str
               </span>
             )}
             {(isInvitation(info) || requests > 0) && <span class="inbox-badge">{t('New')}</span>}
+            {info.accepted && info.unreadMentions && (
+              <span class="inbox-badge inbox-mention" role="img" aria-label={t('You are mentioned')}>
+                @
+              </span>
+            )}
             {info.accepted && info.unread > 0 && (
               <span class="inbox-badge">
                 {info.unread > MAX_BADGE ? `${String(MAX_BADGE)}+` : info.unread}

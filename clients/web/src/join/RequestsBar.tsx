@@ -7,6 +7,7 @@ import { Bar } from '../ui/Bar.js'
 import { useAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { cannotAdd } from './invite.js'
+import { useCatchUp } from './Newcomers.js'
 import { useRequests, useRequestsFor } from './requests.js'
 
 /** Lists who asks to join by the user's link. It shows only handles, because anybody can choose any name. */
@@ -15,6 +16,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const requests = useRequestsFor(useInfo(chat))
   const { reload } = useRequests()
   const { busy, run } = useAction(toast)
+  const { checkbox, welcome } = useCatchUp(chat, requests.length > 0)
   if (requests.length === 0) return null
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {
@@ -32,7 +34,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
       aria-label={did && `${label}: ${nameOf(did)}`}
       aria-disabled={busy}
       onClick={() => {
-        run(() => action().finally(reload))
+        run(() => (admits ? welcome(action) : action()).finally(reload))
       }}
     >
       {label}
@@ -44,6 +46,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
         <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
         {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
       </div>
+      {checkbox}
       <ul class="join-requests">
         {requests.map(({ did, wasMember }) => (
           <li key={did} class="join-row">

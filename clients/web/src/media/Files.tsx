@@ -75,7 +75,7 @@ export function Files({ chat, files, query, onEnlarge }: FilesProps) {
 }
 
 /** A file that is fetched on a click. A second click cancels that. */
-function Download({ chat, file, query }: Props & { file: Attachment }) {
+export function Download({ chat, file, query }: Props & { file: Attachment }) {
   const onDone = (blob: Blob) => {
     save(blob, file.name)
   }

@@ -4,8 +4,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../text/translate.js'
 import { useObjectUrl } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
-import { save, useDownload } from './downloads.js'
+import { isVoice, save, useDownload } from './downloads.js'
 import { Frame, usePreviewUrl } from './Frame.js'
+import { pauseOthers, Voice } from './Voice.js'
 
 /** The browser's controls need this much. */
 const [MIN_WIDTH, MIN_HEIGHT] = [200, 120]
@@ -32,6 +33,10 @@ export function Player({ chat, file, children }: Props) {
     // Safari refuses that if the click was too long ago. The controls then start it.
     element.current?.play().catch(() => undefined)
   }, [url])
+  // The device fetches a file of this size anyway, and only the file has the length.
+  useLayoutEffect(() => {
+    if (isVoice(file)) toggle()
+  }, [])
   const media = {
     ref: element,
     src: url,
@@ -40,11 +45,14 @@ export function Player({ chat, file, children }: Props) {
     onError: () => {
       setBroken(true)
     },
-    onPlay: () => {
-      for (const other of document.querySelectorAll<HTMLMediaElement>('audio, video'))
-        if (other !== element.current) other.pause()
-    },
+    onPlay: pauseOthers,
   }
+  if (isVoice(file) && blob && !broken)
+    return (
+      <div class="player">
+        <Voice blob={blob} onError={media.onError} />
+      </div>
+    )
   const content = broken ? (
     <div class="unplayable">
       <p role="alert">{isVideo ? t('This browser cannot play the video.') : t('This browser cannot play the file.')}</p>
@@ -89,7 +97,7 @@ export function Player({ chat, file, children }: Props) {
       ) : (
         <div class="frame sound">{content}</div>
       )}
-      {children}
+      {(!isVoice(file) || broken) && children}
     </div>
   )
 }

@@ -133,7 +133,7 @@ function Picture({ chat, slide, onStep, onClose }: PictureProps) {
         {(broken ? t('This browser cannot show the picture.') : status) ?? (
           <>
             <span class="ellipsis">
-              <Name did={entry.sender} />
+              <Name did={entry.sender} short />
             </span>
             <span class="ellipsis">{dayOrTime(entry.at)}</span>
           </>

@@ -8,6 +8,7 @@ import { t } from '../text/translate.js'
 /** Formats that cannot run scripts or load anything else. SVG can. */
 const PICTURE_TYPES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp', 'image/avif']
 const MAX_PICTURE_BYTES = 10 << 20
+const MAX_VOICE_BYTES = 10 << 20
 const MAX_CACHED_BYTES = 64 << 20
 const MAX_CACHED_PICTURES = 200
 const SAVE_TIMEOUT_MS = 60_000
@@ -20,6 +21,9 @@ export const isPicture = ({ type, size, preview }: Attachment): boolean =>
 
 /** A playlist would make the browser load other URLs. */
 export const isPlayable = ({ type }: Attachment): boolean => /^(audio|video)\/(?!.*(mpegurl|scpls))/.test(type)
+
+export const isVoice = ({ name, type, size }: Pick<Attachment, 'name' | 'type' | 'size'>): boolean =>
+  /^voice\.(webm|m4a)$/.test(name) && /^audio\/(webm|mp4)$/.test(type) && size <= MAX_VOICE_BYTES
 
 /** Identifies the content. The URL of a pending file changes when it is uploaded. */
 export const keyOf = ({ type, sha256, key }: Attachment): string => [type, sha256.join(), key.join()].join(' ')

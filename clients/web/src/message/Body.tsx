@@ -1,8 +1,9 @@
-import type { Conversation, MessageEntry } from '@catbird/client'
+import { readPoll, type Conversation, type MessageEntry } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { Files } from '../media/Files.js'
 import type { Slide } from '../media/gallery.js'
 import { t } from '../text/translate.js'
+import { Poll } from './Poll.js'
 import { Text } from './Text.js'
 
 interface Props {
@@ -41,7 +42,7 @@ export function Body(props: Props) {
 }
 
 /** The one place that chooses a component for a type of content. An unknown custom type shows its text. */
-function Content({ entry, query, stubs = 1, onExpand }: Props) {
+function Content({ chat, entry, query, stubs = 1, onExpand }: Props) {
   if (stubs > 1)
     return (
       <p class="message-text absent">
@@ -50,5 +51,8 @@ function Content({ entry, query, stubs = 1, onExpand }: Props) {
     )
   if (entry.deleted) return <p class="message-text absent">{t('This message was deleted.')}</p>
   if (entry.unsupported) return <p class="message-text absent">{t('This app cannot show this message.')}</p>
-  return entry.text ? <Text text={entry.text} query={query} onExpand={onExpand} /> : null
+  const poll = readPoll(entry)
+  if (poll) return <Poll chat={chat} entry={entry} poll={poll} query={query} />
+  const mentions = entry.mentions?.filter(did => chat.info.members.includes(did))
+  return entry.text ? <Text mentions={mentions} text={entry.text} query={query} onExpand={onExpand} /> : null
 }

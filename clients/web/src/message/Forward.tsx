@@ -1,4 +1,4 @@
-import type { Catbird, Conversation, MessageEntry } from '@catbird/client'
+import { mayPost, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { ChatFace, ChatName } from '../people/Person.js'
 import { canWrite, isDeserted } from '../session/rights.js'
@@ -53,7 +53,9 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
   const title = ({ info }: Conversation) => titleOf(info, session)
   const wanted = query.trim().replace(/^@/, '')
   // The order is fixed, so that a new message does not move a row under the pointer.
-  const [all] = useState(() => session.me.inbox().filter(({ info }) => canWrite(info) && !isDeserted(info)))
+  const [all] = useState(() =>
+    session.me.inbox().filter(({ info }) => canWrite(info) && mayPost(info, session.me.did) && !isDeserted(info)),
+  )
   const found = all.filter(chat => hasWords(title(chat), wanted)).slice(0, MAX_SHOWN)
   const drop = (chat: Conversation) => {
     setChosen(before => before.filter(other => other !== chat))
@@ -64,7 +66,7 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
     for (const chat of chosen) {
       if (signal.aborted) return
       const to = latest(session.me, chat)
-      if (!canWrite(to.info))
+      if (!canWrite(to.info) || !mayPost(to.info, session.me.did))
         throw new Error(t('Not forwarded to {name}. You can no longer write there.', { name: title(chat) }))
       await queueCopy(from, entry.id, to, file).catch((cause: unknown) => {
         const reason = explainFiles(

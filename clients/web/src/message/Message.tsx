@@ -1,4 +1,4 @@
-import type { Conversation, MessageEntry } from '@catbird/client'
+import { mayPost, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import type { Slide } from '../media/gallery.js'
 import { Name } from '../people/Name.js'
@@ -9,17 +9,16 @@ import { useShell } from '../session/shell.js'
 import { isServerFull } from '../text/errors.js'
 import { nameFiles, nameLargest } from '../text/fileerrors.js'
 import { formatList, formatMoment, formatProgress, formatTime } from '../text/format.js'
-import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
 import { Body } from './Body.js'
 import { Forwarded } from './Forward.js'
 import { hueOfSender } from './hues.js'
+import { Reactions } from './Reactions.js'
 import { Summary } from './Summary.js'
 import { useSwipe } from './swipe.js'
 
-const MAX_REACTIONS = 24
 const failures = (files: MessageEntry['files']): Record<string, string | undefined> => ({
   UnconfirmedMembers: t('Not sent, because you have yet to approve a member.'),
   NotProtected: t('Not sent, because the conversation is not protected.'),
@@ -65,14 +64,8 @@ interface Props {
   actions: MessageActions
 }
 
-export function toggleReaction(chat: Conversation, did: string, entry: MessageEntry, emoji: string): void {
-  const bare = (text: string) => text.replaceAll('\ufe0f', '')
-  const isSet = entry.reactions.some(other => bare(other.emoji) === bare(emoji) && other.senders.includes(did))
-  ;(isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
-}
-
 export function Message({ chat, entry, first, named, writable, query, stubs, actions }: Props) {
-  const { me, nameOf } = useSession()
+  const { me, nameOf, shortNameOf } = useSession()
   const { show } = useShell()
   const { own, sender, replyTo, deleted } = entry
   const showsSender = named && first && !own
@@ -83,7 +76,9 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
   const reply = () => {
     if (document.querySelector('.composer')) draftOf(chat, me).reply(entry)
   }
-  const swipe = useSwipe(writable && !deleted && entry.status !== 'failed' ? reply : undefined)
+  const swipe = useSwipe(
+    writable && mayPost(chat.info, me.did) && !deleted && entry.status !== 'failed' ? reply : undefined,
+  )
   const openMenu = (event: Event) => {
     event.preventDefault()
     const row = (event.currentTarget as Element).closest('article')
@@ -92,7 +87,7 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
     if (anchor) actions.openMenu(entry, anchor)
   }
   const isOnContent = ({ target }: Event) =>
-    !(target as Element).closest('a, button, dialog, audio, video, .sender') && !getSelection()?.toString()
+    !(target as Element).closest('a, button, label, dialog, audio, video, .sender') && !getSelection()?.toString()
   return (
     <article
       class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
@@ -111,7 +106,7 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
         <button
           class="message-face"
           tabIndex={-1}
-          aria-label={t('About {name}', { name: nameOf(sender) })}
+          aria-label={t('About {name}', { name: shortNameOf(sender) })}
           onClick={showPerson}
         >
           <Face did={sender} hue={hue} />
@@ -129,7 +124,7 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
             style={{ '--hue': hue?.toString() }}
             onClick={showsSender ? showPerson : undefined}
           >
-            {showsSender ? <Who did={sender} /> : <Name did={sender} />}
+            {showsSender && shortNameOf(sender) === nameOf(sender) ? <Who did={sender} /> : <Name did={sender} short />}
           </div>
           {entry.forwarded && <Forwarded />}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
@@ -161,13 +156,13 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
       {entry.missedBy && (
         <div class="failure">
           {t('Not delivered to {names}, who {count, plural, one {had} other {had}} no device in this conversation.', {
-            names: formatList(entry.missedBy.map(nameOf)),
+            names: formatList(entry.missedBy.map(shortNameOf)),
             count: entry.missedBy.length,
           })}
         </div>
       )}
       {entry.partlyMissedBy && !named && (
-        <div class="failure muted">{partlyMissed(entry.partlyMissedBy.map(nameOf))}</div>
+        <div class="failure muted">{partlyMissed(entry.partlyMissedBy.map(shortNameOf))}</div>
       )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
@@ -216,7 +211,7 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
 }
 
 function Meta({ entry }: { entry: MessageEntry }) {
-  const { me, nameOf } = useSession()
+  const { me, shortNameOf } = useSession()
   const { at, own, status, expiresAt, missedBy, partlyMissedBy } = entry
   const readers = entry.readBy.filter(did => did !== me.did)
   const mark = (label: string, ...icons: ('clock' | 'check' | 'warning')[]) => (
@@ -241,39 +236,10 @@ function Meta({ entry }: { entry: MessageEntry }) {
         status === 'sent' &&
         !entry.deleted &&
         (readers.length > 0
-          ? mark(t('Read by {names}', { names: formatList(readers.map(nameOf)) }), 'check', 'check')
+          ? mark(t('Read by {names}', { names: formatList(readers.map(shortNameOf)) }), 'check', 'check')
           : missedBy
             ? mark(t('Not delivered to everybody'), 'warning')
-            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(nameOf)) : t('Sent'), 'check'))}
+            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(shortNameOf)) : t('Sent'), 'check'))}
     </small>
-  )
-}
-
-function Reactions({ chat, entry, writable }: Pick<Props, 'chat' | 'entry' | 'writable'>) {
-  const { me, nameOf } = useSession()
-  return (
-    <div class="reactions">
-      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => {
-        const names = formatList(senders.map(did => (did === me.did ? t('you') : nameOf(did))))
-        return (
-          <button
-            key={emoji}
-            aria-label={t('{emoji} {count, number} from {names}', {
-              emoji: plain(emoji),
-              count: senders.length,
-              names,
-            })}
-            title={t('{emoji} from {names}', { emoji: plain(emoji), names })}
-            aria-pressed={senders.includes(me.did)}
-            disabled={!writable}
-            onClick={() => {
-              toggleReaction(chat, me.did, entry, emoji)
-            }}
-          >
-            <bdi class="ellipsis">{plain(emoji)}</bdi> {senders.length}
-          </button>
-        )
-      })}
-    </div>
   )
 }

@@ -1,20 +1,21 @@
-import type { Conversation, MessageEntry } from '@catbird/client'
+import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import { EmojiPicker } from '../emoji/EmojiPicker.js'
+import { NewcomersItem } from '../join/Newcomers.js'
+import { Who } from '../people/Person.js'
 import { canWrite, isMember } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { countOthers, formatList, formatMoment } from '../text/format.js'
-import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 import { ForwardDialog } from './Forward.js'
-import { toggleReaction } from './Message.js'
+import { PinItem } from './PinItem.js'
+import { ReactionsDialog, reactionsTo, toggleReaction } from './Reactions.js'
 import { reactionsOfOthers } from './ReportDialog.js'
 
 const FAVORITES = ['👍', '❤️', '😂', '😮', '😢', '🙏']
-const MAX_REACTIONS = 6
 const MAX_NAMES = 8
 
 interface Props {
@@ -31,6 +32,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   const draft = draftOf(chat, me)
   const sent = entry.status === 'sent'
   const writable = canWrite(chat.info) && entry.status !== 'failed' && !entry.deleted
+  const posts = mayPost(chat.info, me.did)
   const deletable = writable
     ? entry.own || chat.info.admins.includes(me.did)
     : !isMember(chat.info) && entry.own && sent && !entry.deleted
@@ -77,7 +79,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           </button>
         </div>
       )}
-      {writable && (
+      {writable && posts && (
         <MenuItem
           icon="reply"
           onClick={() => {
@@ -102,7 +104,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           {t('Copy text')}
         </MenuItem>
       )}
-      {writable && entry.own && !entry.unsupported && (
+      {writable && posts && entry.own && !entry.unsupported && !readPoll(entry) && (
         <MenuItem
           icon="edit"
           onClick={() => {
@@ -110,6 +112,18 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           }}
         >
           {t('Edit')}
+        </MenuItem>
+      )}
+      {writable && sent && <PinItem chat={chat} entry={entry} />}
+      {writable && posts && sent && entry.own && <NewcomersItem chat={chat} entry={entry} />}
+      {reactionsTo(entry).length > 0 && (
+        <MenuItem
+          icon="smile"
+          onClick={() => {
+            show(<ReactionsDialog chat={chat} entry={entry} />)
+          }}
+        >
+          {t('Who reacted')}
         </MenuItem>
       )}
       {sent && (!entry.own || reactionsOfOthers(entry, me.did).length > 0) && (
@@ -129,22 +143,18 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
 
 /** What a mouse shows as tooltips. */
 function Facts({ entry }: { entry: MessageEntry }) {
-  const { me, nameOf } = useSession()
+  const { me, shortNameOf } = useSession()
   const names = (dids: string[]) => {
-    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? t('you') : nameOf(did)))
+    const shown = dids.slice(0, MAX_NAMES).map(did => (did === me.did ? t('you') : shortNameOf(did)))
     return formatList(dids.length > MAX_NAMES ? [...shown, countOthers(dids.length - MAX_NAMES)] : shown)
   }
   const readers = entry.readBy.filter(did => did !== me.did)
   return (
     <small class="menu-facts">
+      {!entry.own && <Who did={entry.sender} />}
       <span>{formatMoment(entry.at)}</span>
       {entry.expiresAt && <span>{t('Disappears on {date}', { date: formatMoment(entry.expiresAt) })}</span>}
       {entry.own && readers.length > 0 && <span>{t('Read by {names}', { names: names(readers) })}</span>}
-      {entry.reactions.slice(0, MAX_REACTIONS).map(({ emoji, senders }) => (
-        <span key={emoji}>
-          <bdi>{plain(emoji)}</bdi> {names(senders)}
-        </span>
-      ))}
     </small>
   )
 }

@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { HomeScreen, InstallItem, needsHomeScreen } from '../install/Install.js'
 import type { Account } from '../session/account.js'
+import { keptNames } from '../session/kept.js'
 import { preference, setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -34,16 +35,27 @@ function useNotifications(): void {
   const on = useIsOn(account)
   const hideText = usePreference(account, 'hideText') === 'on'
   const language = currentLanguage()
+  const names = usePreference(account, 'names')
+  const recipient = () => ({
+    did: me.did,
+    deviceId: me.deviceId,
+    storeName,
+    url,
+    hideText,
+    language,
+    people: keptNames(account),
+  })
   useEvents(me, 'online')
   useEffect(() => {
     if (!on) {
       removeRecipient(storeName).catch(console.warn)
       return undefined
     }
-    const recipient = { did: me.did, deviceId: me.deviceId, storeName, url, hideText, language }
-    addRecipient(recipient).catch(toast)
     return watchConversations(me, recipient)
   }, [me, on, hideText, language])
+  useEffect(() => {
+    if (on) addRecipient(recipient()).catch(toast)
+  }, [me, on, hideText, language, names])
   useLoaded(
     async signal => {
       if (!on && (await me.pushSubscribed())) await me.unsubscribePush()

@@ -1,6 +1,7 @@
 // Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
 import type { MessageSummary, Person } from '@catbird/client'
 import { countUnread } from '../text/format.js'
+import { lookOf } from '../text/lookalike.js'
 import { wordSummary } from '../text/summary.js'
 import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
@@ -20,10 +21,13 @@ export interface Alert {
   settled?: boolean
   /** It is about a whole invitation, so the later messages in that make no sound. */
   once?: boolean
+  /** It is a mention in a muted conversation. */
+  passesMute?: boolean
 }
 
 /** The `data` of a notification. */
-export type AlertData = Pick<Recipient, 'url' | 'storeName'> & Pick<Alerted, 'convoId' | 'seq'> & { kind?: 'request' }
+export type AlertData = Pick<Recipient, 'url' | 'storeName'> &
+  Pick<Alerted, 'convoId' | 'seq'> & { kind?: 'request' | 'mention' }
 
 interface Content extends MessageSummary {
   /** The name of the conversation. */
@@ -39,10 +43,21 @@ interface Content extends MessageSummary {
 
 export const countNew = (unread: number): string => (unread > 1 ? countUnread(unread) : t('New message'))
 
-export function wordAlert(content: Content, sender: Person, { hideText }: Pick<Recipient, 'hideText'>): Alert {
+function nameIn({ did, handle = t('Somebody'), displayName }: Person, people?: Person[]): string {
+  if (!displayName) return handle
+  const look = lookOf(displayName)
+  const isUnique = people?.every(other => other.did === did || lookOf(other.displayName ?? '') !== look)
+  // Anybody can choose any name, and a long title is cut off. So in doubt the handle comes first.
+  return isUnique ? isolate(displayName) : `${handle} (${isolate(displayName)})`
+}
+
+export function wordAlert(
+  content: Content,
+  sender: Person,
+  { hideText, people }: Pick<Recipient, 'hideText' | 'people'>,
+): Alert {
   const { name, direct, invitation, text, files, unread, expiresAt, sharedGroup } = content
-  // Anybody can choose any name, and a long title is cut off. So the handle comes first.
-  const who = (sender.handle ?? t('Somebody')) + (sender.displayName ? ` (${isolate(sender.displayName)})` : '')
+  const who = nameIn(sender, people)
   // The text of an invitation is not verified, so none of it is shown.
   if (invitation && sharedGroup !== undefined)
     return {
@@ -84,14 +99,20 @@ export function showAlert(
     const recipient = all[storeName]
     if (!recipient) throw new Error('notifications are turned off')
     const last = recipient.alerted.find(other => other.convoId === convoId)
-    const isNew = !last || !covers(last, seq)
+    // A push that the mute silences must not replace an unread mention.
+    const keepsMention =
+      alert.settled &&
+      (await registration.getNotifications({ tag: convoId })).some(one => dataOf(one).kind === 'mention')
+    const isNew = !keepsMention && (!last || !covers(last, seq))
     const earlier = isNew ? [] : await registration.getNotifications({ tag: convoId })
     // Safari can have several, because it does not close one within 30 seconds.
     const [shown] = earlier.sort((a, b) => (dataOf(b).seq ?? 0) - (dataOf(a).seq ?? 0))
     const isOutdated = shown && dataOf(shown).seq === seq && shown.body !== alert.body
     if (!isNew && source === 'page' && !isOutdated) return
     const { title, body } = source === 'page' ? alert : (shown ?? alert)
-    const data = shown ? dataOf(shown) : { url: recipient.url, storeName, convoId, seq }
+    const data = shown
+      ? dataOf(shown)
+      : { url: recipient.url, storeName, convoId, seq, ...(alert.passesMute && { kind: 'mention' }) }
     const sound = isNew && !alert.settled ? { renotify: true } : { silent: true }
     await display(registration, title, { body, data, tag: convoId, navigate, ...sound })
     if (!isNew) return

@@ -1,4 +1,5 @@
 // What the pages and the service worker share. A worker has no localStorage, so it is kept in a cache.
+import type { Person } from '@catbird/client'
 
 /** A device that has notifications turned on. Only the demo has more than one in a browser. */
 export interface Recipient {
@@ -10,6 +11,8 @@ export interface Recipient {
   hideText: boolean
   /** The page's language. A worker cannot read the user's choice. Records of release 0.5 lack it. */
   language?: string
+  /** The people whom the app has shown, so that a notification can tell whether a name looks like another. */
+  people?: Person[]
 }
 
 /** The latest message of a conversation for which the user was alerted. An invitation has the seq 0. */

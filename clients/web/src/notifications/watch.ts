@@ -1,6 +1,14 @@
 // Alerts from an open page, which is faster than a push and also works without one.
-import { summarize, type Catbird, type Conversation, type ConversationInfo, type Person } from '@catbird/client'
+import {
+  showsMention,
+  summarize,
+  type Catbird,
+  type Conversation,
+  type ConversationInfo,
+  type Person,
+} from '@catbird/client'
 import { isAttended } from '../platform/attention.js'
+import { entriesOf } from '../session/entries.js'
 import { isInvitation } from '../session/rights.js'
 import { closeAlerts, forgetAlerts, showAlert, wordAlert } from './alert.js'
 import type { Recipient } from './recipients.js'
@@ -18,6 +26,7 @@ async function senderOf(me: Catbird, did: string): Promise<Person> {
 }
 
 async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): Promise<void> {
+  if (chat.info.exceptMentions) return alertForMention(me, chat, recipient)
   const { accepted, lastMessage } = chat.info
   // The lookup can take seconds, in which the message may be read or deleted. So it comes first.
   const sharedGroup = accepted ? undefined : (await chat.sharedGroup())?.info.name
@@ -38,8 +47,29 @@ async function alertFor(me: Catbird, chat: Conversation, recipient: Recipient): 
   await showAlert(await navigator.serviceWorker.ready, recipient, alert, { convoId, seq: entry?.seq ?? 0 }, 'page')
 }
 
+/** Alerts for the newest unread message that passes the mute. */
+async function alertForMention(me: Catbird, chat: Conversation, recipient: Recipient): Promise<void> {
+  const self = await senderOf(me, me.did)
+  const blocked = await me.blocks().catch((): string[] => [])
+  const entry = (await entriesOf(chat, chat.info.unreadMentions)).findLast(
+    one => showsMention(one, self) && !blocked.includes(one.sender),
+  )
+  const sender = entry && (await senderOf(me, entry.sender))
+  if (!sender || isAttended() || !chat.info.unreadMentions?.includes(entry.id)) return
+  const content = { ...chat.info, ...summarize(entry), invitation: false, unread: 1, expiresAt: entry.expiresAt }
+  const alert = { ...wordAlert(content, sender, recipient), passesMute: true }
+  await showAlert(
+    await navigator.serviceWorker.ready,
+    recipient,
+    alert,
+    { convoId: chat.id, seq: entry.seq ?? 0 },
+    'page',
+  )
+}
+
 /** The count alone does not tell, because a message may have been deleted or read at the same time. */
 function hasNews(before: ConversationInfo | undefined, info: ConversationInfo): boolean {
+  if (info.exceptMentions) return info.unreadMentions?.some(id => !before?.unreadMentions?.includes(id)) ?? false
   if (before?.muted || countWaiting(info) === 0) return false
   if (!before || countWaiting(info) > countWaiting(before)) return true
   const [was, is] = [before.lastMessage, info.lastMessage]
@@ -47,12 +77,12 @@ function hasNews(before: ConversationInfo | undefined, info: ConversationInfo): 
 }
 
 /** Shows a notification for what arrives while nobody is at the page. It returns a function that stops. */
-export function watchConversations(me: Catbird, recipient: Recipient): () => void {
+export function watchConversations(me: Catbird, recipient: () => Recipient): () => void {
   const known = new Map(me.conversations().map(({ id, info }) => [id, info]))
   const timers = new Map<string, number>()
   const close = (convoId?: string) =>
     void navigator.serviceWorker.ready
-      .then(registration => closeAlerts(registration, recipient.storeName, convoId))
+      .then(registration => closeAlerts(registration, recipient().storeName, convoId))
       .catch(console.warn)
   const closeAll = () => {
     close()
@@ -62,14 +92,17 @@ export function watchConversations(me: Catbird, recipient: Recipient): () => voi
     const before = known.get(id)
     known.set(id, info)
     const [was, is] = [before ? countWaiting(before) : 0, countWaiting(info)]
-    const isDeleted = (info.lastMessage?.at ?? '') < (before?.lastMessage?.at ?? '')
-    if ((was > 0 && is === 0) || isDeleted) close(id)
+    const mention = before?.exceptMentions && before.unreadMentions?.at(-1)
+    const isGone = mention
+      ? !info.unreadMentions?.includes(mention)
+      : (info.lastMessage?.at ?? '') < (before?.lastMessage?.at ?? '')
+    if ((was > 0 && is === 0) || isGone) close(id)
     if (info.status === 'removed' && before?.status !== 'removed')
-      forgetAlerts(recipient.storeName, id).catch(console.warn)
+      forgetAlerts(recipient().storeName, id).catch(console.warn)
     if (!hasNews(before, info) || timers.has(id)) return
     const alert = () => {
       timers.delete(id)
-      alertFor(me, chat, recipient).catch(console.warn)
+      alertFor(me, chat, recipient()).catch(console.warn)
     }
     timers.set(id, window.setTimeout(alert, DELAY_MS))
   }

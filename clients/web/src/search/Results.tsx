@@ -85,7 +85,7 @@ function Row({ result, query, titled }: { result: Result; query: string; titled:
           <span class="result-text">
             {titled && sender !== chat.info.directWith && (
               <>
-                <Name did={sender} />:{' '}
+                <Name did={sender} short />:{' '}
               </>
             )}
             <bdi>{marked}</bdi>

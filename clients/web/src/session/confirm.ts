@@ -9,6 +9,7 @@ import type { Account } from './account.js'
 interface Arguments {
   removeDevice: [deviceId: string, how: RemoveDeviceOptions]
   exportAccount: []
+  setProfile: [{ displayName?: string; jpeg?: number[] | null }]
   deleteAccount: []
 }
 
@@ -26,6 +27,7 @@ export type Perform = <N extends Name>(name: N, ...args: Arguments[N]) => Promis
 
 const purposes = (): Record<Name, string> => ({
   removeDevice: t('Catbird then removes the device.'),
+  setProfile: t('Catbird then saves your name and picture.'),
   exportAccount: t('Catbird then exports your data.'),
   deleteAccount: t('Catbird then deletes your chat account.'),
 })

@@ -6,6 +6,7 @@ type Name =
   | 'readReceipts'
   | 'newDevices'
   | 'names'
+  | 'pinsAnswered'
   | 'historyOffered'
   | 'backupSuggested'
   | 'backupOffered'

@@ -30,6 +30,9 @@ export function may(info: ConversationInfo, did: string, action: keyof Policy): 
   return (info.policy ?? PLAIN)[action] === 'members' || info.admins.includes(did)
 }
 
+export const mayPin = (info: ConversationInfo, did: string): boolean =>
+  info.direct ? canWrite(info) : may(info, did, 'profile')
+
 export const mayGovern = (info: ConversationInfo, did: string): boolean =>
   canWrite(info) && info.protected && info.admins.includes(did)
 

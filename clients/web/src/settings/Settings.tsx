@@ -11,10 +11,11 @@ import { loadDevices, useDevices } from '../session/devices.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { cannotLoad } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
-import { Icon } from '../ui/index.js'
+import { Icon, toast } from '../ui/index.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
 import { LanguageChoice } from './LanguageChoice.js'
@@ -23,9 +24,19 @@ import { confirmSignOut } from './signout.js'
 /** The page for devices, history, privacy and the account. */
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
-  const { show, perform } = useShell()
+  const { account, show, perform } = useShell()
   const { value: devices, error } = useDevices()
   const backup = useBackupComponents()
+  const editProfile = () => {
+    import('./OwnProfile.js').then(
+      ({ OwnProfile }) => {
+        show(<OwnProfile />)
+      },
+      () => {
+        toast(cannotLoad())
+      },
+    )
+  }
   const opens = (dialog: VNode) => () => {
     show(dialog)
   }
@@ -46,6 +57,16 @@ export function Settings({ onBack }: { onBack: () => void }) {
             </strong>
           </div>
         </div>
+        {account.setProfile && (
+          <ul class="card">
+            <Item
+              label={t('Change')}
+              title={t('Your name and picture')}
+              text={t('Both are public.')}
+              onClick={editProfile}
+            />
+          </ul>
+        )}
         <h3>{t('Share')}</h3>
         <ul class="card">
           <OwnLink />

@@ -12,7 +12,7 @@ import {
   type BrowserOAuthClientOptions,
 } from '@atproto/oauth-client-browser'
 import { CatbirdError } from '@catbird/client'
-import { oauthScope, openWithAgent, optionsFor } from '@catbird/client/atproto'
+import { oauthScope, openWithAgent, optionsFor, PROFILE_SCOPE, setPublicProfile } from '@catbird/client/atproto'
 import type { Account } from '../session/account.js'
 import type { Pending } from '../session/confirm.js'
 import { describe, pdsTooOld } from '../text/errors.js'
@@ -24,6 +24,7 @@ import { deviceOptions } from './stores.js'
 const ACCOUNT_KEY = 'catbird/account'
 const METADATA_FILE = 'oauth-client-metadata.json'
 const TIMEOUT_MS = 30_000
+const PROFILE_SCOPES = PROFILE_SCOPE.split(' ')
 
 /** The URL of the app's folder, to which the account's server sends the user back. */
 const home = new URL('.', location.href).href
@@ -32,7 +33,7 @@ const wrongMetadata = (name: string, value: string) =>
   new Error(t('In {file}, set "{name}" to {value}.', { file: METADATA_FILE, name, value }))
 
 async function clientMetadata({ serviceDid }: Config, source?: Source) {
-  const scope = oauthScope(serviceDid, { removeDevice: true })
+  const scope = `${oauthScope(serviceDid, { removeDevice: true })} ${PROFILE_SCOPE}`
   if (location.hostname === '127.0.0.1') {
     const query = new URLSearchParams({ redirect_uri: home, scope })
     return atprotoLoopbackClientMetadata(`http://localhost?${query.toString()}`)
@@ -101,6 +102,7 @@ function keepOpen(options: BrowserOAuthClientOptions): () => Promise<BrowserOAut
 /** What a sign-in takes along. The OAuth library keeps it in the browser, and returns it once. */
 interface Errand {
   did?: string
+  isSignUp?: boolean
   pending?: Pending | undefined
 }
 
@@ -111,6 +113,8 @@ export interface Outcome {
   pending?: Pending | undefined
   /** Whether the user comes from the sign-in page. */
   isNew?: boolean
+  /** Whether the user has chosen to create an account. */
+  isSignUp?: boolean | undefined
 }
 
 function explain(error: unknown, params: URLSearchParams): string {
@@ -128,11 +132,14 @@ export class OAuth {
   private constructor(
     private readonly client: () => Promise<BrowserOAuthClient>,
     readonly config: Config,
+    /** What the metadata allows the app to request. */
+    private readonly scopes: string[],
   ) {}
 
   static async load(config: Config, source?: Source): Promise<OAuth> {
+    const metadata = await clientMetadata(config, source)
     const client = keepOpen({
-      clientMetadata: await clientMetadata(config, source),
+      clientMetadata: metadata,
       handleResolver: resolverAt(config.handleResolver),
       plcDirectoryUrl: config.plcDirectory,
       allowHttp: config.allowLocalhost,
@@ -144,7 +151,7 @@ export class OAuth {
       history.replaceState(null, '', home + (newValue ? currentLink() : ''))
       location.reload()
     })
-    return new OAuth(client, config)
+    return new OAuth(client, config, metadata.scope?.split(' ') ?? [])
   }
 
   /** Goes to the sign-in page of the account's server. */
@@ -170,7 +177,7 @@ export class OAuth {
 
   /** Goes to the page of a server that creates an account, and then signs in with it. */
   async signUp(server: string): Promise<void> {
-    await this.authorize(server, {}, { prompt: 'create' }).catch((cause: unknown) => {
+    await this.authorize(server, { isSignUp: true }, { prompt: 'create' }).catch((cause: unknown) => {
       throw new Error(
         t('{host} cannot create an account at the moment. Try again later.', { host: new URL(server).host }),
         { cause },
@@ -180,10 +187,15 @@ export class OAuth {
 
   private async authorize(name: string, errand: Errand, options?: { prompt: 'create' }): Promise<void> {
     const client = await this.client()
-    const url = await client.authorize(name, { ...options, state: JSON.stringify(errand) }).catch((cause: unknown) => {
-      const isTooOld = cause instanceof OAuthResponseError && cause.error === 'invalid_scope'
-      throw isTooOld ? new Error(pdsTooOld(), { cause }) : cause
-    })
+    // The profile's scopes add Bluesky to the consent page.
+    const setsProfile = errand.isSignUp ?? errand.pending?.name === 'setProfile'
+    const scope = this.scopes.filter(one => setsProfile || !PROFILE_SCOPES.includes(one)).join(' ')
+    const url = await client
+      .authorize(name, { ...options, scope, state: JSON.stringify(errand) })
+      .catch((cause: unknown) => {
+        const isTooOld = cause instanceof OAuthResponseError && cause.error === 'invalid_scope'
+        throw isTooOld ? new Error(pdsTooOld(), { cause }) : cause
+      })
     keepLink()
     location.assign(url)
   }
@@ -207,8 +219,8 @@ export class OAuth {
       return { problem: pdsTooOld() }
     }
     localStorage.setItem(ACCOUNT_KEY, session.did)
-    const { did, pending } = (state?.startsWith('{') ? JSON.parse(state) : {}) as Errand // Release 0.4 has sent a link.
-    return did === session.did ? { pending } : { isNew: did === undefined }
+    const { did, pending, isSignUp } = (state?.startsWith('{') ? JSON.parse(state) : {}) as Errand // Release 0.4 has sent a link.
+    return did === session.did ? { pending } : { isNew: did === undefined, isSignUp }
   }
 
   /** It deletes the tokens even if their server is unreachable. */
@@ -236,6 +248,9 @@ export class OAuth {
         const { metadata } = await (await this.client()).oauthResolver.resolve(did)
         return new URL('/account', metadata.issuer).href
       },
+      ...(PROFILE_SCOPES.every(one => this.scopes.includes(one)) && {
+        setProfile: change => setPublicProfile(agent, change),
+      }),
       signInAgain: pending => this.signIn(did, { did, pending }),
       endPdsSession: () => this.revoke(did),
       endSession: async () => {

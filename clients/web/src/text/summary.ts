@@ -1,4 +1,5 @@
 import type { FileKind, MessageSummary } from '@catbird/client'
+import { unstyled } from './styles.js'
 import { excerpt, plain } from './text.js'
 import { t } from './translate.js'
 
@@ -12,9 +13,13 @@ export function countFiles(count: number, kind?: FileKind): string {
 }
 
 /** Words a message in short, for the list of conversations, quotes, notifications and screen readers. */
-export function wordSummary({ text = '', files = 0, fileKind }: Partial<MessageSummary>, lines = MAX_LINES): string {
+export function wordSummary(
+  { text = '', files = 0, fileKind, poll }: Partial<MessageSummary>,
+  lines = MAX_LINES,
+): string {
+  if (poll) return t('Poll: {question}', { question: wordSummary({ text: text.split('\n')[0] }, lines) })
   const whole = plain(text).trim()
   if (!whole) return files > 0 ? countFiles(files, fileKind) : t('A message')
   const start = excerpt(whole, lines)
-  return start.length < whole.length ? `${start}…` : start
+  return unstyled(start) + (start.length < whole.length ? '…' : '')
 }

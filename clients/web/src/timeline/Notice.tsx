@@ -49,7 +49,7 @@ function Withheld({ did }: { did: string }) {
     ? rich('You sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.')
     : rich(
         '{name} sent something earlier that the server has not delivered. It may be a message, an edit or a reaction.',
-        { name: <Name did={did} /> },
+        { name: <Name did={did} short /> },
       )
 }
 

@@ -5,6 +5,7 @@ import { ForwardDialog } from '../message/Forward.js'
 import { Message, type MessageActions } from '../message/Message.js'
 import { MessageMenu } from '../message/MessageMenu.js'
 import { ReportDialog } from '../message/ReportDialog.js'
+import { Words } from '../message/Words.js'
 import { useRefresh } from '../platform/refresh.js'
 import { canWrite, isInvitation } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
@@ -67,6 +68,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
 
   const { timeline, failure, firstUnread, away } = viewport
   const entries = timeline?.entries ?? []
+  const mention = info.unreadMentions?.[0]
   const lines = linesOf(entries)
   const chosen = menu && entries.find(entry => entry.key === menu.key)
   const shared = {
@@ -95,6 +97,11 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
               <Icon name="lock" /> {t('Messages are end-to-end encrypted.')}
             </p>
           )}
+          {timeline && !timeline.hasOlder && info.accepted && info.description && (
+            <div class="description" dir="auto">
+              <Words text={info.description} />
+            </div>
+          )}
           {lines.map(({ content: entry, at, stubs }, i) => (
             <Row
               key={entry.key}
@@ -118,6 +125,17 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
           )}
         </div>
       </div>
+      {away && mention && (
+        <button
+          class="to-newest to-mention"
+          aria-label={t('Go to where you are mentioned')}
+          onClick={() => {
+            actions.jumpTo(mention)
+          }}
+        >
+          @
+        </button>
+      )}
       {away && (
         <button
           class="to-newest"

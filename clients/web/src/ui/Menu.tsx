@@ -35,6 +35,18 @@ export function Menu({ label, anchor, onClose, children }: Props) {
     if (!menu.contains(document.activeElement)) items()[0]?.focus()
     place(menu, anchor)
   })
+  useLayoutEffect(() => {
+    const menu = ref.current
+    if (!menu) return undefined
+    // An item can appear after a query.
+    const observer = new ResizeObserver(() => {
+      if (menu.open) place(menu, anchor)
+    })
+    observer.observe(menu)
+    return () => {
+      observer.disconnect()
+    }
+  }, [anchor])
   const close = () => {
     ref.current?.close() // This returns the focus, before an item moves it elsewhere.
     onClose()

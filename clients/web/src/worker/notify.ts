@@ -31,9 +31,13 @@ async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): 
   const content = await readPush(options, push, readLimit())
   if (!content) return undefined
   const person = await readPerson(options, content.sender)
-  const unread = content.settled ? 0 : push.unread
-  const alert = wordAlert({ ...content, unread }, { ...person, handle: content.handle ?? person.handle }, recipient)
-  return { ...alert, settled: content.settled }
+  const unread = (content.settled ?? content.passesMute) ? 0 : push.unread
+  const alert = wordAlert(
+    { ...content, unread },
+    { ...person, handle: content.handle ?? person.handle, displayName: content.displayName ?? person.displayName },
+    recipient,
+  )
+  return { ...alert, settled: content.settled, passesMute: content.passesMute }
 }
 
 /** The requests to join a group have one notification, beside that of its messages. */

@@ -8,7 +8,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { extname } from 'node:path'
 import { after, before, test } from 'node:test'
 import { chatLink, memoryStore, type Catbird } from '@catbird/client'
-import { oauthScope, openWithAgent } from '@catbird/client/atproto'
+import { oauthScope, openWithAgent, PROFILE_SCOPE } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
@@ -81,7 +81,7 @@ test('the release has no demo code, and says what is not configured', async () =
   const { serviceDid } = JSON.parse(files.get('config.json')!) as { serviceDid: string }
   assert.equal(
     JSON.parse(files.get('oauth-client-metadata.json')!).scope,
-    oauthScope(serviceDid, { removeDevice: true }),
+    `${oauthScope(serviceDid, { removeDevice: true })} ${PROFILE_SCOPE}`,
   )
   await page.goto(home)
   await page.getByText('In config.json, set "service"').waitFor()

@@ -11,7 +11,7 @@ import { approveOAuth, Network, type Account } from '../../../typescript/test/pd
 import { launch } from '../../../typescript/test/support/browser.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { heading, list, openSettings, press, problem, row, signOut, signUp, submit } from '../actions.js'
-import { message } from '../chat-support.js'
+import { drawPicture, message } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
 import { becomes, observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
 
@@ -227,8 +227,41 @@ test('a visitor creates an account, and returns signed in to the link', async ()
   await heading(page, 'Sign in to Catbird')
   await screenshots(page, 'sign-up')
   await createAccount(page, 'erin')
+  await page.getByText('Everybody on the internet can see both').waitFor()
+  await submit(page, 'Name', 'bob.test')
+  await problem(page, 'neither a handle')
+  await page
+    .locator('[type=file]')
+    .setInputFiles({ name: 'me.png', mimeType: 'image/png', buffer: await drawPicture(page) })
+  await page.locator('.avatar img').waitFor()
+  await screenshots(page, 'first-profile')
+  await submit(page, 'Name', ' Erin Walsh ')
+  await list(page).getByText('Erin Walsh').waitFor()
+  await list(page).locator('.avatar img').waitFor()
   await heading(page, 'bob.test')
   assert.equal(page.url(), link)
+  await page.context().close()
+})
+
+test('changing the name takes a sign-in with more scopes, and keeps the rest of the profile', async () => {
+  const gina = await network.createAccount('gina')
+  const key = { repo: gina.did, collection: 'app.bsky.actor.profile', rkey: 'self' }
+  const record = { $type: key.collection, displayName: 'G', description: 'Climbs' }
+  await gina.agent.call('com.atproto.repo.putRecord', {}, { ...key, record })
+  const page = await visit()
+  await submit(page, 'Your handle', gina.handle)
+  assert.doesNotMatch(await approveOAuth(page, gina.password), /Bluesky/)
+  await list(page).waitFor()
+  await openSettings(page)
+  await press(page, /^Change/)
+  await page.getByRole('dialog').waitFor()
+  await screenshots(page, 'own-profile')
+  await submit(page, 'Name', 'Gina Rossi')
+  await press(page, 'Sign in')
+  await approveOAuth(page, gina.password)
+  await list(page).getByText('Gina Rossi').waitFor()
+  const { data } = await gina.agent.call<{ value: object }>('com.atproto.repo.getRecord', key)
+  assert.deepEqual(data.value, { ...record, displayName: 'Gina Rossi' })
   await page.context().close()
 })
 

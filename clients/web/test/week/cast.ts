@@ -1,7 +1,7 @@
 // The people of the week, with real accounts at two reference PDSes.
 import { serveApp } from '../../../typescript/test/pds/app.js'
 import { approveOAuth, type Network } from '../../../typescript/test/pds/network.js'
-import { signUp, submit } from '../actions.js'
+import { press, signUp, submit } from '../actions.js'
 import type { Person } from './people.js'
 import type { Stage } from './stage.js'
 import type { Device } from './truth.js'
@@ -10,7 +10,7 @@ import { Veteran } from './veteran.js'
 export interface Cast {
   withAccount(name: string, kind: Device['kind'], displayName?: string): Promise<Person>
   /** Creates an account when the person first signs in. */
-  withoutAccount(name: string, kind: Device['kind']): Person
+  withoutAccount(name: string, kind: Device['kind'], displayName?: string): Person
   withRelease04(name: string): Promise<Veteran>
 }
 
@@ -37,13 +37,15 @@ export async function castOn(network: Network, stage: Stage): Promise<Cast> {
         },
       })
     },
-    withoutAccount: (name, kind) =>
+    withoutAccount: (name, kind, displayName) =>
       stage.cast(name, kind, {
         handle: `${name}.test`,
+        displayName,
         url,
         async signIn(page) {
           await signUp(page, name)
           await approveOAuth(page, 'a long password of my own')
+          await (displayName ? submit(page, 'Name', displayName) : press(page, 'Skip'))
         },
       }),
     withRelease04: async name => new Veteran(name, await network.createAccount(name), network.options, stage.truth),

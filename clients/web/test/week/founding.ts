@@ -15,8 +15,8 @@ export async function theFounding(cast: Cast) {
     erin: await cast.withAccount('erin', 'laptop', 'Erin Walsh'),
     farid: await cast.withAccount('farid', 'phone', 'Farid Haddad'),
     grace: await cast.withAccount('grace', 'phone', 'Grace Kim'),
-    mona: cast.withoutAccount('mona', 'phone'),
-    nils: cast.withoutAccount('nils', 'laptop'),
+    mona: cast.withoutAccount('mona', 'phone', 'Mona Berg'),
+    nils: cast.withoutAccount('nils', 'laptop', 'Nils Holm'),
     olga: await cast.withAccount('olga', 'iPhone', 'Olga Petrenko'),
     pete: await cast.withAccount('pete', 'phone'),
   }

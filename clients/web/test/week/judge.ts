@@ -22,9 +22,10 @@ const FAULTS = [
   'wrong unread count',
   'missing notification',
   'false notification',
+  'handle for a name',
 ] as const
 /** Known shortcomings of the app. They are counted, and fail nothing. */
-const COUNTED = ['late name', 'handle for a name', 'no text for an invitee'] as const
+const COUNTED = ['late name', 'no text for an invitee'] as const
 
 export interface Finding {
   kind: (typeof FAULTS | typeof COUNTED)[number]

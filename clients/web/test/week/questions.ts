@@ -15,7 +15,7 @@ export const ABOUT_MEMBERS = [
 
 /** The alerts that are no errors. */
 export const GOOD_NEWS =
-  /^(Sign in to Catbird|Join a group|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
+  /^(Sign in to Catbird|Join a group|Your name and picture|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
 
 /** Reports whether a deed had not ended when the visit began. */
 const isOpen = ({ end }: { end: number }, { since }: Viewer) => end > since

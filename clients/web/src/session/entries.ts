@@ -1,0 +1,23 @@
+import type { Conversation, MessageEntry } from '@catbird/client'
+import { useLayoutEffect } from 'preact/hooks'
+import { useLoaded } from '../ui/hooks.js'
+import { useSession } from './session.js'
+
+/** Returns those of the messages that the device has, and that are neither deleted nor expired. */
+export async function entriesOf(chat: Conversation, ids: string[] = []): Promise<MessageEntry[]> {
+  return (await Promise.all(ids.map(id => chat.entry(id)))).flatMap(entry => (entry && !entry.deleted ? entry : []))
+}
+
+/** Like entriesOf, and follows their changes. */
+export function useEntries(chat: Conversation, ids: string[] = []): MessageEntry[] | undefined {
+  const { me } = useSession()
+  const { value, reload } = useLoaded(() => entriesOf(chat, ids), [chat, ids.join()])
+  useLayoutEffect(
+    () =>
+      me.on('timeline', changed => {
+        if (changed === chat && ids.length > 0) reload()
+      }),
+    [chat, ids.length],
+  )
+  return value
+}

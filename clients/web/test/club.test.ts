@@ -1,0 +1,249 @@
+// Polls, pins, mentions, styles, voice notes, the gallery and announcements.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { press, problem, row } from './actions.js'
+import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
+import { Demo, screenshots, SIZES } from './support.js'
+import { becomes, setWindow } from './worker-support.js'
+
+const pins = (page: Page) => page.getByRole('region', { name: 'Pinned messages' })
+const option = (page: Page, name: string) => log(page).getByRole('checkbox', { name })
+const totals = (page: Page) => () => log(page).locator('.poll b').allInnerTexts()
+
+const overflows: string[] = []
+
+/** Also checks the screen on a phone with text at 200%. */
+async function look(page: Page, name: string): Promise<void> {
+  await screenshots(page, name)
+  await page.setViewportSize(SIZES.phone)
+  await page.evaluate(() => (document.documentElement.style.fontSize = '200%'))
+  await page.screenshot({ path: `build/shots/${name}-large.png` })
+  const tooWide = await page
+    .locator('.dialog, .poll, .pins, .voice, .composer')
+    .evaluateAll(all => all.filter(one => one.scrollWidth > one.clientWidth + 1).map(one => one.className))
+  await page.evaluate(() => (document.documentElement.style.fontSize = ''))
+  await page.setViewportSize(SIZES.desktop)
+  overflows.push(...tooWide.map(part => `${name}: ${part}`))
+}
+
+test('what a club does', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob, carol] = await Promise.all([demo.open('alice'), demo.open('bob'), demo.open('carol')])
+  const id = await createGroup(alice, 'Climbing', ['bob'])
+  await alice.evaluate(id => me.conversation(id).setProfile({ description: 'Rules: www.example.com/rules' }), id)
+  await show(bob, id)
+  await press(bob, 'Accept')
+  let isStuck = false
+  const step = (title: string, action: () => Promise<void>) =>
+    t.test(title, { skip: isStuck && 'an earlier step has failed' }, async () => {
+      isStuck = true
+      await action()
+      isStuck = false
+    })
+  await step('the description starts the conversation', () => log(bob).getByText('Rules:').waitFor())
+
+  await step('styles leave links and markup alone', async () => {
+    await say(alice, 'We meet at *Mill Lane 4* _<b>sharp</b>_ https://example.com/_a_/b')
+    const shown = message(bob, 'Mill Lane')
+    await becomes(
+      () => shown.locator('strong, em, a').allInnerTexts(),
+      ['Mill Lane 4', '<b>sharp</b>', 'https://example.com/_a_/b'],
+    )
+    await row(bob, 'We meet at Mill Lane 4').waitFor()
+  })
+
+  await step('a poll is written offline, with a date, and answered by keyboard', async () => {
+    await alice.context().setOffline(true)
+    await press(alice, 'New poll')
+    await alice.getByLabel('Question').fill('Which day?')
+    await alice.keyboard.press('Enter')
+    await alice.keyboard.type('Any day')
+    await press(alice, 'Send poll')
+    await problem(alice, 'at least two answers')
+    await alice.keyboard.press('Escape')
+    await press(alice, 'New poll')
+    await alice.getByLabel('Date', { exact: true }).fill('2030-03-05')
+    await alice.getByLabel('Time (optional)').fill('19:00')
+    await press(alice, 'Add date as an answer')
+    await look(alice, 'poll-form')
+    await press(alice, 'Send poll')
+    await option(alice, 'Tue, Mar 5, 2030, 7:00').press('Space')
+    await alice.context().setOffline(false)
+    await row(bob, 'Poll: Which day?').waitFor()
+    await alice.getByText(/^No answer yet: bob$/).waitFor()
+    await option(bob, 'Any day').press('Space')
+    await becomes(totals(alice), ['1', '1'])
+    await option(bob, 'Mar 5').click()
+    await becomes(totals(alice), ['0', '2'])
+    await becomes(() => Promise.all(['Any day', 'Mar 5'].map(name => option(bob, name).isChecked())), [false, true])
+    await look(alice, 'poll')
+  })
+
+  await step('looking at who has reacted adds no reaction', async () => {
+    await say(bob, 'The door code is 1234')
+    await choose(bob, 'Mill Lane', 'React with 👍')
+    await choose(alice, 'Mill Lane', 'Who reacted')
+    await dialog(alice, 'Who reacted').getByText('👍 bob').waitFor()
+    await look(alice, 'reactions')
+    await alice.keyboard.press('Escape')
+    await button(alice, '👍 1 from bob').waitFor()
+  })
+
+  await step('a late joiner gets the description, the pins of two authors, and the poll without totals', async () => {
+    for (const text of ['Mill Lane', 'door code']) await choose(alice, text, 'Pin')
+    await pins(alice).getByText('door code').waitFor()
+    await choose(bob, 'door code', 'Edit')
+    await box(bob).fill('The door code is 9876')
+    await press(bob, 'Save')
+    await pins(alice).getByText('9876').waitFor()
+    await press(alice, 'Details')
+    await alice.getByLabel('Who can edit the group').selectOption('members')
+    await alice.getByRole('textbox', { name: 'Add people' }).fill('carol')
+    assert.ok(await alice.getByLabel('Also send my pinned messages and open polls').isChecked())
+    await button(alice, 'Add').click()
+    await bob.getByText('carol joined later').waitFor()
+    await look(bob, 'newcomers')
+    await alice.keyboard.press('Escape')
+    await press(bob, 'Send to new members')
+    await button(dialog(bob, 'Send to new members'), 'Send').click()
+    await show(carol, id)
+    await press(carol, 'Accept')
+    await press(carol, 'All 2 pinned messages')
+    await log(carol).getByRole('link', { name: 'www.example.com/rules' }).waitFor()
+    await message(carol, /Votes as of .*:\s+0 × 1️⃣\s2 × 2️⃣/).waitFor()
+    await carol.getByText('may lack some votes').waitFor()
+    await option(carol, 'Any day').click()
+    await becomes(totals(alice), ['1', '2'])
+    assert.deepEqual([await totals(carol)(), await carol.getByText('1234').count()], [[], 0])
+    await look(carol, 'pins')
+    for (const page of [alice, bob]) await page.getByText('joined later').waitFor({ state: 'detached' })
+  })
+
+  await step('a pin goes with its timer, and a closed or malformed poll is text', async () => {
+    await press(alice, 'Close poll')
+    await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
+    await message(carol, /Result:\s2 × Tue.*\s1 × Any day/).waitFor()
+    await alice.evaluate(async id => {
+      const chat = me.conversation(id)
+      await chat.post({ text: 'Odd\n1️⃣ alone', custom: { type: 'blue.catbird.poll', value: 1 } })
+      await chat.pin(await chat.post({ text: 'Soon gone', expiresIn: 8 }))
+    }, id)
+    for (const state of ['visible', 'detached'] as const) await pins(carol).getByText('Soon gone').waitFor({ state })
+    await message(carol, '1️⃣ alone').waitFor()
+    assert.equal(await carol.locator('.poll').count(), 0)
+  })
+
+  await step('a mention is picked by keyboard, marked in the list, and found among many messages', async () => {
+    await carol.evaluate(() => (location.hash = '#/settings'))
+    await alice.evaluate(async id => {
+      for (const n of [1, 2, 3]) await me.conversation(id).post(`Chatter ${n}\n`.repeat(20))
+    }, id)
+    await box(alice).pressSequentially('Keys? @')
+    await becomes(() => alice.getByRole('option').count(), 2)
+    await look(alice, 'mention')
+    await box(alice).pressSequentially('Ca\n')
+    assert.equal(await box(alice).inputValue(), 'Keys? @carol ')
+    await box(alice).press('Enter')
+    await carol.getByRole('img', { name: 'You are mentioned' }).waitFor()
+    await show(carol, id)
+    await button(carol, 'Go to where you are mentioned').waitFor()
+    await carol.screenshot({ path: 'build/shots/mentioned.png' })
+    await press(carol, 'Go to where you are mentioned')
+    await message(carol, 'Keys?').locator('.mention.of-me').waitFor()
+    await carol.getByRole('img', { name: 'You are mentioned' }).waitFor({ state: 'detached' })
+  })
+
+  await step('a refused microphone says how to allow it', async () => {
+    await bob.context().grantPermissions([])
+    await press(bob, 'Record a voice note')
+    await problem(bob, 'allow the microphone for this site')
+    await bob.keyboard.press('Escape')
+  })
+
+  await step('an interrupted recording stays in the draft, and frees the microphone', async () => {
+    await alice.context().grantPermissions(['microphone'])
+    const tracks = await alice.evaluateHandle(() => {
+      const [all, { start }] = [[] as MediaStreamTrack[], MediaRecorder.prototype]
+      MediaRecorder.prototype.start = function (slice) {
+        all.push(...this.stream.getTracks())
+        start.call(this, slice)
+      }
+      return all
+    })
+    const interruptions = [
+      () => setWindow(alice, 'hidden').then(() => setWindow(alice, 'focused')),
+      () => tracks.evaluate(all => all.at(-1)?.dispatchEvent(new Event('mute'))),
+      async () => {
+        await look(alice, 'recording')
+        await alice.evaluate(() => (location.hash = '#/settings'))
+        await row(alice, 'Draft').waitFor()
+        assert.deepEqual(await tracks.evaluate(all => all.map(track => track.readyState)), ['ended', 'ended', 'ended'])
+        await alice.reload()
+        await row(alice, 'Draft').click()
+        await button(alice, 'Remove Voice note').waitFor()
+        await look(alice, 'voice-draft')
+      },
+    ]
+    for (const [i, interrupt] of interruptions.entries()) {
+      await press(alice, 'Record a voice note')
+      await alice
+        .getByRole('timer')
+        .filter({ hasNotText: /00:0[01]/ })
+        .waitFor()
+      await interrupt()
+      await press(alice, 'Send')
+      const player = log(bob).locator('audio').nth(i)
+      await becomes(() => player.evaluate(({ duration }: HTMLAudioElement) => duration > 1 && duration < 900), true)
+    }
+    await button(bob, 'Speed: 1×').last().press('Enter')
+    await button(bob, 'Speed: 1.5×').waitFor()
+    await look(bob, 'voice')
+  })
+
+  await step('the details list media, files and links, also behind many messages, until they are deleted', async () => {
+    const photo = { name: 'peak.png', mimeType: 'image/png', buffer: await drawPicture(alice) }
+    await alice
+      .locator('.composer [type=file]')
+      .setInputFiles([photo, { name: 'minutes.txt', mimeType: 'text/plain', buffer: Buffer.from('x') }])
+    await say(alice, 'From the meeting')
+    const sent = await alice.evaluate(async id => {
+      const chat = me.conversation(id)
+      const { lastMessage } = chat.info
+      for (let n = 0; n < 210; n++) await chat.post(`Line ${n}`)
+      return lastMessage!.id
+    }, id)
+    await row(bob, 'Line 209').waitFor()
+    await press(bob, 'Details')
+    await press(bob, 'Media, files and links')
+    const shared = dialog(bob, 'Media, files and links')
+    await shared.locator('img').click()
+    await button(bob, 'Next picture').press('Escape')
+    await look(bob, 'gallery')
+    await shared.getByRole('tab', { name: 'Media' }).press('ArrowRight')
+    await Promise.all([bob.waitForEvent('download'), shared.getByText('minutes.txt').click()])
+    await alice.evaluate(({ id, sent }) => me.conversation(id).delete(sent), { id, sent })
+    await shared.getByText('minutes.txt').waitFor({ state: 'detached' })
+    await shared.getByRole('tab', { name: 'Links' }).click()
+    await shared.getByRole('link', { name: 'https://example.com/_a_/b' }).waitFor()
+    await press(bob, 'Show in chat')
+    await message(bob, 'Mill Lane').waitFor()
+  })
+
+  await step('in a group for announcements, members only react', async () => {
+    await press(alice, 'Details')
+    await alice.getByLabel('Who can write').selectOption('admins')
+    await alice.getByText('Older apps and bots can still write.').waitFor()
+    await bob.getByText('Only admins write here.').waitFor()
+    await choose(bob, 'Mill Lane', 'React with 🙏')
+    await choose(bob, 'Mill Lane', 'Forward')
+    await bob.getByText('No conversation was found.').waitFor()
+    await bob.keyboard.press('Escape')
+    assert.equal(await box(bob).count(), 0)
+    await alice.getByLabel('Who can write').selectOption('members')
+    await box(bob).waitFor()
+  })
+
+  await t.test('every screen fits a phone with large text', () => assert.deepEqual(overflows, []))
+})
