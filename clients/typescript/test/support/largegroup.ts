@@ -19,7 +19,7 @@ import { sealLink } from '../../src/protection/link.js'
 import { registerMember } from './baremembers.js'
 import type { Cluster } from './cluster.js'
 
-const ADDED_TOGETHER = 100
+const ADDED_TOGETHER = 50
 /** Steps of this prime visit all members, in an order that is unrelated to the tree. */
 const STRIDE = 7919
 
