@@ -119,8 +119,8 @@ async function readContent(
   wanted: Wanted,
   timeoutMs: number,
 ): Promise<PushContent | undefined> {
-  return visit(options, { timeoutMs, pushes: 1 }, async ({ api, lifetime, store }) => {
-    const found = await new Reader(options, api, lifetime, convoId, seq, wanted).find(store)
+  return visit(options, { timeoutMs, pushes: 1 }, async ({ api, lifetime, store, pushStore }) => {
+    const found = await new Reader(options, api, lifetime, convoId, seq, wanted, pushStore).find(store)
     if (!found) return undefined
     const about = { convoId, name: found.info.name, direct: found.info.direct }
     if ('inviter' in found) {

@@ -52,12 +52,18 @@ export async function launchTab(
   const devtools = await context.browser()?.newBrowserCDPSession()
   assert.ok(devtools)
   const cpu = async () => (await devtools.send('SystemInfo.getProcessInfo')).processInfo
+  let script = bundle.outputFiles[0]?.text ?? ''
   const tab = {
     page,
     /** Loads the page anew, so that it has no optimized code and no cache. */
     async load() {
       await page.goto(`${cluster.url}/dev/cluster`)
-      await page.addScriptTag({ content: bundle.outputFiles[0]?.text })
+      await page.addScriptTag({ content: script })
+    },
+    /** Like load. V8 also forgets which functions were hot, which it would otherwise optimize again at once. */
+    async loadAsNew() {
+      script += '\n'
+      await tab.load()
     },
     /** Waits until the browser is idle, and returns the CPU time of `work` in milliseconds. */
     async measure(work: () => Promise<unknown>): Promise<number> {

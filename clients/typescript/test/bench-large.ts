@@ -69,10 +69,14 @@ class Absentee {
     }
   }
 
-  /** Measures the notification of the last message. With `follows`, the message before it has had its own. */
+  /** Measures the notification of the last message. With `follows`, the messages before it have had theirs. */
   async notification(follows: boolean): Promise<number> {
     await this.#reset()
-    if (follows) await this.#notify(this.#posted.at(-2))
+    if (follows) {
+      await this.#notify(this.#posted.at(-3)) // It stands for the day's many short ones.
+      await this.tab.loadAsNew()
+      await this.#notify(this.#posted.at(-2))
+    }
     await this.tab.load()
     return this.tab.measure(() => this.#notify(this.#posted.at(-1)))
   }
@@ -132,36 +136,48 @@ class Absentee {
 }
 
 /** Measures the members in turns. */
-async function inTurns(members: Absentee[], round: (member: Absentee) => Promise<number>): Promise<number[][]> {
+async function inTurns(
+  members: Absentee[],
+  round: (member: Absentee) => Promise<number>,
+  rounds = ROUNDS,
+): Promise<number[][]> {
   const times = members.map((): number[] => [])
-  for (let i = 0; i < ROUNDS; i++) for (const [at, member] of members.entries()) times[at]?.push(await round(member))
+  for (let i = 0; i < rounds; i++) for (const [at, member] of members.entries()) times[at]?.push(await round(member))
   return times
 }
 
 export async function large(cluster: Cluster): Promise<void> {
-  const all: Absentee[] = []
+  const pair: Absentee[] = []
   const compare = (name: string, required: number, goal: number, [released = [], now = []]: number[][]) => {
     report({ name: `${name}, with 200 members`, required, goal }, ['release 0.5', released], ['current', now])
   }
   try {
-    for (const version of ['released', 'current'] as const) all.push(await Absentee.start(cluster, version, 200))
-    const pair = [...all]
+    for (const version of ['released', 'current'] as const) pair.push(await Absentee.start(cluster, version, 200))
     for (const member of pair) await member.visit().then(() => member.pass(7, 1))
     const first = await inTurns(pair, member => member.notification(false))
     compare('the first notification after a week with only key updates', 0.15, 0.05, first)
 
     for (const member of pair) await member.visit().then(() => member.pass(1))
-    const last = await inTurns(pair, member => member.notification(member !== pair[0])) // 0.5 keeps nothing.
+    // Release 0.5 keeps nothing from an earlier notification. This figure is short, and so needs more rounds.
+    const last = await inTurns(pair, member => member.notification(member !== pair[0]), 3 * ROUNDS)
     compare('the last notification of a lively day', 0.05, 0.02, last)
 
     for (const member of pair) await member.pass(6)
-    const largest = await Absentee.start(cluster, 'current', 1000)
-    all.push(largest)
-    await largest.visit().then(() => largest.pass(7))
-    const [released = [], now = [], thousand = []] = await inTurns(all, member => member.opening())
-    compare('opening the app after a lively week', 0.2, 0.05, [released, now])
-    report({ name: 'the same with 1,000 members', required: 4, goal: 1.5 }, ['200', now], ['1,000', thousand])
+    compare('opening the app after a lively week', 0.2, 0.05, await inTurns(pair, member => member.opening()))
   } finally {
-    for (const { tab } of all) await tab.close()
+    for (const { tab } of pair) await tab.close()
+  }
+}
+
+export async function largest(cluster: Cluster): Promise<void> {
+  const pair: Absentee[] = []
+  try {
+    for (const size of [200, 1000]) pair.push(await Absentee.start(cluster, 'current', size))
+    for (const member of pair) await member.visit().then(() => member.pass(7))
+    const [base = [], measured = []] = await inTurns(pair, member => member.opening())
+    const figure = { name: 'opening the app after a lively week', required: 4, goal: 1.5 }
+    report(figure, ['200 members', base], ['1,000 members', measured])
+  } finally {
+    for (const { tab } of pair) await tab.close()
   }
 }

@@ -4,7 +4,7 @@ import { catchup } from './bench-catchup.js'
 import { commit } from './bench-commit.js'
 import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { disk } from './bench-disk.js'
-import { large } from './bench-large.js'
+import { large, largest } from './bench-large.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
 import { timeline } from './bench-timeline.js'
@@ -30,6 +30,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   scan,
   live,
   large,
+  largest,
   commit,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)

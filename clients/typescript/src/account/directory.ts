@@ -47,6 +47,7 @@ export class Directory {
   readonly #accounts: AccountRecords<Known>
   /** The lists that are being stored, so that many conversations cause one request. */
   readonly #updating = new Set<string>()
+  #isStopped = false
 
   constructor(private readonly context: Omit<Context, 'directory'>) {
     this.#accounts = new AccountRecords(context.records, 'devices')
@@ -60,6 +61,7 @@ export class Directory {
   }
 
   stop(): void {
+    this.#isStopped = true
     this.rechecks.stop()
     this.refreshOwn.stop()
   }
@@ -94,6 +96,7 @@ export class Directory {
     removed: DeviceKey[],
     members: (did: string) => Promise<Member | undefined>,
   ): Promise<void> {
+    if (this.#isStopped) return // A notification announces no device, and would read a record for each member.
     for (const leaf of removed) this.rechecks.request(leaf.did, `removed ${fingerprint(leaf)}`)
     const byAccount = new Map<string, DeviceKey[]>()
     for (const leaf of added) byAccount.set(leaf.did, [...(byAccount.get(leaf.did) ?? []), leaf])

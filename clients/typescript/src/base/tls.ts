@@ -1,5 +1,9 @@
 // The encoding of MLS structures (RFC 9420, section 2.1).
 
+function truncated(): never {
+  throw new RangeError('the message is truncated')
+}
+
 /** Reads values in order. Each method throws a RangeError if the data is truncated or malformed. */
 export class Reader {
   #at = 0
@@ -11,7 +15,7 @@ export class Reader {
   }
 
   bytes(length: number): Uint8Array {
-    if (this.#at + length > this.data.length) throw new RangeError('the message is truncated')
+    if (this.#at + length > this.data.length) truncated()
     return this.data.subarray(this.#at, (this.#at += length))
   }
 
@@ -20,7 +24,9 @@ export class Reader {
   }
 
   integer(length: number): number {
-    return this.bytes(length).reduce((value, byte) => value * 256 + byte, 0)
+    let value = 0
+    for (let i = 0; i < length; i++) value = value * 256 + (this.data[this.#at++] ?? truncated())
+    return value
   }
 
   /** The first two bits give the size of the length (RFC 9420, section 2.1.2). */

@@ -87,6 +87,7 @@ export async function noteAudience(
   const { group, info, seq } = current
   // A notification has no index, and offers nothing.
   if (info.directWith !== undefined || info.messageCount === 0 || !messages.index) return []
+  if (next.peers === group?.peers && current.audience?.lacking.length === 0) return []
   const [before, readers, members] = [audienceIn(current), readersOf(current), minus(accountsIn(next, self), [self])]
   const staying = new Set(both(members, group ? accountsIn(group, self) : readers.map(([did]) => did)))
   const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)

@@ -39,6 +39,9 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
   const { suite, config } = setup
   deferSecretTrees(suite)
 
+  /** It stands for a new group when key packages are checked. */
+  let emptyState: mls.GroupState | undefined
+
   async function createSigner(did: string, deviceId: string) {
     const { publicKey, signKey } = await suite.signature.keygen()
     return { did, deviceId, signatureKey: publicKey, privateKey: signKey }
@@ -87,7 +90,9 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
     follow: (state, message) => follow(suite, state, message),
 
     async checkKeyPackages(messages, { now, group, remove = [] }) {
-      const state = group ? TsMlsGroup.stateOf(group) : await createState(await createSigner('', randomId()), '', now)
+      const state = group
+        ? TsMlsGroup.stateOf(group)
+        : (emptyState ??= await createState(await createSigner('', randomId()), '', now))
       return checkKeyPackages(suite, { ...state, clientConfig: at(config, now) }, messages, group ? remove : [])
     },
 

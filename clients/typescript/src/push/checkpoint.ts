@@ -116,9 +116,11 @@ export class Checkpoint {
   }
 }
 
-/** The key packages open the conversation's welcomes. */
+/** The key packages open the conversation's welcomes. The tree is large and public, and the rest has its hash. */
 async function deriveKey({ records, view }: Stores, convoId: string): Promise<Key> {
   const keys = ['device', 'keyPackages', ...(await new Parts(records, `conversation/${convoId}`).storedKeys())]
-  const values = await Promise.all(keys.map(async key => vector((await view.get(key)) ?? new Uint8Array())))
+  const values = (await view.getAll(keys.filter(key => !key.endsWith('/g.tree')))).map(value =>
+    vector(value ?? new Uint8Array()),
+  )
   return importKey(fromHex(await sha256(concat([toUtf8(LABEL), ...values]))))
 }

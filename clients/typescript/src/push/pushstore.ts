@@ -2,13 +2,21 @@ import { Lifetime, within } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { Serial } from '../base/serial.js'
 import type { Options } from '../model/types.js'
-import { Records, type Store } from '../store/store.js'
+import { Records, type OpenStore, type Store } from '../store/store.js'
 
 /** A notification must appear within seconds, also if the store hangs. */
 const PATIENCE_MS = 1000
 
 /** A store opens for one user at a time, and concurrent calls may each have their own object for it. */
 const turns = new Serial()
+/** Opening costs more than a record does. So a store that others can take over stays open while a call holds it. */
+let kept: { name: string; opened: OpenStore } | undefined
+
+async function closeKept(): Promise<void> {
+  const closing = kept?.opened.close()
+  kept = undefined
+  await closing
+}
 
 /**
  * The records that background calls keep between their runs, in `options.pushStore` and under `storeKey`.
@@ -17,6 +25,7 @@ const turns = new Serial()
 export class PushStore {
   /** Names the device. A record of another one counts as missing. */
   readonly owner: string
+  #isHeld = false
 
   private constructor(
     private readonly store: Store,
@@ -27,6 +36,15 @@ export class PushStore {
 
   static of(options: Options): PushStore | undefined {
     return options.pushStore && new PushStore(options.pushStore, options)
+  }
+
+  /** Announces several uses. Call the result after the last one. */
+  hold(): () => Promise<void> {
+    this.#isHeld = true
+    return () => {
+      this.#isHeld = false
+      return turns.run(() => within(PATIENCE_MS, closeKept()))
+    }
   }
 
   async get<T>(key: string): Promise<T | undefined> {
@@ -43,8 +61,17 @@ export class PushStore {
     const run = async () => {
       const { storeKey } = this.options
       const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
-      const records = new Records(await this.store.open(), new Lifetime(), key)
-      return work(records).finally(() => records.close())
+      const { sharedName: name, preempts } = this.store
+      if (kept?.name !== name) await closeKept()
+      const opened = kept?.opened ?? (await this.store.open())
+      if (kept?.opened === opened) kept = undefined
+      try {
+        const result = await work(new Records(opened, new Lifetime(), key))
+        if (this.#isHeld && preempts && name !== undefined) kept ??= { name, opened }
+        return result
+      } finally {
+        if (kept?.opened !== opened) await opened.close()
+      }
     }
     return turns.run(() => within<T | undefined>(PATIENCE_MS, run(), () => undefined)).catch(() => undefined)
   }

@@ -18,7 +18,7 @@ import { Records, type OpenStore } from '../store/store.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { StoppedActors } from './actors.js'
 import { Checkpoint } from './checkpoint.js'
-import { PushStore } from './pushstore.js'
+import type { PushStore } from './pushstore.js'
 import type { ReadOnlyApi } from './readonlyapi.js'
 import { openContext } from './visit.js'
 import { StoreView } from './view.js'
@@ -51,6 +51,18 @@ export interface Requested {
 export type Wanted = 'message' | 'messageOrInvitation' | 'name'
 type Result = Found | Invited | Requested | undefined
 
+/** Reading these records together saves a transaction for each. */
+const ALWAYS_READ = [
+  'version',
+  'migrated',
+  'device',
+  'registered',
+  'registration',
+  'withdrawals',
+  'retiring',
+  'keyPackages',
+]
+
 /** The view was changed while it was being read. */
 const RETRY = Symbol()
 
@@ -72,6 +84,7 @@ export class Reader {
     private readonly convoId: string,
     private readonly seq: number,
     private readonly wanted: Wanted,
+    private readonly pushStore?: PushStore,
   ) {}
 
   async find(store: Pick<OpenStore, 'get'>): Promise<Result> {
@@ -95,10 +108,11 @@ export class Reader {
 
   async #attempt(options: Options, records: Records, view: StoreView, storeKey?: Key): Promise<Result | typeof RETRY> {
     await replayJournal(view) // It is the first value that isStale() reads again, so no transaction passes unnoticed.
+    await view.getAll([...ALWAYS_READ, `conversation/${this.convoId}`])
     const context = await openContext(options, this.lifetime, records, this.api)
     const actors = new StoppedActors(context)
     if (this.wanted === 'name') return { info: (await actors.load(this.convoId)).state.current.info }
-    const pushStore = PushStore.of(options)
+    const { pushStore } = this
     this.#checkpoint =
       pushStore && (await Checkpoint.open({ pushStore, view, records, storeKey }, this.convoId, this.seq))
     if (this.#resumes) await this.#checkpoint?.restore()

@@ -1,10 +1,14 @@
 import { equal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import type { OpenStore, Write } from '../store/store.js'
+import { MAX_READ_TOGETHER, type OpenStore, type Write } from '../store/store.js'
 
 const MAX_BYTES = 256 << 20
 
 type Value = Uint8Array | undefined
+
+function* inBatches(keys: string[]) {
+  for (let i = 0; i < keys.length; i += MAX_READ_TOGETHER) yield keys.slice(i, i + MAX_READ_TOGETHER)
+}
 
 /** A private copy of a store that another process may be writing. It reads each value once, and keeps writes in memory. */
 export class StoreView implements OpenStore {
@@ -23,6 +27,12 @@ export class StoreView implements OpenStore {
     if (this.#written.has(key)) return this.#written.get(key)?.slice()
     if (!this.#read.has(key)) this.#keep(this.#read, key, await this.source.get(key))
     return this.#read.get(key)?.slice()
+  }
+
+  async getAll(keys: string[]): Promise<Value[]> {
+    const values: Value[] = []
+    for (const some of inBatches(keys)) values.push(...(await Promise.all(some.map(key => this.get(key)))))
+    return values
   }
 
   set(key: string, value: Uint8Array): Promise<void> {
@@ -44,10 +54,13 @@ export class StoreView implements OpenStore {
 
   /** Reports whether a value that was read has changed since. If none has, the values belong to one state of the store. */
   async isStale(keys = [...this.#read.keys()]): Promise<boolean> {
-    for (const key of keys) {
+    const differs = async (key: string) => {
       const [before, now] = [this.#read.get(key), await this.source.get(key)]
-      if (before && now ? !equal(before, now) : before !== now) return true
+      return before && now ? !equal(before, now) : before !== now
     }
+    // The first value is the journal, which must be read before the others.
+    for (const some of [keys.slice(0, 1), ...inBatches(keys.slice(1))])
+      if ((await Promise.all(some.map(differs))).includes(true)) return true
     return false
   }
 

@@ -18,6 +18,7 @@ interface Visit {
   api: ReadOnlyApi
   lifetime: Lifetime
   store: Pick<OpenStore, 'get'>
+  pushStore?: PushStore
 }
 
 /** Runs `work` for at most `timeoutMs`, and then closes the store and keeps or ends the session. */
@@ -32,10 +33,11 @@ export async function visit<T>(
   const lifetime = new Lifetime()
   const api = new ReadOnlyApi(options, lifetime)
   const pushStore = PushStore.of(options)
+  const release = pushStore?.hold()
   api.kept = pushStore && new KeptSession(pushStore, api.session, pushes)
   const opening = openForReading(options)
   try {
-    const working = opening.then(store => work({ api, lifetime, store }))
+    const working = opening.then(store => work({ api, lifetime, store, pushStore }))
     return await within(timeoutMs, working, () => {
       throw new CatbirdError('TimedOut', `no result after ${String(timeoutMs)} ms`, { temporary: true })
     })
@@ -43,7 +45,7 @@ export async function visit<T>(
     lifetime.end(toError(error))
     throw toError(error)
   } finally {
-    const cleanup = [api.finish(), opening.then(store => store.close())]
+    const cleanup = [api.finish().finally(release), opening.then(store => store.close())]
     await within<unknown>(CLEANUP_MS, Promise.allSettled(cleanup), () => undefined)
     lifetime.end(new CatbirdError('Closed', 'the notification was read'))
   }

@@ -39,6 +39,22 @@ async function claim(db: Connection): Promise<number> {
   return own + 1
 }
 
+/** Lets calls in a row share a transaction, which costs more than a value does. */
+function batched(read: (keys: string[]) => Promise<IDBRequest[]>): OpenStore['get'] {
+  let next: { keys: string[]; requests: Promise<IDBRequest[]> } | undefined
+  async function start(keys: string[]) {
+    await Promise.resolve()
+    next = undefined
+    return read(keys)
+  }
+  return async key => {
+    const keys = next?.keys ?? []
+    const index = keys.push(key) - 1
+    next ??= { keys, requests: start(keys) }
+    return (await next.requests)[index]?.result as Uint8Array | undefined
+  }
+}
+
 /** Returns a store in the IndexedDB database `name`. Any number of tabs can use it concurrently. */
 export function indexedDBStore(name: string): Store {
   /** Each connection shares this lock. */
@@ -62,8 +78,7 @@ export function indexedDBStore(name: string): Store {
     },
     async openReadOnly() {
       const db = await connect()
-      const get = async (key: string) =>
-        (await db.transact('readonly', values => values.get(key))).result as Uint8Array | undefined
+      const get = batched(keys => db.transact('readonly', values => keys.map(key => values.get(key))))
       return { get, close: () => db.close() }
     },
     async open() {
@@ -72,16 +87,12 @@ export function indexedDBStore(name: string): Store {
         await db.close()
         throw error
       })
-      /** Calls in a row share a transaction, which costs more than a value does. */
-      let next: { keys: string[]; requests: Promise<IDBRequest[]> } | undefined
-      async function read(keys: string[]) {
-        await Promise.resolve()
-        next = undefined
+      const read = batched(async keys => {
         const request = (values: IDBObjectStore) => [values.count(fence), keys.map(key => values.get(key))] as const
         const [later, requests] = await db.transact('readonly', request)
         if (later.result > 0) throw takenOver()
         return requests
-      }
+      })
       /** One request for a range costs a fraction of one for each key. get() takes each value out. */
       const preloaded = new Map<unknown, Uint8Array | undefined>()
       /** The prefixes of which `preloaded` has all keys. */
@@ -106,10 +117,7 @@ export function indexedDBStore(name: string): Store {
         const value = preloaded.get(key)
         if (value) preloaded.set(key, undefined)
         if (value || (!preloaded.has(key) && [...complete].some(prefix => key.startsWith(prefix)))) return value
-        const keys = next?.keys ?? []
-        const index = keys.push(key) - 1
-        next ??= { keys, requests: read(keys) }
-        return (await next.requests)[index]?.result as Uint8Array | undefined
+        return read(key)
       }
       async function commit(writes: Write[]) {
         preloaded.clear()

@@ -32,6 +32,8 @@ import { applyUpdatePath, createUpdatePath, decodeUpdatePath, type UpdatePath } 
 import { decryptGroupInfo, decryptGroupSecrets } from 'patched-ts-mls/welcome.js'
 import { toHex } from '../../src/base/bytes.js'
 import { createSetup } from '../../src/mls/tsmls/config.js'
+import { encodeTree, readLeaves } from '../../src/mls/tsmls/storedtree.js'
+import { deviceOf } from '../../src/mls/tsmls/wire.js'
 import { decodeAs, SUITE } from './support.js'
 import { long } from '../support/tier.js'
 
@@ -233,6 +235,12 @@ vectors(
   'tree-validation',
   async (v: Context & { tree: string; tree_hashes: string[]; resolutions: number[][] }) => {
     const tree = readTree(v.tree)
+    same(encodeTree(tree), v.tree)
+    const leaves = tree.filter((_, node) => node % 2 === 0)
+    assert.deepEqual(
+      [...readLeaves(bytes(v.tree))],
+      leaves.map((node, index) => (node?.nodeType === 'leaf' ? { ...deviceOf(node.leaf), index } : undefined)),
+    )
     for (const [node, resolution] of v.resolutions.entries()) {
       assert.deepEqual(trees.resolution(tree, math.toNodeIndex(node)), resolution)
       same(await treeHash(tree, math.toNodeIndex(node), hash), v.tree_hashes[node])

@@ -1,11 +1,11 @@
 import * as mls from 'ts-mls'
 import { decodeGroupStateWithoutTree, encodeGroupStateWithoutTree } from 'ts-mls/clientState.js'
-import { decodeRatchetTree, encodeNode, stripBlankNodes } from 'ts-mls/ratchetTree.js'
+import { decodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { equal, toHex } from '../../base/bytes.js'
 import { CatbirdError } from '../../base/errors.js'
-import { concat, vector } from '../../base/tls.js'
 import type { Leaf } from '../engine.js'
 import { charterIn } from './config.js'
+import { encodeTree, readLeaves, type Leaves } from './storedtree.js'
 import { deviceOf, identityOf } from './wire.js'
 
 /** The state of ts-mls without the ratchets and without the keys of past epochs. */
@@ -19,7 +19,8 @@ export class Epoch {
 
   private constructor(
     readonly state: EpochState,
-    readonly peers: Leaf[] = peersOf(state),
+    private readonly leaves = leavesIn(state),
+    readonly peers = leaves.filter((leaf, i): leaf is Leaf => leaf !== undefined && i !== state.privatePath.leafIndex),
   ) {
     this.id = toHex(state.groupContext.groupId)
   }
@@ -28,15 +29,30 @@ export class Epoch {
     const { secretTree: _ratchets, historicalReceiverData: _past, ...rest } = state
     // ts-mls keeps the private keys of nodes that have become blank.
     const keys = Object.entries(state.privatePath.privateKeys).filter(([node]) => state.ratchetTree[Number(node)])
-    const peers = before && differsOnlyInKeys(before.state, state) ? before.peers : undefined
-    return new Epoch({ ...rest, privatePath: { ...state.privatePath, privateKeys: Object.fromEntries(keys) } }, peers)
+    const same = before && differsOnlyInKeys(before.state, state) ? before : undefined
+    return new Epoch(
+      { ...rest, privatePath: { ...state.privatePath, privateKeys: Object.fromEntries(keys) } },
+      same?.leaves,
+      same?.peers,
+    )
   }
 
+  /** The tree is decoded when a commit or a proposal needs it. */
   static fromParts({ tree, state }: Record<string, Uint8Array>): Epoch {
-    const ratchetTree = tree && decodeRatchetTree(tree, 0)?.[0]
-    const decoded = ratchetTree && state && decodeGroupStateWithoutTree(ratchetTree)(state, 0)?.[0]
-    if (!decoded) throw new CatbirdError('StoreFailed', 'the stored MLS state is invalid')
-    const epoch = Epoch.fromState(decoded)
+    if (!tree || !state) return damaged()
+    const {
+      secretTree: _ratchets,
+      historicalReceiverData: _past,
+      ...rest
+    } = decodeGroupStateWithoutTree([])(state, 0)?.[0] ?? damaged()
+    let decoded: mls.RatchetTree | undefined
+    const lazy = {
+      ...rest,
+      get ratchetTree() {
+        return (decoded ??= decodeRatchetTree(tree, 0)?.[0] ?? damaged())
+      },
+    }
+    const epoch = new Epoch(lazy, readLeaves(tree))
     epoch.#treePart = tree
     epoch.#statePart = state
     return epoch
@@ -44,7 +60,7 @@ export class Epoch {
 
   /** The number of leaves, including blank ones. */
   get width() {
-    return (this.state.ratchetTree.length + 1) / 2
+    return this.leaves.length
   }
 
   get parts() {
@@ -55,8 +71,7 @@ export class Epoch {
   }
 
   leaf(index: number): Leaf | undefined {
-    const node = this.state.ratchetTree[2 * index]
-    return node?.nodeType === 'leaf' ? { ...deviceOf(node.leaf), index } : undefined
+    return this.leaves[index]
   }
 
   /** Returns the complete state of ts-mls. */
@@ -65,7 +80,7 @@ export class Epoch {
   }
 
   withProposals(unappliedProposals: EpochState['unappliedProposals']): Epoch {
-    const epoch = new Epoch({ ...this.state, unappliedProposals }, this.peers)
+    const epoch = new Epoch({ ...this.state, unappliedProposals }, this.leaves, this.peers)
     epoch.#treePart = this.#treePart
     return epoch
   }
@@ -74,8 +89,8 @@ export class Epoch {
 function differsOnlyInKeys(a: EpochState, b: EpochState): boolean {
   const [first, second] = [charterIn(a.groupContext), charterIn(b.groupContext)]
   if (first && second ? !equal(first, second) : first !== second) return false
-  for (let i = 0; i < Math.max(a.ratchetTree.length, b.ratchetTree.length); i += 2)
-    if (!isSameDevice(a.ratchetTree[i], b.ratchetTree[i])) return false
+  if (a.ratchetTree.length !== b.ratchetTree.length) return false
+  for (let i = 0; i < a.ratchetTree.length; i += 2) if (!isSameDevice(a.ratchetTree[i], b.ratchetTree[i])) return false
   return true
 }
 
@@ -86,23 +101,12 @@ const isSameDevice = (a?: mls.Node, b?: mls.Node) =>
     identityOf(a.leaf) === identityOf(b.leaf) &&
     equal(a.leaf.signaturePublicKey, b.leaf.signaturePublicKey))
 
-const encodedNodes = new WeakMap<mls.Node, Uint8Array>()
-const [ABSENT, PRESENT] = [Uint8Array.of(0), Uint8Array.of(1)]
+const leavesIn = ({ ratchetTree }: EpochState): Leaves =>
+  Array.from({ length: (ratchetTree.length + 1) / 2 }, (_, index) => {
+    const node = ratchetTree[2 * index]
+    return node?.nodeType === 'leaf' ? { ...deviceOf(node.leaf), index } : undefined
+  })
 
-/** Like encodeRatchetTree, but only the nodes that are new since an earlier epoch cost more than a copy. */
-function encodeTree(tree: mls.RatchetTree): Uint8Array {
-  const pieces: Uint8Array[] = []
-  for (const node of stripBlankNodes(tree)) {
-    pieces.push(node ? PRESENT : ABSENT)
-    if (!node) continue
-    const bytes = encodedNodes.get(node) ?? encodeNode(node)
-    encodedNodes.set(node, bytes)
-    pieces.push(bytes)
-  }
-  return vector(concat(pieces))
+function damaged(): never {
+  throw new CatbirdError('StoreFailed', 'the stored MLS state is invalid')
 }
-
-const peersOf = ({ ratchetTree, privatePath }: EpochState) =>
-  ratchetTree.flatMap((node, i) =>
-    node?.nodeType === 'leaf' && i / 2 !== privatePath.leafIndex ? [{ ...deviceOf(node.leaf), index: i / 2 }] : [],
-  )

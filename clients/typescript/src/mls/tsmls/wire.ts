@@ -23,9 +23,11 @@ export function identityOf({ credential }: mls.LeafNode): string {
   return identity
 }
 
-export function deviceOf(leaf: mls.LeafNode): DeviceKey {
-  const [did = '', ...rest] = identityOf(leaf).split('#')
-  return { did, deviceId: rest.join('#'), signatureKey: leaf.signaturePublicKey }
+export const deviceOf = (leaf: mls.LeafNode) => toDevice(identityOf(leaf), leaf.signaturePublicKey)
+
+export function toDevice(identity: string, signatureKey: Uint8Array): DeviceKey {
+  const [did = '', ...rest] = identity.split('#')
+  return { did, deviceId: rest.join('#'), signatureKey }
 }
 
 export const leavesOf = (tree: mls.RatchetTree) => tree.flatMap(node => (node?.nodeType === 'leaf' ? [node.leaf] : []))
