@@ -42,7 +42,8 @@ test('in a conversation of 500 messages, the next one uploads under 30 kB, and a
   let isFull = false
   const spy: typeof fetch = async (url, init) => {
     const method = methodOf(url)
-    if (method === 'createUpload' && isFull) return Response.json({ error: 'QuotaExceeded', message: 'full' }, { status: 403 })
+    if (method === 'createUpload' && isFull)
+      return Response.json({ error: 'QuotaExceeded', message: 'full' }, { status: 400 })
     if (method === 'createUpload') seen.bytes += (JSON.parse(init?.body as string) as { size: number }).size
     if (method === 'putBackup') seen.bytes += (await new Response(init?.body).arrayBuffer()).byteLength
     if (method === 'getNotices') seen.notices++

@@ -72,7 +72,7 @@ test('the progress of the service worker', async t => {
   async function notify(text: string) {
     await chat.updateKeys()
     const id = await chat.post(text)
-    const { seq } = (await chat.entry(id)) ?? assert.fail()
+    const seq = (await chat.entry(id))?.seq ?? assert.fail()
     const payload = await pushes.textFor(seq)
     starts.length = 0
     await worker.stop()

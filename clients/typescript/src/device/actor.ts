@@ -279,7 +279,7 @@ export class Actor {
   }
 
   /** An archive may have brought messages that were deleted since it was made. With `hasMore`, it goes on. */
-  async doubtImported(hasMore: boolean): Promise<void> {
+  async doubtImported(hasMore = false): Promise<void> {
     await this.#ensure(current => noteImport(current, this.context.signer.did))
     // Nothing else shows that the account has left a successor.
     if (this.state.current.info.members.length === 0) this.checkMembers()
