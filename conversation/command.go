@@ -83,6 +83,8 @@ type AddMembers struct {
 	KeyPackages   []KeyPackageRef `cbor:"4,keyasint,omitzero"`
 	ExpectedEpoch *int64          `cbor:"5,keyasint,omitzero"`                    // the epoch that the client expects; nil skips the check
 	GroupInfo     []byte          `cbor:"6,keyasint,omitzero" digest:"omitempty"` // for the new epoch; optional
+	// DevicesOnly is set instead of DIDs. The commit adds devices of members to a protected conversation.
+	DevicesOnly bool `cbor:"7,keyasint,omitzero" digest:"devicesOnly"`
 }
 
 var _ = declare[AddMembers]("AddMembers", func(r Result) string { return fmt.Sprintf("Members added, new epoch: %d", r.Epoch) })
@@ -155,8 +157,11 @@ func (c Send) Size() int { return commandOverhead + len(c.Ciphertext) }
 
 // Validate implements Command.
 func (c AddMembers) Validate() error {
-	if len(c.DIDs) == 0 || len(c.DIDs) > MaxAddMembers {
+	if (len(c.DIDs) == 0) != c.DevicesOnly || len(c.DIDs) > MaxAddMembers {
 		return NewError(InvalidRequest, "didList: must name 1 to %d members", MaxAddMembers)
+	}
+	if len(c.Welcomed("")) > MaxAddMembers {
+		return NewError(InvalidRequest, "keyPackageHashes: must name at most %d members", MaxAddMembers)
 	}
 	if err := checkDIDs("didList", c.DIDs); err != nil {
 		return err

@@ -56,7 +56,8 @@ func Decide(env Env, s State, r *Request) (Change, State, error) {
 }
 
 func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, State, error) {
-	if err := cmp.Or(s.Direct.checkAdded(r.Caller, c.DIDs), checkKeyPackageOwners(r.Caller, c.DIDs, c.KeyPackages)); err != nil {
+	welcomed := c.Welcomed(r.Caller)
+	if err := cmp.Or(s.Direct.checkAdded(r.Caller, c.DIDs), checkKeyPackageOwners(r.Caller, welcomed, c.KeyPackages)); err != nil {
 		return Change{}, s, err
 	}
 	if s.MLS && !s.Protected && len(c.Commit) == 0 {
@@ -64,6 +65,13 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 	}
 	if err := checkEpoch(convo, s, c.Commit, c.ExpectedEpoch); err != nil {
 		return Change{}, s, err
+	}
+	completes := s.Direct
+	if c.DevicesOnly {
+		completes = ""
+		if err := s.checkAddedBack(env, welcomed); err != nil {
+			return Change{}, s, err
+		}
 	}
 	for _, did := range c.DIDs {
 		if s.Members.Has(did) {
@@ -78,8 +86,8 @@ func (c AddMembers) decide(env Env, convo string, s State, r *Request) (Change, 
 	for _, did := range c.DIDs {
 		ch.Members = append(ch.Members, MemberChange{DID: did, Joined: true, AddedBy: r.Caller, JoinedSeq: next.Seq, At: env.Now})
 	}
-	ch.Welcomes = newWelcomes(c.Welcome, r.Caller, c.DIDs, c.KeyPackages, next, env.Now)
-	ch.KeyPackages, ch.Completes = c.KeyPackages, s.Direct
+	ch.Welcomes = newWelcomes(c.Welcome, r.Caller, welcomed, c.KeyPackages, next, env.Now)
+	ch.KeyPackages, ch.Completes = c.KeyPackages, completes
 	ch.finish(env, r, next, OpAddMembers)
 	return submission{
 		convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo, welcome: c.Welcome, keyPackages: c.KeyPackages, added: c.DIDs,

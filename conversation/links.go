@@ -9,7 +9,8 @@ import (
 // Limits of invitation links.
 const (
 	MaxLinks        = 100 // of one account
-	MaxLinkRecord   = 1 << 10
+	MaxLinkRecord   = 6 << 10
+	MaxLinkAdmins   = 16 // besides the creator
 	MaxLinkLife     = 31 * 24 * time.Hour
 	MaxJoinRequests = 100 // of one link that were not let in, including refused ones and those of erased accounts
 	MaxAsked        = 100 // how many of its own requests an account can list
@@ -21,7 +22,7 @@ const JoinRequestLabel = "blue.catbird.mls.joinRequest"
 // The errors of a request to join.
 var (
 	ErrLinkNotFound   = NewError(LinkNotFound, "this link is wrong, has expired or was turned off; ask for a new one")
-	ErrLinkFull       = NewError(LinkFull, "this link has too many requests; ask for a new one")
+	ErrLinkFull       = NewError(LinkFull, "this link has too many requests; try again when an admin has answered them, or has replaced the link")
 	ErrCreatorBlocked = NewError(CreatorBlocked, "you have blocked the creator of this link; unblock that account first")
 )
 
@@ -42,15 +43,38 @@ func (src *GroupSource) Roles() Roles {
 
 // LinkDevice returns the device that a link's record names as its signer. It does not verify the signature.
 func LinkDevice(record []byte) (device string, ok bool) {
-	const version, expiry = 1, 8
-	var field []byte
-	for _, skip := range []int{version, 0, expiry} { // before the conversation, the link key and the device
-		if len(record) < skip {
-			return "", false
+	field, _, ok := readLinkFields(record, 3)
+	return string(field), ok
+}
+
+// SplitLinkRecord returns the part of a record that never changes, and the other admins that it lists after that part.
+// It verifies no signature.
+func SplitLinkRecord(record []byte) (fixed []byte, admins []string) {
+	_, rest, ok := readLinkFields(record, 5)
+	if !ok {
+		return record, nil
+	}
+	list, _, _ := readVector(rest)
+	for len(admins) < MaxLinkAdmins {
+		var did []byte
+		if did, list, ok = readVector(list); !ok {
+			break
 		}
-		if field, record, ok = readVector(record[skip:]); !ok {
-			return "", false
+		admins = append(admins, string(did))
+	}
+	return record[:len(record)-len(rest)], admins
+}
+
+// readLinkFields reads the first n of the conversation, the link key, the device, its key and its signature.
+func readLinkFields(record []byte, n int) (last, rest []byte, ok bool) {
+	const version, expiry = 1, 8
+	for _, skip := range []int{version, 0, expiry, 0, 0}[:n] {
+		if len(record) < skip {
+			return nil, nil, false
+		}
+		if last, record, ok = readVector(record[skip:]); !ok {
+			return nil, nil, false
 		}
 	}
-	return string(field), true
+	return last, record, true
 }

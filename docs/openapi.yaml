@@ -72,7 +72,7 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.addMembers:
     post:
-      description: Adds accounts.
+      description: Adds accounts, or devices of members.
       operationId: addMembers
       requestBody:
         content:
@@ -89,11 +89,10 @@ paths:
                   pattern: ^[!-~]+$
                   type: string
                 didList:
-                  description: The DIDs to add.
+                  description: The DIDs to add. With none, any member of a protected conversation adds the key packages of members who have accepted.
                   items:
                     type: string
                   maxItems: 50
-                  minItems: 1
                   type: array
                 expectedEpoch:
                   description: The epoch at which the change was created. By default, the epoch in the commit's MLS header.
@@ -718,7 +717,7 @@ paths:
                     format: date-time
                     type: string
                   features:
-                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes, links.'
+                    description: 'Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes, links, sharedLinks, addDevices.'
                     items:
                       type: string
                     type: array
@@ -1076,13 +1075,16 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.deleteLink:
     post:
-      description: Turns a link of yours off, and deletes its requests. An unknown key is ignored.
+      description: Turns a link off that you answer, and deletes its requests. An unknown key is ignored.
       operationId: deleteLink
       requestBody:
         content:
           application/json:
             schema:
               properties:
+                creator:
+                  description: The creator of a shared link.
+                  type: string
                 linkKey:
                   description: The link's public Ed25519 key. At most 32 bytes before encoding.
                   oneOf:
@@ -2343,6 +2345,11 @@ paths:
                       $ref: '#/components/schemas/askedView'
                     type: array
                   links:
+                    items:
+                      $ref: '#/components/schemas/linkView'
+                    type: array
+                  shared:
+                    description: The links of other admins whose records list you.
                     items:
                       $ref: '#/components/schemas/linkView'
                     type: array
@@ -3679,7 +3686,7 @@ paths:
                       description: Base64.
                       type: string
                 record:
-                  description: A device's signature of the link. The server does not read it. At most 1 KiB before encoding.
+                  description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list. At most 6 KiB before encoding.
                   oneOf:
                     - properties:
                         $bytes:
@@ -3965,6 +3972,9 @@ paths:
           application/json:
             schema:
               properties:
+                creator:
+                  description: The creator of a shared link.
+                  type: string
                 did:
                   maxLength: 512
                   pattern: ^did:[!-~]+$
@@ -4335,6 +4345,16 @@ paths:
                   member:
                     description: True if you are already a member or an invitee. Only then is there a convoId.
                     type: boolean
+                  record:
+                    description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list.
+                    properties:
+                      $bytes:
+                        contentEncoding: base64
+                        description: Base64.
+                        type: string
+                    required:
+                      - $bytes
+                    type: object
                 required:
                   - member
                 type: object
@@ -6091,6 +6111,10 @@ components:
           items:
             $ref: '#/components/schemas/linkView'
           type: array
+        shared:
+          items:
+            $ref: '#/components/schemas/linkView'
+          type: array
       required:
         - links
         - asked
@@ -6321,9 +6345,15 @@ components:
         convoId:
           description: The MLS group id in lower-case hexadecimal.
           type: string
+        creator:
+          description: The other admin who has made the link.
+          type: string
         expiresAt:
           format: date-time
           type: string
+        full:
+          description: The link takes no further request.
+          type: boolean
         linkKey:
           description: The link's public Ed25519 key.
           properties:
@@ -6335,7 +6365,7 @@ components:
             - $bytes
           type: object
         record:
-          description: A device's signature of the link. The server does not read it.
+          description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list.
           properties:
             $bytes:
               contentEncoding: base64

@@ -13,23 +13,29 @@ import (
 // it. A request is open until its account is added to the conversation. Both are computed from the members, and neither
 // comes back. A link that has ended is deleted when it expires, or when its creator stores another.
 //
+// A link is shared with an account that PutLink has named, while both that account and the creator are admins.
+//
 // The methods do not check signatures, or the creator's role.
 type Links interface {
-	// PutLink stores a link, unless [LinkState.Admit] refuses it.
-	PutLink(ctx context.Context, l Link) error
+	// PutLink stores a link and replaces the admins that it is shared with, unless [LinkState.Admit] refuses it.
+	PutLink(ctx context.Context, l Link, admins ...string) error
 	// DeleteLink deletes a link with its requests, if it exists.
 	DeleteLink(ctx context.Context, creator string, key []byte) error
 	// ListLinks returns an account's live links, ordered by expiry and key.
 	ListLinks(ctx context.Context, creator string) ([]Link, error)
-	// LinkConvo returns the conversation of a live link, or [conversation.ErrLinkNotFound].
-	LinkConvo(ctx context.Context, creator string, key []byte) (string, error)
+	// SharedLinks returns up to [conversation.MaxLinks] live links that are shared with an account, newest first.
+	SharedLinks(ctx context.Context, account string) ([]Link, error)
+	// LinkAdmins returns the accounts that a link is shared with.
+	LinkAdmins(ctx context.Context, creator string, key []byte) ([]string, error)
+	// FindLink returns a live link, or [conversation.ErrLinkNotFound].
+	FindLink(ctx context.Context, creator string, key []byte) (Link, error)
 	// RequestToJoin stores a request, unless [JoinState.Admit] refuses it. It replaces one that is no longer open.
 	RequestToJoin(ctx context.Context, r JoinRequest) (JoinState, error)
 	// RefuseJoinRequest hides a request from the creator, if it exists. It stays open.
 	RefuseJoinRequest(ctx context.Context, creator string, key []byte, account string) error
-	// WaitingRequests returns the open requests of a creator's live links, oldest first. It leaves out the refused
-	// ones, and those of accounts that are banned, being erased, or blocked by the creator.
-	WaitingRequests(ctx context.Context, creator string) ([]JoinRequest, error)
+	// WaitingRequests returns the open requests of an account's own and shared links, oldest first. It leaves out the
+	// refused ones, and those of accounts that are banned, being erased, or blocked by the creator or this account.
+	WaitingRequests(ctx context.Context, account string) ([]JoinRequest, error)
 	// OwnRequests returns the newest [conversation.MaxAsked] open requests that an account has made with live links.
 	OwnRequests(ctx context.Context, account string) ([]JoinRequest, error)
 }
@@ -41,6 +47,7 @@ type Link struct {
 	Convo     string
 	Record    []byte
 	ExpiresAt time.Time
+	Used      int64 // the requests that count towards [conversation.MaxJoinRequests]; PutLink ignores it
 }
 
 // JoinRequest is the request of Account to join the conversation of a link.
@@ -57,10 +64,10 @@ type JoinRequest struct {
 type LinkState struct {
 	Member, Replaced bool
 	Links            int64 // live links of the account
-	Exists, Same     bool  // one of them has the key; it also has the other fields
+	Exists, Same     bool  // one of them has the key; it differs at most in its record's list of admins
 }
 
-// Admit reports whether the link must be stored. A retry returns false without an error.
+// Admit reports whether the link must be stored. A retry stores it again.
 func (s LinkState) Admit() (bool, error) {
 	switch {
 	case !s.Member:
@@ -68,7 +75,7 @@ func (s LinkState) Admit() (bool, error) {
 	case s.Replaced:
 		return false, conversation.NewError(conversation.ConvoReplaced, "the conversation was replaced; make a link to its successor")
 	case s.Same:
-		return false, nil
+		return true, nil
 	case s.Exists:
 		return false, conversation.NewError(conversation.IdempotencyConflict, "linkKey: belongs to another link")
 	case s.Links >= conversation.MaxLinks:

@@ -114,7 +114,7 @@ func (rt *Router) execute(r *request, change *conversation.Request) (conversatio
 // depends on a block. The members of a replaced conversation may move to its successor: clients add
 // them together, and a refusal would leave the others behind too.
 func (rt *Router) checkAdded(r *request, convo string, add conversation.AddMembers) error {
-	inactive := rt.uninvitable(r, add.DIDs, add.KeyPackages)
+	inactive := rt.uninvitable(r, add.Welcomed(r.caller), add.KeyPackages)
 	if len(inactive) == 0 {
 		return nil
 	}

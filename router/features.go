@@ -15,5 +15,5 @@ func (rt *Router) features() []string {
 	if rt.config.WebPush != nil {
 		features = append(features, "webPush")
 	}
-	return append(features, "bookmarks", "notices", "mutes", "links")
+	return append(features, "bookmarks", "notices", "mutes", "links", "sharedLinks", "addDevices")
 }

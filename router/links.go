@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"slices"
 	"time"
@@ -84,21 +85,57 @@ func (rt *Router) putLink(r *request, in *putLinkInput) (out linkOutput, err err
 	if err := rt.checkMayLink(r, convo, r.caller); err != nil {
 		return out, err
 	}
+	admins, err := rt.listedAdmins(r, convo, in.Record)
+	if err != nil {
+		return out, err
+	}
 	return out, rt.config.Store.PutLink(r.ctx, persistence.Link{
 		Creator: conversation.Account(r.caller), Key: in.LinkKey, Convo: convo, Record: in.Record, ExpiresAt: in.ExpiresAt.Truncate(time.Microsecond),
-	})
+	}, admins...)
+}
+
+// listedAdmins returns the other admins that a record lists. Anybody else could be pestered with events.
+func (rt *Router) listedAdmins(r *request, convo string, record []byte) ([]string, error) {
+	_, listed := conversation.SplitLinkRecord(record)
+	if len(listed) == 0 {
+		return nil, nil
+	}
+	roster, err := rt.config.Store.Roles(r.ctx, convo, r.caller)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(adminsOf(roster)), func(did string) bool { return did == r.caller || !slices.Contains(listed, did) }), nil
+}
+
+// creatorOf returns the creator of a link that is the caller's own or shared with the caller, and otherwise "".
+func (rt *Router) creatorOf(r *request, named string, key []byte) (string, error) {
+	account := conversation.Account(r.caller)
+	link := joinRequest{Creator: cmp.Or(named, account), LinkKey: key}
+	if err := link.validate(); err != nil {
+		return "", err
+	}
+	if link.Creator == account {
+		return account, nil
+	}
+	admins, err := rt.config.Store.LinkAdmins(r.ctx, named, key)
+	if err != nil || !slices.Contains(admins, account) {
+		return "", err
+	}
+	return named, nil
 }
 
 type deleteLinkInput struct {
 	LinkKey xrpc.Bytes `json:"linkKey" xrpc:"required"`
+	Creator string     `json:"creator"`
 }
 
-// deleteLink turns a link of the caller's account off. It succeeds if there is none.
+// deleteLink turns a link off that the caller answers. It succeeds if there is none.
 func (rt *Router) deleteLink(r *request, in *deleteLinkInput) (out linkOutput, err error) {
-	if err := checkLinkKey(in.LinkKey); err != nil {
+	creator, err := rt.creatorOf(r, in.Creator, in.LinkKey)
+	if creator == "" {
 		return out, err
 	}
-	return out, rt.config.Store.DeleteLink(r.ctx, conversation.Account(r.caller), in.LinkKey)
+	return out, rt.config.Store.DeleteLink(r.ctx, creator, in.LinkKey)
 }
 
 // endLinksOf deletes the caller's links unless their records name another device, and returns their conversations.
@@ -125,6 +162,8 @@ type linkView struct {
 	Record    xrpc.BytesObject  `json:"record"`
 	ExpiresAt xrpc.Time         `json:"expiresAt"`
 	Requests  []joinRequestView `json:"requests"`
+	Creator   string            `json:"creator,omitempty"`
+	Full      bool              `json:"full,omitempty"`
 }
 
 type joinRequestView struct {
@@ -141,11 +180,12 @@ type askedView struct {
 }
 
 type getLinksOutput struct {
-	Links []linkView  `json:"links"`
-	Asked []askedView `json:"asked"`
+	Links  []linkView  `json:"links"`
+	Asked  []askedView `json:"asked"`
+	Shared []linkView  `json:"shared,omitempty"`
 }
 
-// getLinks returns the links of the caller's account, and the requests that it has made.
+// getLinks returns the links that the caller's account answers, and the requests that it has made.
 func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error) {
 	account := conversation.Account(r.caller)
 	asked, err := rt.config.Store.OwnRequests(r.ctx, account)
@@ -156,24 +196,25 @@ func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error)
 	for i, a := range asked {
 		out.Asked[i] = askedView{a.Creator, xrpc.NewBytesObject(a.Key), viewTime(a.CreatedAt)}
 	}
-	out.Links, err = rt.viewLinks(r, account)
-	return out, err
+	own, err := rt.permittedLinks(r, account)
+	if err != nil {
+		return out, err
+	}
+	shared, err := rt.config.Store.SharedLinks(r.ctx, account)
+	if err != nil {
+		return out, err
+	}
+	views, err := rt.viewLinks(r, account, slices.Concat(own, shared))
+	if err != nil {
+		return out, err
+	}
+	out.Links, out.Shared = views[:len(own)], views[len(own):]
+	return out, nil
 }
 
-func (rt *Router) viewLinks(r *request, creator string) ([]linkView, error) {
-	views := []linkView{}
+// permittedLinks returns an account's links to the groups to which it may still add, and deletes the others.
+func (rt *Router) permittedLinks(r *request, creator string) (kept []persistence.Link, err error) {
 	links, err := rt.config.Store.ListLinks(r.ctx, creator)
-	if err != nil || len(links) == 0 {
-		return views, err
-	}
-	waiting, err := rt.config.Store.WaitingRequests(r.ctx, creator)
-	if err != nil {
-		return nil, err
-	}
-	requests := map[string][]joinRequestView{}
-	for _, w := range waiting {
-		requests[string(w.Key)] = append(requests[string(w.Key)], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt), w.WasMember})
-	}
 	permitted := map[string]bool{}
 	for _, l := range links {
 		if !permitted[l.Convo] {
@@ -182,9 +223,33 @@ func (rt *Router) viewLinks(r *request, creator string) ([]linkView, error) {
 			}
 		}
 		if permitted[l.Convo] {
-			views = append(views, linkView{
-				l.Convo, xrpc.NewBytesObject(l.Key), xrpc.NewBytesObject(l.Record), viewTime(l.ExpiresAt), append([]joinRequestView{}, requests[string(l.Key)]...),
-			})
+			kept = append(kept, l)
+		}
+	}
+	return kept, err
+}
+
+func (rt *Router) viewLinks(r *request, account string, links []persistence.Link) ([]linkView, error) {
+	views := make([]linkView, len(links))
+	if len(links) == 0 {
+		return views, nil
+	}
+	waiting, err := rt.config.Store.WaitingRequests(r.ctx, account)
+	if err != nil {
+		return nil, err
+	}
+	requests := map[string][]joinRequestView{}
+	for _, w := range waiting {
+		link := string(w.Key) + w.Creator
+		requests[link] = append(requests[link], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt), w.WasMember})
+	}
+	for i, l := range links {
+		views[i] = linkView{
+			ConvoID: l.Convo, LinkKey: xrpc.NewBytesObject(l.Key), Record: xrpc.NewBytesObject(l.Record), ExpiresAt: viewTime(l.ExpiresAt),
+			Requests: append([]joinRequestView{}, requests[string(l.Key)+l.Creator]...), Full: l.Used >= conversation.MaxJoinRequests,
+		}
+		if l.Creator != account {
+			views[i].Creator = l.Creator
 		}
 	}
 	return views, rt.inFlight.reserve(r, int64(len(waiting))*conversation.MaxDID*responseCopies)
@@ -205,8 +270,9 @@ func (in *joinRequest) validate() error {
 }
 
 type requestToJoinOutput struct {
-	Member  bool   `json:"member"`
-	ConvoID string `json:"convoId,omitempty"`
+	Member  bool             `json:"member"`
+	ConvoID string           `json:"convoId,omitempty"`
+	Record  xrpc.BytesObject `json:"record,omitzero"`
 }
 
 // requestToJoin asks the creator of a link to add the caller's account.
@@ -218,11 +284,11 @@ func (rt *Router) requestToJoin(r *request, in *joinRequest) (out requestToJoinO
 	if !conversation.VerifyJoinRequest(in.LinkKey, account, in.Signature) {
 		return out, conversation.ErrLinkNotFound
 	}
-	convo, err := rt.config.Store.LinkConvo(r.ctx, in.Creator, in.LinkKey)
+	link, err := rt.config.Store.FindLink(r.ctx, in.Creator, in.LinkKey)
 	if err != nil {
 		return out, err
 	}
-	switch kept, err := rt.keepLink(r, convo, in.Creator, in.LinkKey); {
+	switch kept, err := rt.keepLink(r, link.Convo, in.Creator, in.LinkKey); {
 	case err != nil:
 		return out, err
 	case !kept || rt.config.Gate.Admit(r.ctx, in.Creator) != nil:
@@ -234,21 +300,24 @@ func (rt *Router) requestToJoin(r *request, in *joinRequest) (out requestToJoinO
 	if state.Member {
 		out = requestToJoinOutput{Member: true, ConvoID: state.Convo}
 	}
+	out.Record = xrpc.NewBytesObject(link.Record)
 	return out, err
 }
 
 type refuseJoinRequestInput struct {
 	LinkKey xrpc.Bytes `json:"linkKey" xrpc:"required"`
 	DID     string     `json:"did" xrpc:"required"`
+	Creator string     `json:"creator"`
 }
 
-// refuseJoinRequest hides a request from the caller's account. It succeeds if there is none.
+// refuseJoinRequest hides a request from all who answer its link. It succeeds if there is none.
 func (rt *Router) refuseJoinRequest(r *request, in *refuseJoinRequestInput) (out linkOutput, err error) {
-	if err := checkLinkKey(in.LinkKey); err != nil {
-		return out, err
-	}
 	if !conversation.IsValidDID(in.DID) {
 		return out, conversation.NewError(conversation.InvalidRequest, "did: is not a DID")
 	}
-	return out, rt.config.Store.RefuseJoinRequest(r.ctx, conversation.Account(r.caller), in.LinkKey, conversation.Account(in.DID))
+	creator, err := rt.creatorOf(r, in.Creator, in.LinkKey)
+	if creator == "" {
+		return out, err
+	}
+	return out, rt.config.Store.RefuseJoinRequest(r.ctx, creator, in.LinkKey, conversation.Account(in.DID))
 }

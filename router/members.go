@@ -26,6 +26,7 @@ func (rt *Router) addMembers(r *request, in *addMembersInput) (changeResult, err
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.AddMembers{
 		DIDs: in.DIDList, Commit: in.Commit, Welcome: in.Welcome,
 		KeyPackages: keyPackageRefs(in.KeyPackageHashes), ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
+		DevicesOnly: len(in.DIDList) == 0 && len(in.KeyPackageHashes) > 0,
 	})
 }
 

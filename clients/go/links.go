@@ -15,6 +15,9 @@ type Link struct {
 	ExpiresAt time.Time `json:"expiresAt"`
 	// Requests are those that wait. Only [Caller.GetLinks] sets them.
 	Requests []WaitingRequest `json:"requests,omitempty"`
+	// Creator is set for a link of another admin, and Full if the link takes no further request.
+	Creator string `json:"creator,omitempty"`
+	Full    bool   `json:"full,omitempty"`
 }
 
 // WaitingRequest is the request of another account to join by a link.
@@ -37,6 +40,8 @@ type OwnRequest struct {
 type Links struct {
 	Links []Link       `json:"links"`
 	Asked []OwnRequest `json:"asked"`
+	// Shared are the links of other admins whose records list the account.
+	Shared []Link `json:"shared,omitempty"`
 }
 
 // JoinRequest names a link. Signature is the link key's signature of the caller's account; see docs/api.md.
@@ -54,7 +59,7 @@ type JoinResult struct {
 
 // PutLink stores a link to a protected group to which the account may add.
 func (a *Caller) PutLink(ctx context.Context, l Link) error {
-	l.Requests = nil
+	l.Requests, l.Creator, l.Full = nil, "", false
 	return a.c.do(ctx, request{endpoint: "putLink", did: a.did, body: l, idempotent: true}, nil)
 }
 
@@ -88,6 +93,18 @@ func (a *Caller) EnterByLink(ctx context.Context, link JoinRequest) (err error) 
 // RefuseJoinRequest hides a request, if it exists. The account that has made it is not told.
 func (a *Caller) RefuseJoinRequest(ctx context.Context, linkKey []byte, did string) error {
 	body := map[string]any{"linkKey": Bytes(linkKey), "did": did}
+	return a.c.do(ctx, request{endpoint: "refuseJoinRequest", did: a.did, body: body, idempotent: true}, nil)
+}
+
+// DeleteSharedLink is like DeleteLink, for one of [Links.Shared].
+func (a *Caller) DeleteSharedLink(ctx context.Context, l Link) error {
+	body := map[string]any{"linkKey": l.LinkKey, "creator": l.Creator}
+	return a.c.do(ctx, request{endpoint: "deleteLink", did: a.did, body: body, idempotent: true}, nil)
+}
+
+// RefuseSharedRequest is like RefuseJoinRequest, for one of [Links.Shared].
+func (a *Caller) RefuseSharedRequest(ctx context.Context, l Link, did string) error {
+	body := map[string]any{"linkKey": l.LinkKey, "creator": l.Creator, "did": did}
 	return a.c.do(ctx, request{endpoint: "refuseJoinRequest", did: a.did, body: body, idempotent: true}, nil)
 }
 

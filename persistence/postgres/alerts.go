@@ -45,10 +45,12 @@ SELECT convo_id, @since::timestamptz, max(created_at) FROM (
 	windowsSQL = `unnest(@convos::text[], @since::timestamptz[], @until::timestamptz[]) u (id, since, until)`
 
 	creatorsToNotifySQL = `
-SELECT w.creator, u.id, 0, w.accounts, true FROM ` + windowsSQL + ` CROSS JOIN LATERAL (
-	SELECT l.creator, count(DISTINCT r.account) AS accounts FROM (SELECT * FROM catbird_links l WHERE l.convo_id = u.id AND ` + linkLive + ` OFFSET 0) l
+SELECT w.account, u.id, 0, w.accounts, true FROM ` + windowsSQL + ` CROSS JOIN LATERAL (
+	SELECT told.account, count(DISTINCT r.account) AS accounts FROM (SELECT * FROM catbird_links l WHERE l.convo_id = u.id AND ` + linkLive + ` OFFSET 0) l
 	CROSS JOIN LATERAL (SELECT * ` + requestsOfLink + ` AND ` + requestWaits + ` OFFSET 0) r
-	GROUP BY l.creator HAVING bool_or(r.created_at BETWEEN u.since AND u.until)
+	CROSS JOIN LATERAL (SELECT l.creator AS account UNION ALL ` + adminsOfLink + ` OFFSET 0) told
+	WHERE (SELECT true FROM catbird_blocks b WHERE b.account = told.account AND b.blocked = r.account) IS NULL
+	GROUP BY told.account HAVING bool_or(r.created_at BETWEEN u.since AND u.until)
 ) w`
 )
 

@@ -127,6 +127,10 @@ COMMENT ON TABLE catbird_links IS
 'The public key, the conversation and the signed record of each invitation link.
 Until it expires or is turned off: 31 days at most. 100 for each account at most.';
 
+COMMENT ON TABLE catbird_link_admins IS
+'The other admins who answer the requests of each link.
+As long as the link.';
+
 COMMENT ON TABLE catbird_join_requests IS
 'The accounts that have asked to join by each link, and whether its creator has refused them.
 As long as the link.';

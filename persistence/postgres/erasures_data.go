@@ -98,6 +98,7 @@ var eraseAccountSQL = []string{
 			AND NOT EXISTS (SELECT FROM catbird_blocks b WHERE b.account = i.invitee AND b.blocked = @account) LIMIT @limit)`,
 	`DELETE FROM catbird_backups WHERE account = @account`,
 	`DELETE FROM catbird_links WHERE creator = @account`,
+	`DELETE FROM catbird_link_admins WHERE account = @account`,
 	eraseJoinRequestsSQL,
 	`DELETE FROM catbird_admissions WHERE account = @account`,
 	`UPDATE catbird_admissions SET invited_by = NULL WHERE account = ANY(ARRAY(SELECT account FROM catbird_admissions WHERE invited_by = @account LIMIT @limit))`,

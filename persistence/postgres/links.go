@@ -28,6 +28,17 @@ const (
 	requestsOfLink = `FROM catbird_join_requests r WHERE r.creator = l.creator AND r.link_key = l.link_key`
 	requestColumns = `r.creator, r.link_key, r.account, r.signature, r.created_at`
 
+	linkUsed    = `l.erased + (SELECT count(*) ` + requestsOfLink + ` AND ` + requestOpen + `)`
+	linkColumns = `l.creator, l.link_key, l.convo_id, l.record, l.expires_at, ` + linkUsed
+
+	// linkShared is true if l is shared with a, a row of catbird_link_admins.
+	linkShared = `(SELECT string_to_array(g.admins, ' ') @> ARRAY[a.account, l.creator] FROM catbird_groups g WHERE g.convo_id = l.convo_id)
+	AND (SELECT m.left_at IS NULL AND m.catbird_invited IS NOT TRUE FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = a.account)`
+	adminsOfLink = `SELECT a.account FROM catbird_link_admins a WHERE a.creator = l.creator AND a.link_key = l.link_key AND ` + linkShared
+	sharedLinks  = `(SELECT l.* FROM catbird_link_admins a
+	CROSS JOIN LATERAL (SELECT * FROM catbird_links l WHERE l.creator = a.creator AND l.link_key = a.link_key OFFSET 0) l
+	WHERE a.account = @account AND ` + linkLive + ` AND ` + linkShared + ` ORDER BY l.expires_at DESC, l.link_key LIMIT @limit)`
+
 	// lockLinksSQL serializes additions to an account's links, so that their limit holds.
 	lockLinksSQL        = `SELECT pg_advisory_xact_lock(hashtextextended('catbird links of ' || @creator, 0))`
 	deleteEndedLinksSQL = `DELETE FROM catbird_links l WHERE l.creator = @creator AND NOT ` + linkLive
@@ -37,14 +48,17 @@ const (
 	linkStateSQL = `
 SELECT EXISTS (SELECT ` + creatorMembership + `), EXISTS (SELECT FROM conversations WHERE id = @convo AND catbird_replaced_by IS NOT NULL),
 	count(*), coalesce(bool_or(link_key = @key), false),
-	coalesce(bool_or(link_key = @key AND convo_id = @convo AND record = @record AND expires_at = @expires), false)
+	coalesce(bool_or(link_key = @key AND convo_id = @convo AND position(@fixed::bytea IN record) = 1 AND expires_at = @expires), false)
 FROM catbird_links WHERE creator = @creator`
 
 	insertLinkSQL = `
 INSERT INTO catbird_links (creator, link_key, convo_id, joined_seq, expires_at, record)
-SELECT member_did, @key::bytea, convo_id, coalesce(catbird_joined_seq, 0), @expires::timestamptz, @record::bytea ` + creatorMembership
+SELECT member_did, @key::bytea, convo_id, coalesce(catbird_joined_seq, 0), @expires::timestamptz, @record::bytea ` + creatorMembership + `
+ON CONFLICT (creator, link_key) DO UPDATE SET record = excluded.record`
+	deleteLinkAdminsSQL = `DELETE FROM catbird_link_admins WHERE creator = @creator AND link_key = @key`
+	insertLinkAdminsSQL = `INSERT INTO catbird_link_admins (creator, link_key, account) SELECT l.creator, l.link_key, unnest(@admins::text[]) ` + oneLink
 
-	listLinksSQL = `SELECT creator, link_key, convo_id, record, expires_at FROM catbird_links l
+	listLinksSQL = `SELECT ` + linkColumns + ` FROM catbird_links l
 WHERE creator = @creator AND ` + linkLive + ` ORDER BY expires_at, link_key`
 
 	oneLink = `FROM catbird_links l WHERE l.creator = @creator AND l.link_key = @key`
@@ -57,8 +71,9 @@ ON CONFLICT (creator, link_key, account) DO UPDATE SET seq = @seq, created_at = 
 
 	waitingRequestsSQL = `
 SELECT ` + requestColumns + `, (SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
-FROM (SELECT * FROM catbird_links l WHERE l.creator = @creator AND ` + linkLive + ` OFFSET 0) l
-CROSS JOIN LATERAL (SELECT * ` + requestsOfLink + ` AND ` + requestWaits + ` OFFSET 0) r ORDER BY r.created_at, r.account, r.link_key`
+FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND ` + linkLive + ` UNION ALL ` + sharedLinks + ` OFFSET 0) l
+CROSS JOIN LATERAL (SELECT * ` + requestsOfLink + ` AND ` + requestWaits + ` OFFSET 0) r
+WHERE (SELECT true FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account) IS NULL ORDER BY r.created_at, r.account, r.link_key`
 
 	ownRequestsSQL = `
 SELECT ` + requestColumns + `, false FROM catbird_join_requests r WHERE r.account = @account
@@ -82,14 +97,19 @@ SELECT l.convo_id, (SELECT ` + currentSeq + ` FROM conversations c WHERE c.id = 
 	(SELECT m.left_at IS NULL AND ` + memberVisible("@account") + ` FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = @account) IS TRUE,
 	EXISTS (SELECT FROM catbird_blocks WHERE account = @account AND blocked = @creator),
 	(SELECT ` + requestOpen + ` ` + requestsOfLink + ` AND r.account = @account) IS TRUE,
-	l.erased + (SELECT count(*) ` + requestsOfLink + ` AND ` + requestOpen + `)
+	` + linkUsed + `
 ` + oneLink + ` AND ` + linkLive
 
 // PutLink stores an invitation link.
-func (s *Store) PutLink(ctx context.Context, l persistence.Link) error {
-	args := pgx.NamedArgs{"creator": l.Creator, "key": l.Key, "convo": l.Convo, "record": l.Record, "expires": l.ExpiresAt}
+func (s *Store) PutLink(ctx context.Context, l persistence.Link, admins ...string) error {
+	fixed, _ := conversation.SplitLinkRecord(l.Record)
+	args := pgx.NamedArgs{"creator": l.Creator, "key": l.Key, "convo": l.Convo, "record": l.Record, "expires": l.ExpiresAt, "fixed": fixed, "admins": admins}
 	_, err := storeIfAdmitted[persistence.LinkState](ctx, s, "store a link", args, []string{lockLinksSQL, deleteEndedLinksSQL}, linkStateSQL,
-		func(b *pgx.Batch, _ persistence.LinkState) { b.Queue(insertLinkSQL, args) })
+		func(b *pgx.Batch, _ persistence.LinkState) {
+			b.Queue(insertLinkSQL, args)
+			b.Queue(deleteLinkAdminsSQL, args)
+			b.Queue(insertLinkAdminsSQL, args)
+		})
 	return err
 }
 
@@ -150,17 +170,33 @@ func (s *Store) ListLinks(ctx context.Context, creator string) ([]persistence.Li
 	return selectAll[persistence.Link](ctx, s, "list links", reads, listLinksSQL, pgx.NamedArgs{"creator": creator})
 }
 
-// LinkConvo returns the conversation of a live link.
-func (s *Store) LinkConvo(ctx context.Context, creator string, key []byte) (string, error) {
-	found, err := selectAll[struct{ Convo string }](ctx, s, "find a link", reads, `SELECT l.convo_id `+oneLink+` AND `+linkLive,
+// SharedLinks returns the links of other admins that an account answers.
+func (s *Store) SharedLinks(ctx context.Context, account string) ([]persistence.Link, error) {
+	return selectAll[persistence.Link](ctx, s, "list shared links", reads, `SELECT `+linkColumns+` FROM `+sharedLinks+` l`,
+		pgx.NamedArgs{"account": account, "limit": conversation.MaxLinks})
+}
+
+// LinkAdmins returns the accounts that a link is shared with.
+func (s *Store) LinkAdmins(ctx context.Context, creator string, key []byte) ([]string, error) {
+	found, err := selectAll[struct{ Admins []string }](ctx, s, "list a link's admins", reads, `SELECT ARRAY(`+adminsOfLink+`) `+oneLink,
+		pgx.NamedArgs{"creator": creator, "key": key})
+	if len(found) == 0 {
+		return nil, err
+	}
+	return found[0].Admins, err
+}
+
+// FindLink returns a live link.
+func (s *Store) FindLink(ctx context.Context, creator string, key []byte) (persistence.Link, error) {
+	found, err := selectAll[persistence.Link](ctx, s, "find a link", reads, `SELECT `+linkColumns+` `+oneLink+` AND `+linkLive,
 		pgx.NamedArgs{"creator": creator, "key": key})
 	switch {
 	case err != nil:
-		return "", err
+		return persistence.Link{}, err
 	case len(found) == 0:
-		return "", conversation.ErrLinkNotFound
+		return persistence.Link{}, conversation.ErrLinkNotFound
 	}
-	return found[0].Convo, nil
+	return found[0], nil
 }
 
 // RefuseJoinRequest hides a request from the link's creator.
@@ -170,9 +206,10 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 	})
 }
 
-// WaitingRequests returns the requests that a creator can answer.
-func (s *Store) WaitingRequests(ctx context.Context, creator string) ([]persistence.JoinRequest, error) {
-	return selectAll[persistence.JoinRequest](ctx, s, "list requests to join", reads, waitingRequestsSQL, pgx.NamedArgs{"creator": creator})
+// WaitingRequests returns the requests that an account can answer.
+func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
+	return selectAll[persistence.JoinRequest](ctx, s, "list requests to join", reads, waitingRequestsSQL,
+		pgx.NamedArgs{"account": account, "limit": conversation.MaxLinks})
 }
 
 // OwnRequests returns the open requests that an account has made.

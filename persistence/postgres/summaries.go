@@ -19,7 +19,8 @@ SELECT EXISTS (SELECT FROM catbird_history_requests WHERE account = $1),
 		OR EXISTS (SELECT FROM welcome_messages WHERE recipient_did = $2 AND coalesce(catbird_device, '') = $3 AND catbird_past),
 	EXISTS (SELECT FROM catbird_blocks WHERE account = $1),
 	EXISTS (SELECT FROM catbird_backups WHERE account = $1),
-	EXISTS (SELECT FROM catbird_links WHERE creator = $1) OR EXISTS (SELECT FROM catbird_join_requests WHERE account = $1),
+	EXISTS (SELECT FROM catbird_links WHERE creator = $1) OR EXISTS (SELECT FROM catbird_join_requests WHERE account = $1)
+		OR EXISTS (SELECT FROM catbird_link_admins WHERE account = $1),
 	(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''),
 	(SELECT ended_push FROM catbird_devices WHERE did = $2 AND id = $3)
 FROM (SELECT) one LEFT JOIN catbird_push_subscriptions s ON s.account = $1 AND s.did = $2 AND s.device = $3`

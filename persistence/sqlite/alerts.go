@@ -45,9 +45,13 @@ var (
 		AND CASE WHEN fellow.seq IS NOT NULL OR m.joined_at BETWEEN ?2 AND ?3 OR g.created_at BETWEEN ?2 AND ?3
 			THEN ` + memberAsked + ` AND NOT ` + memberMuted + ` AND NOT ` + hiddenFromMember + ` END
 	UNION ALL
-	SELECT l.creator, l.convo_id, 0, count(DISTINCT r.account), 1 FROM catbird_links l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
-	WHERE l.convo_id = ?1 AND +l.expires_at > ?7 AND ` + linkStands + ` AND ` + requestWaits + `
-	GROUP BY +l.creator HAVING max(r.created_at BETWEEN ?2 AND ?3)`
+	SELECT l.told, l.convo_id, 0, count(DISTINCT r.account), 1 FROM (
+		SELECT l.creator AS told, l.* FROM catbird_links l WHERE l.convo_id = ?1
+		UNION ALL SELECT a.account, l.* FROM catbird_links l CROSS JOIN catbird_link_admins a WHERE l.convo_id = ?1 AND ` + linkShared + `
+	) l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
+	WHERE +l.expires_at > ?7 AND ` + linkStands + ` AND ` + requestWaits + `
+		AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = l.told AND b.blocked = r.account)
+	GROUP BY +l.told HAVING max(r.created_at BETWEEN ?2 AND ?3)`
 
 	selectBadges = `
 	SELECT u.value, (

@@ -76,6 +76,7 @@ var eraseAccount = []string{
 			AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = i.invitee AND b.blocked = @account) LIMIT @limit)`,
 	`DELETE FROM catbird_backups WHERE account = @account`,
 	`DELETE FROM catbird_links WHERE creator = @account`,
+	`DELETE FROM catbird_link_admins WHERE account = @account`,
 	`UPDATE catbird_links SET erased = erased + 1 WHERE (creator, link_key) IN ` + linksAsked,
 	`DELETE FROM catbird_join_requests WHERE account = @account AND (creator, link_key) IN ` + linksAsked,
 	`DELETE FROM catbird_admissions WHERE account = @account`,

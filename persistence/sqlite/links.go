@@ -26,19 +26,33 @@ const (
 	requestOfLink  = `r.creator = l.creator AND r.link_key = l.link_key`
 	requestColumns = `r.creator, r.link_key, r.account, r.signature, r.created_at`
 
+	linkUsed    = `l.erased + (SELECT count(*) FROM catbird_join_requests r WHERE ` + requestOfLink + ` AND ` + requestOpen + `)`
+	linkColumns = `l.creator, l.link_key, l.convo_id, l.record, l.expires_at, ` + linkUsed
+
+	// linkShared is true if l is shared with a, a row of catbird_link_admins.
+	linkShared = `a.creator = l.creator AND a.link_key = l.link_key AND EXISTS (SELECT 1 FROM catbird_groups g CROSS JOIN members m
+		WHERE g.convo_id = l.convo_id AND m.convo_id = l.convo_id AND m.member_did = a.account AND m.left_at IS NULL AND m.catbird_invited IS NOT TRUE
+			AND instr(' ' || g.admins || ' ', ' ' || a.account || ' ') AND instr(' ' || g.admins || ' ', ' ' || l.creator || ' '))`
+	sharedLinks = `(SELECT l.* FROM catbird_link_admins a CROSS JOIN catbird_links l
+		WHERE a.account = @account AND ` + linkLive + ` AND ` + linkShared + ` ORDER BY +l.expires_at DESC, l.link_key LIMIT @limit)`
+	selectLinkAdmins = `SELECT a.account FROM catbird_links l CROSS JOIN catbird_link_admins a WHERE l.creator = @creator AND l.link_key = @key AND ` + linkShared
+
 	deleteEndedLinks = `DELETE FROM catbird_links AS l WHERE l.creator = @creator AND NOT ` + linkLive
 
 	creatorMembership = `FROM members WHERE convo_id = @convo AND member_did = @creator AND left_at IS NULL`
 
 	selectLinkState = `
 		SELECT EXISTS (SELECT 1 ` + creatorMembership + `), EXISTS (SELECT 1 FROM conversations WHERE id = @convo AND catbird_replaced_by <> ''),
-			count(*), coalesce(max(link_key = @key), 0), coalesce(max(link_key = @key AND convo_id = @convo AND record = @record AND expires_at = @expires), 0)
+			count(*), coalesce(max(link_key = @key), 0), coalesce(max(link_key = @key AND convo_id = @convo AND instr(record, @fixed) = 1 AND expires_at = @expires), 0)
 		FROM catbird_links WHERE creator = @creator`
 
 	insertLink = `INSERT INTO catbird_links (creator, link_key, convo_id, joined_seq, expires_at, record)
-		SELECT @creator, @key, @convo, coalesce(catbird_joined_seq, 0), @expires, @record ` + creatorMembership
+		SELECT @creator, @key, @convo, coalesce(catbird_joined_seq, 0), @expires, @record ` + creatorMembership + `
+		ON CONFLICT (creator, link_key) DO UPDATE SET record = excluded.record`
+	deleteLinkAdmins = `DELETE FROM catbird_link_admins WHERE creator = @creator AND link_key = @key`
+	insertLinkAdmin  = `INSERT INTO catbird_link_admins (creator, link_key, account) VALUES (?1, ?2, ?3)`
 
-	listLinks = `SELECT creator, link_key, convo_id, record, expires_at FROM catbird_links l
+	listLinks = `SELECT ` + linkColumns + ` FROM catbird_links l
 		WHERE creator = @creator AND ` + linkLive + ` ORDER BY +expires_at, link_key`
 
 	oneLink = `FROM catbird_links AS l WHERE l.creator = @creator AND l.link_key = @key`
@@ -51,8 +65,10 @@ const (
 
 	selectWaitingRequests = `SELECT ` + requestColumns + `,
 			(SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
-		FROM catbird_links l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
-		WHERE l.creator = @creator AND ` + linkLive + ` AND ` + requestWaits + ` ORDER BY r.created_at, r.account, r.link_key`
+		FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND ` + linkLive + ` UNION ALL SELECT * FROM ` + sharedLinks + `) l
+		CROSS JOIN catbird_join_requests r ON ` + requestOfLink + ` WHERE ` + requestWaits + `
+			AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account)
+		ORDER BY r.created_at, r.account, r.link_key`
 
 	selectOwnRequests = `SELECT ` + requestColumns + `, 0 FROM catbird_join_requests r CROSS JOIN catbird_links l ON ` + requestOfLink + `
 		WHERE r.account = @account AND ` + linkLive + ` AND ` + requestOpen + ` ORDER BY r.created_at DESC LIMIT @limit`
@@ -68,11 +84,15 @@ var selectJoinState = `
 		EXISTS (SELECT 1 FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = @account AND m.left_at IS NULL AND NOT ` + hiddenFromMember + `),
 		EXISTS (SELECT 1 FROM catbird_blocks WHERE account = @account AND blocked = @creator),
 		EXISTS (SELECT 1 FROM catbird_join_requests r WHERE ` + requestOfLink + ` AND r.account = @account AND ` + requestOpen + `),
-		l.erased + (SELECT count(*) FROM catbird_join_requests r WHERE ` + requestOfLink + ` AND ` + requestOpen + `)
+		` + linkUsed + `
 	` + oneLink + ` AND ` + linkLive
 
 func linkArgs(creator string, key []byte, more ...any) []any {
 	return append(more, sql.Named("creator", creator), sql.Named("key", key), namedNow())
+}
+
+func linkFields(l *persistence.Link) []any {
+	return []any{&l.Creator, &l.Key, &l.Convo, &l.Record, (*storedTime)(&l.ExpiresAt), &l.Used}
 }
 
 func requestFields(r *persistence.JoinRequest) []any {
@@ -80,8 +100,9 @@ func requestFields(r *persistence.JoinRequest) []any {
 }
 
 // PutLink stores an invitation link.
-func (s *Store) PutLink(ctx context.Context, l persistence.Link) error {
-	args := linkArgs(l.Creator, l.Key, sql.Named("convo", l.Convo), sql.Named("record", l.Record), sql.Named("expires", micros(l.ExpiresAt)))
+func (s *Store) PutLink(ctx context.Context, l persistence.Link, admins ...string) error {
+	fixed, _ := conversation.SplitLinkRecord(l.Record)
+	args := linkArgs(l.Creator, l.Key, sql.Named("convo", l.Convo), sql.Named("record", l.Record), sql.Named("fixed", fixed), sql.Named("expires", micros(l.ExpiresAt)))
 	return s.write(ctx, "store a link", func(c *conn) error {
 		if _, err := c.exec(deleteEndedLinks, args...); err != nil {
 			return err
@@ -96,8 +117,17 @@ func (s *Store) PutLink(ctx context.Context, l persistence.Link) error {
 		if err := c.takeRoom(len(l.Record)); err != nil {
 			return err
 		}
-		_, err := c.exec(insertLink, args...)
-		return err
+		for _, statement := range []string{insertLink, deleteLinkAdmins} {
+			if _, err := c.exec(statement, args...); err != nil {
+				return err
+			}
+		}
+		for _, admin := range admins {
+			if _, err := c.exec(insertLinkAdmin, l.Creator, l.Key, admin); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
@@ -131,21 +161,30 @@ func (s *Store) DeleteLink(ctx context.Context, creator string, key []byte) erro
 
 // ListLinks returns an account's live links.
 func (s *Store) ListLinks(ctx context.Context, creator string) ([]persistence.Link, error) {
-	return queryAll(ctx, s, "list links", func(l *persistence.Link) []any {
-		return []any{&l.Creator, &l.Key, &l.Convo, &l.Record, (*storedTime)(&l.ExpiresAt)}
-	}, listLinks, sql.Named("creator", creator), namedNow())
+	return queryAll(ctx, s, "list links", linkFields, listLinks, sql.Named("creator", creator), namedNow())
 }
 
-// LinkConvo returns the conversation of a live link.
-func (s *Store) LinkConvo(ctx context.Context, creator string, key []byte) (convo string, err error) {
+// SharedLinks returns the links of other admins that an account answers.
+func (s *Store) SharedLinks(ctx context.Context, account string) ([]persistence.Link, error) {
+	return queryAll(ctx, s, "list shared links", linkFields, `SELECT `+linkColumns+` FROM `+sharedLinks+` l`,
+		sql.Named("account", account), sql.Named("limit", conversation.MaxLinks), namedNow())
+}
+
+// LinkAdmins returns the accounts that a link is shared with.
+func (s *Store) LinkAdmins(ctx context.Context, creator string, key []byte) ([]string, error) {
+	return queryAll(ctx, s, "list a link's admins", func(did *string) []any { return []any{did} }, selectLinkAdmins, linkArgs(creator, key)...)
+}
+
+// FindLink returns a live link.
+func (s *Store) FindLink(ctx context.Context, creator string, key []byte) (l persistence.Link, err error) {
 	err = s.query(ctx, "find a link", func(c *conn) error {
-		found, err := c.row(`SELECT l.convo_id `+oneLink+` AND `+linkLive, linkArgs(creator, key)...).found(&convo)
+		found, err := c.row(`SELECT `+linkColumns+` `+oneLink+` AND `+linkLive, linkArgs(creator, key)...).found(linkFields(&l)...)
 		if err == nil && !found {
 			return conversation.ErrLinkNotFound
 		}
 		return err
 	})
-	return convo, err
+	return l, err
 }
 
 // RefuseJoinRequest hides a request from the link's creator.
@@ -156,9 +195,10 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 	})
 }
 
-// WaitingRequests returns the requests that a creator can answer.
-func (s *Store) WaitingRequests(ctx context.Context, creator string) ([]persistence.JoinRequest, error) {
-	return queryAll(ctx, s, "list requests to join", requestFields, selectWaitingRequests, sql.Named("creator", creator), namedNow())
+// WaitingRequests returns the requests that an account can answer.
+func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
+	return queryAll(ctx, s, "list requests to join", requestFields, selectWaitingRequests,
+		sql.Named("account", account), sql.Named("limit", conversation.MaxLinks), namedNow())
 }
 
 // OwnRequests returns the open requests that an account has made.

@@ -14,7 +14,8 @@ const (
 			OR EXISTS (SELECT 1 FROM welcome_messages WHERE recipient_did = ?2 AND catbird_device = ?3 AND catbird_past),
 		EXISTS (SELECT 1 FROM catbird_blocks WHERE account = ?1),
 		EXISTS (SELECT 1 FROM catbird_backups WHERE account = ?1),
-		EXISTS (SELECT 1 FROM catbird_links WHERE creator = ?1) OR EXISTS (SELECT 1 FROM catbird_join_requests WHERE account = ?1),
+		EXISTS (SELECT 1 FROM catbird_links WHERE creator = ?1) OR EXISTS (SELECT 1 FROM catbird_join_requests WHERE account = ?1)
+		OR EXISTS (SELECT 1 FROM catbird_link_admins WHERE account = ?1),
 		(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''),
 		(SELECT ended_push FROM catbird_devices WHERE did = ?2 AND id = ?3)
 		FROM (SELECT 1) LEFT JOIN catbird_push_subscriptions s ON s.did = ?2 AND s.device = ?3`

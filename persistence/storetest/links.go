@@ -120,7 +120,7 @@ func linksEndForGood(_ *testing.T, f *fixture) {
 		f.expectWaiting(l.Creator, "")
 		f.expectAsked(carol, stillAsked)
 		f.askFails(l, carol, conversation.LinkNotFound)
-		_, err := f.Store.LinkConvo(f.ctx, l.Creator, l.Key)
+		_, err := f.Store.FindLink(f.ctx, l.Creator, l.Key)
 		f.failsWith(err, conversation.LinkNotFound, "find the link")
 	}
 	f.executeDirect(convo, bob, conversation.Leave{})

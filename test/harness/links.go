@@ -25,6 +25,23 @@ func NewLink(creator, convo string) Link {
 	return Link{catbird.Link{ConvoID: convo, LinkKey: key.SignatureKey, Record: []byte("record"), ExpiresAt: time.Now().Add(24 * time.Hour)}, creator, key}
 }
 
+// Listing returns the link with an unsigned record that lists these other admins.
+func (l Link) Listing(admins ...string) Link {
+	vector := func(b []byte) []byte {
+		if len(b) < 1<<6 {
+			return append([]byte{byte(len(b))}, b...)
+		}
+		return append([]byte{1<<6 | byte(len(b)>>8), byte(len(b))}, b...)
+	}
+	var list []byte
+	for _, did := range admins {
+		list = append(list, vector([]byte(did))...)
+	}
+	const emptyFields = 14
+	l.Record = append(make([]byte, emptyFields), vector(list)...)
+	return l
+}
+
 // Request returns the request of an account that holds the link.
 func (l Link) Request(account string) catbird.JoinRequest {
 	return catbird.JoinRequest{Creator: l.creator, LinkKey: l.LinkKey, Signature: l.key.Sign(conversation.JoinRequestLabel, []byte(account))}

@@ -94,6 +94,38 @@ func testLinkPermissions(t *testing.T, api *catbird.Client) {
 	}
 }
 
+func testSharedLinks(t *testing.T, api *catbird.Client) {
+	w, ctx := newAccepted(t, api), t.Context()
+	w.ok(w.setRoles(w.alice, w.roles(w.alice, w.bob)).send())
+	l := harness.NewLink(w.alice.DID(), w.id).Listing()
+	w.ok(w.alice.PutLink(ctx, l.Link))
+	w.ok(errorOf(w.ask(w.dave, l)))
+	if shared := w.links(w.bob).Shared; len(shared) > 0 {
+		t.Fatalf("an admin who is not listed got %+v", shared)
+	}
+	w.ok(w.alice.PutLink(ctx, l.Listing(dids(w.bob, w.carol)...).Link))
+	got := w.links(w.bob)
+	if len(got.Links) > 0 || len(got.Shared) != 1 || got.Shared[0].Creator != w.alice.DID() || len(got.Shared[0].Requests) != 1 {
+		t.Fatalf("a listed admin got %+v", got)
+	}
+	shared := got.Shared[0]
+	w.ok(w.setRoles(w.alice, w.roles(w.alice)).send())
+	for _, u := range []*user{w.bob, w.carol, w.dave} {
+		w.ok(u.RefuseSharedRequest(ctx, shared, w.dave.DID()))
+		w.ok(u.DeleteSharedLink(ctx, shared))
+		if own := w.links(w.alice).Links; len(w.links(u).Shared) > 0 || len(own) != 1 || len(own[0].Requests) != 1 {
+			t.Fatalf("%s is no admin, but sees or has changed the link: %+v", u.DID(), own)
+		}
+	}
+	w.ok(w.setRoles(w.alice, w.roles(w.alice, w.bob)).send())
+	w.ok(w.bob.RefuseSharedRequest(ctx, shared, w.dave.DID()))
+	if waiting := w.links(w.alice).Links[0].Requests; len(waiting) > 0 {
+		t.Fatalf("%+v still waits", waiting)
+	}
+	w.ok(w.bob.DeleteSharedLink(ctx, shared))
+	w.fails(errorOf(w.ask(w.dave, l)), conversation.LinkNotFound, "")
+}
+
 func TestFounderLetsInAFullLink(t *testing.T) {
 	t.Parallel()
 	limited := func(c *config.Config) { c.Limits.RateRPS = 1000 } // which turns the limits on invitations and commits on
@@ -107,6 +139,9 @@ func TestFounderLetsInAFullLink(t *testing.T) {
 		w.ok(errorOf(w.ask(visitors[i], l)))
 	}
 	w.fails(errorOf(w.ask(w.dave, l)), conversation.LinkFull, "")
+	if !w.links(w.alice).Links[0].Full {
+		t.Error("the creator is not told that the link is full")
+	}
 	for batch := range slices.Chunk(visitors, conversation.MaxAddMembers) {
 		w.ok(w.adding(w.alice, mlstest.Change{}, batch...).send())
 	}

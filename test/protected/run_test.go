@@ -18,7 +18,7 @@ var scenarios = map[string]func(*testing.T, *catbird.Client){
 	"ExternalJoin": testExternalJoin, "KeyPackages": testKeyPackages, "RemovedDevice": testRemovedDevice,
 	"Permissions": testPermissions, "Admins": testAdmins, "Succession": testSuccession, "Departures": testDepartures,
 	"Replace": testReplace, "PlainCreator": testPlainCreator, "PublicState": testPublicState,
-	"Links": testLinks, "LinkPermissions": testLinkPermissions,
+	"Links": testLinks, "LinkPermissions": testLinkPermissions, "SharedLinks": testSharedLinks, "AddBack": testAddBack,
 	"DirectRace": testDirectRace, "DirectInput": testDirectInput, "DirectEquals": testDirectEquals,
 	"DirectSuccessor": testDirectSuccessor, "DirectBlock": testDirectBlock, "DirectPreview": testDirectPreview,
 	"Invitee": testInvitee, "InviteeCausesNoEvents": testInviteeCausesNoEvents, "WelcomeShowsConsent": testWelcomeShowsConsent,

@@ -118,6 +118,7 @@ var tables = []table{
 	},
 	{name: "catbird_backups", order: "account, id", same: "account id device revision updated_at manifest"},
 	{name: "catbird_links", order: "creator, link_key", same: "creator link_key convo_id joined_seq erased expires_at record"},
+	{name: "catbird_link_admins", order: "creator, link_key, account", same: "creator link_key account"},
 	{name: "catbird_join_requests", order: "creator, link_key, account", same: "creator link_key account seq refused created_at signature"},
 	{name: "catbird_report_files", order: "account, upload_id, report_id", same: "account upload_id report_id expires_at"},
 	{name: "catbird_file_stores", order: "store, term", same: "store term counter files strays"},

@@ -70,6 +70,7 @@ INSERT INTO catbird_uploads (account, id, convo_id, size, sha256, attached, crea
 SELECT did, convo, convo, 100, zeroblob(32), 1, past, past, future FROM other;
 INSERT INTO catbird_backups SELECT did, convo, 'phone', 1, past, zeroblob(100) FROM other;
 INSERT INTO catbird_links SELECT did, randomblob(32), convo, 0, 0, future, zeroblob(100) FROM other;
+INSERT INTO catbird_link_admins SELECT creator, link_key, creator || 'admin' FROM catbird_links;
 INSERT INTO catbird_join_requests SELECT creator, link_key, creator || 'visitor', 4, 0, past, zeroblob(64) FROM catbird_links, t;
 INSERT INTO catbird_attachments SELECT convo, 2, convo, did, future FROM other;
 INSERT INTO catbird_report_files SELECT did, convo, substr(convo, 1, 16), future FROM other;

@@ -168,6 +168,7 @@ export interface GetLinksOutput {
   links: LinkView[]
   /** Your newest 100 requests that have not ended, including refused ones. */
   asked: AskedView[]
+  shared?: LinkView[]
 }
 
 export interface GetPushKeyOutput {
@@ -252,10 +253,14 @@ export interface LinkView {
   convoId: string
   /** The link's public Ed25519 key. */
   linkKey: Bytes
-  /** A device's signature of the link. The server does not read it. */
+  /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. */
   record: Bytes
   expiresAt: string
   requests: JoinRequestView[]
+  /** The other admin who has made the link. */
+  creator?: string
+  /** The link takes no further request. */
+  full?: boolean
 }
 
 export interface ListKeyPackagesOutput {
@@ -440,7 +445,7 @@ export interface Methods {
       expiresAt: string
       /** The current time on the node. */
       serverTime: string
-      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes, links. */
+      /** Optional behaviors of this service: protectedConversations, deletions, directConversations, anyMemberRemoves, attachments, historyTransfer, webPush, bookmarks, notices, mutes, links, sharedLinks, addDevices. */
       features: string[]
       /** True if signatureKey was stored. */
       keyStored?: boolean
@@ -481,12 +486,12 @@ export interface Methods {
     }
     output: ConvoView
   }
-  /** Adds accounts. */
+  /** Adds accounts, or devices of members. */
   addMembers: {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
       convoId: string
-      /** The DIDs to add. */
+      /** The DIDs to add. With none, any member of a protected conversation adds the key packages of members who have accepted. */
       didList: string[]
       /** An MLS commit, created at the current epoch. Base64. At most 4 MiB before encoding. */
       commit?: string
@@ -1056,16 +1061,18 @@ export interface Methods {
       /** The link's public Ed25519 key. At most 32 bytes before encoding. */
       linkKey: Bytes
       expiresAt: string
-      /** A device's signature of the link. The server does not read it. At most 1 KiB before encoding. */
+      /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. At most 6 KiB before encoding. */
       record: Bytes
     }
     output: Record<string, never>
   }
-  /** Turns a link of yours off, and deletes its requests. An unknown key is ignored. */
+  /** Turns a link off that you answer, and deletes its requests. An unknown key is ignored. */
   deleteLink: {
     input: {
       /** The link's public Ed25519 key. At most 32 bytes before encoding. */
       linkKey: Bytes
+      /** The creator of a shared link. */
+      creator?: string
     }
     output: Record<string, never>
   }
@@ -1076,6 +1083,8 @@ export interface Methods {
       links: LinkView[]
       /** Your newest 100 requests that have not ended, including refused ones. */
       asked: AskedView[]
+      /** The links of other admins whose records list you. */
+      shared?: LinkView[]
     }
   }
   /** Asks the creator of a link to add you, unless you are a member. */
@@ -1092,6 +1101,8 @@ export interface Methods {
       member: boolean
       /** The MLS group id in lower-case hexadecimal. */
       convoId?: string
+      /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. */
+      record?: Bytes
     }
   }
   /** Hides a request, without telling its account. An unknown request is ignored. */
@@ -1100,6 +1111,8 @@ export interface Methods {
       /** The link's public Ed25519 key. At most 32 bytes before encoding. */
       linkKey: Bytes
       did: string
+      /** The creator of a shared link. */
+      creator?: string
     }
     output: Record<string, never>
   }
