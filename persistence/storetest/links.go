@@ -17,6 +17,7 @@ var linkTests = []test{
 	{name: "LinksExpire", ownStore: true, run: linksExpire},
 	{name: "LinkRequestsEndForGood", run: linkRequestsEndForGood},
 	{name: "LinkRequestsThatOnlySeemToWait", ownStore: true, run: linkRequestsThatOnlySeemToWait},
+	{name: "LinksAreSharedAmongAdmins", run: linksAreSharedAmongAdmins},
 	{name: "LinkStopsAtItsLimit", run: linkStopsAtItsLimit},
 }
 
@@ -183,6 +184,41 @@ func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {
 	f.block(blocks, alice)
 	f.askFails(l, blocks, conversation.CreatorBlocked)
 	f.expectWaiting(alice, "")
+}
+
+func linksAreSharedAmongAdmins(_ *testing.T, f *fixture) {
+	alice, bob, carol, dave := f.did("alice"), f.did("bob"), f.did("carol"), f.did("dave")
+	h := f.newClaimed(alice, bob, carol)
+	wb, _ := h.batch(env(), f.request(h.convo, alice, conversation.Commit{Commit: []byte("c")}))
+	wb.Group = &conversation.StoredGroup{Epoch: wb.Epoch, Seq: wb.Seq, Info: []byte("info"), Admins: []string{alice, bob}}
+	equal(f, f.appendOne(wb), persistence.Appended, "outcome of the upgrade")
+	for _, did := range []string{bob, carol} {
+		f.ok(f.Store.Accept(f.ctx, h.convo, did), "accept")
+	}
+	l, since := newLink(alice, h.convo, "a"), now()
+	f.ok(f.Store.PutLink(f.ctx, l, bob, carol), "store a link")
+	f.ask(l, dave)
+	admins, err := f.Store.LinkAdmins(f.ctx, alice, l.Key)
+	f.ok(err, "list the link's admins")
+	equal(f, fmt.Sprint(admins), fmt.Sprint([]string{bob}), "admins")
+	shared, err := f.Store.SharedLinks(f.ctx, bob)
+	f.ok(err, "list shared links")
+	equal(f, len(shared) == 1 && shared[0].Used == 1, true, "one shared link with one request")
+	summary, err := f.Store.DeviceSummary(f.ctx, bob, "phone")
+	f.ok(err, "read the summary")
+	equal(f, summary.Links, true, "the summary has links")
+	f.expectWaiting(bob, dave)
+	f.expectWaiting(carol, "")
+	f.expectInvitees(h.convo, since, now(), alice+" 0 1 requests", bob+" 0 1 requests")
+
+	f.block(bob, dave)
+	f.expectWaiting(bob, "")
+	f.expectInvitees(h.convo, since, now(), alice+" 0 1 requests")
+	f.ok(f.Store.PutLink(f.ctx, l), "store it without admins")
+	shared, err = f.Store.SharedLinks(f.ctx, bob)
+	f.ok(err, "list shared links")
+	equal(f, len(shared), 0, "shared links")
+	f.expectWaiting(alice, dave)
 }
 
 func linkStopsAtItsLimit(_ *testing.T, f *fixture) {

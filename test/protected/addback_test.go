@@ -11,13 +11,13 @@ import (
 func testAddBack(t *testing.T, api *catbird.Client) {
 	w := newInvited(t, api)
 	w.accept(w.bob)
-	addTablet := func(owner *user) error {
-		tablet := &user{Caller: owner.Caller, device: owner.newDevice("tablet")}
-		return w.adding(w.bob, mlstest.Change{}, tablet).with(func(r *request) { r.add = []string{} }).send()
+	addLeaf := func(owner *user) error {
+		again := &user{Caller: owner.Caller, device: owner.newDevice("phone")}
+		return w.adding(w.bob, mlstest.Change{}, again).with(func(r *request) { r.add = []string{} }).send()
 	}
-	w.fails(addTablet(w.dave), conversation.InvalidRequest, "")
-	w.fails(addTablet(w.carol), conversation.InvalidRequest, "")
+	w.fails(addLeaf(w.dave), conversation.InvalidRequest, "")
+	w.fails(addLeaf(w.carol), conversation.InvalidRequest, "")
 	w.accept(w.carol)
-	w.ok(addTablet(w.carol))
-	w.ok(addTablet(w.bob))
+	w.ok(addLeaf(w.carol))
+	w.ok(addLeaf(w.bob))
 }

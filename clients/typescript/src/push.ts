@@ -47,6 +47,8 @@ export interface PushContent extends NotifiedMessage {
   sharedGroup?: string
   /** For a push of the kind `request`, how many people ask to join. Then only `convoId` and `name` have a meaning. */
   requests?: number
+  /** The invitation needed no answer, and has no message yet. Then only `convoId` and `name` have a meaning. */
+  joined?: true
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
   /** With a pushStore, its name. Anybody can choose any name. */
@@ -74,12 +76,12 @@ export async function readPush(
   const content = await readContent(
     options,
     checked,
-    checked.kind === 'request' ? 'name' : 'messageOrInvitation',
+    checked.kind === 'request' ? 'name' : checked.kind === 'invitation' ? 'invitation' : 'messageOrInvitation',
     timeoutMs,
   )
   if (checked.kind === 'request') return content && { ...content, requests: checked.unread }
   // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
-  if (!content || (content.invitation && content.sharedGroup === undefined)) return content
+  if (!content || content.joined || (content.invitation && content.sharedGroup === undefined)) return content
   const left = Math.min(HANDLE_MS, deadline - performance.now())
   const { settled, passesMute, ...rest } = content
   const [handle, displayName, own] = await Promise.all([
@@ -128,7 +130,8 @@ async function readContent(
       const known = { ...(unverified && { unverified }), ...(sharedGroup !== undefined && { sharedGroup }) }
       return { ...about, invitation: true, sender, text: '', files: 0, ...known }
     }
-    if (!('item' in found)) return { ...about, invitation: false, sender: '', text: '', files: 0 }
+    if (!('item' in found))
+      return { ...about, invitation: false, sender: '', text: '', files: 0, ...(found.joined && { joined: true }) }
     const preview = previewOf(found, convoId, api.session.now())
     const settled = found.settled && { settled: true as const }
     // readPush() still has to find the account's handle in the text.

@@ -12,6 +12,7 @@ import {
   newDid,
   open,
   pair,
+  recordsOf,
   storedTexts,
   texts,
   until,
@@ -57,12 +58,13 @@ test('a member without a device is unreachable before anybody writes, also after
   await until(again, 'change', () => chat.info.unreachable?.length === 2)
 })
 
-test('the sender is told of a device that has not joined yet', async t => {
+test('the sender is told of a device that it cannot add', async t => {
   const { bob, aliceChat } = await pair(t)
   const withoutGroups: typeof fetch = (url, init) =>
     new Request(url).url.includes('getConvos') ? Promise.reject(new Error('offline')) : fetch(url, init)
   const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: withoutGroups })
   await phone.close()
+  recordsOf(bob.did).delete('phone')
   await aliceChat.setPolicy({ profile: 'members' }) // It fetches the members' devices.
   const entry = await aliceChat.entry(await aliceChat.post('early'))
   assert.deepEqual([entry?.missedBy, entry?.partlyMissedBy], [undefined, [bob.did]])
@@ -155,7 +157,7 @@ test('a replacement alone makes no offer', async t => {
   assert.equal(successor.info.toSendAgain, undefined)
 })
 
-test('nothing is sent again in a group, or from before the other account was invited again', async t => {
+test('nothing is sent again in a group without an offer, or from before the other account was invited again', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await directPair(t)
   await aliceChat.post('before leaving')
   const phone = await signIn(t, bob, id)

@@ -26,6 +26,8 @@ export interface Context {
   lookups: Lookups
   directory: Directory
   protection: Protection
+  /** The invitations that need no answer of the user. */
+  accepts: { asked?: boolean; subgroups?: boolean }
   emit(event: DeviceEvent): void
   /** Emits an error event for a failure in background work. */
   report(error: unknown, convoId?: string): void

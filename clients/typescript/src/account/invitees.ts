@@ -1,3 +1,4 @@
+import { within } from '../base/async.js'
 import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError, toError } from '../base/errors.js'
 import type { DeviceKey, Group, Leaf } from '../mls/engine.js'
@@ -20,6 +21,8 @@ export interface Invitees {
   skipUnverified: boolean
   /** Leaves out devices that cannot be in a protected conversation. */
   protect: boolean
+  /** Takes only the devices with these names whose lookups have answered by the `deadline` of performance.now(). */
+  only?: { names: string[]; deadline: number }
 }
 
 interface Candidate {
@@ -36,10 +39,10 @@ interface Candidate {
  */
 export async function fetchKeyPackages(context: Context, invitation: Invitees) {
   const { api, engine, signer } = context
-  const { dids, group, remove } = invitation
+  const { dids, group, remove, only } = invitation
   const { keyPackages } = await api.call('getKeyPackages', { dids, cipherSuite: engine.cipherSuite })
   const all = keyPackages
-    .filter(k => dids.includes(k.did) && nameOf(k) !== nameOf(signer))
+    .filter(k => dids.includes(k.did) && nameOf(k) !== nameOf(signer) && only?.names.includes(nameOf(k)) !== false)
     .map(({ did, deviceId, keyPackage, keyPackageHash: hash }): Candidate => ({
       did,
       deviceId,
@@ -48,12 +51,14 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
     }))
   const reject = (candidate: Candidate, fault: string) => {
     candidate.fault = fault
-    context.report(new CatbirdError('InvalidKeyPackage', `left out ${describe(candidate)}`), group.id)
+    if (!only) context.report(new CatbirdError('InvalidKeyPackage', `left out ${describe(candidate)}`), group.id)
   }
 
   // Identities are checked first, so that a forged package cannot displace the genuine one with the same key.
   const queue = [...all]
   const outages = new Map<string, CatbirdError>()
+  const inTime = (lookup: Promise<string | undefined>) =>
+    only ? within(Math.max(0, only.deadline - performance.now()), lookup, () => 'its lookup is slow') : lookup
   const verify = async () => {
     for (let candidate; (candidate = queue.pop());) {
       const owner = ownerOf(context, candidate.message)
@@ -61,7 +66,7 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
         reject(candidate, 'its key package is malformed or names another device')
       else if (invitation.protect && !engine.supportsProtection?.(candidate.message))
         reject(candidate, 'its app must be updated for protected conversations')
-      else candidate.fault = await identityFault(context, owner, outages)
+      else candidate.fault = await inTime(identityFault(context, owner, outages))
     }
   }
   await Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, verify))

@@ -308,14 +308,14 @@ export class Catbird {
     return this.#backend.call('askToJoin', checkJoinLink(link))
   }
 
-  /** Returns the requests of this account that still wait. */
-  ownJoinRequests(): Promise<OwnJoinRequest[]> {
-    return this.#backend.call('ownJoinRequests')
+  /** Returns the requests of this account that still wait, and with `ended`, those that will get no answer. */
+  ownJoinRequests(options?: { ended?: boolean }): Promise<OwnJoinRequest[]> {
+    return this.#backend.call('ownJoinRequests', options?.ended === true)
   }
 
-  /** Returns who asks to join through this account's links, in all conversations, oldest first. */
-  joinRequests(): Promise<JoinRequest[]> {
-    return this.#backend.call('joinRequests')
+  /** Returns who asks to join through this account's links, or with `all` also through other admins', oldest first. */
+  joinRequests(options?: { all?: boolean }): Promise<JoinRequest[]> {
+    return this.#backend.call('joinRequests', options?.all === true)
   }
 
   /** Returns the DID of a handle, a profile's URL or a DID. Throws HandleNotFound. */

@@ -443,33 +443,41 @@ export class Conversation {
    */
   async link(appUrl: string): Promise<SharedLink> {
     checkAppUrl(appUrl)
-    const { secret, expiresAt } = await this.#owner.call('link', this.id)
+    const { secret, expiresAt, full } = await this.#owner.call('link', this.id)
     const url = formatJoinLink(appUrl, { creator: this.#owner.did, secret, name: this.#info.name })
-    return { url, expiresAt: new Date(expiresAt).toISOString() }
+    return { url, expiresAt: new Date(expiresAt).toISOString(), ...(full && { full }) }
   }
 
-  /** Ends the account's links to this conversation, with their requests. */
-  turnOffLinks(): Promise<void> {
-    return this.#owner.call('turnOffLinks', this.id)
+  /** Ends the account's links to this conversation, with their requests. With `all`, also other admins' links. */
+  turnOffLinks(options?: { all?: boolean }): Promise<void> {
+    return this.#owner.call('turnOffLinks', this.id, options?.all === true)
   }
 
   /** Like Catbird.joinRequests, for this conversation. */
-  async requests(): Promise<JoinRequest[]> {
-    return (await this.#owner.call('joinRequests')).filter(({ convoId }) => convoId === this.id)
+  async requests(options?: { all?: boolean }): Promise<JoinRequest[]> {
+    return (await this.#owner.call('joinRequests', options?.all === true)).filter(({ convoId }) => convoId === this.id)
   }
 
   /**
    * Adds those of the accounts whose requests still count, and who were no members before. It returns the error of each
-   * that cannot be added now, and goes on waiting.
+   * that cannot be added now, and goes on waiting. Requests through other admins' links need `{ all: true }` in front.
    */
-  async letIn(...dids: string[]): Promise<Map<string, CatbirdError>> {
-    const checked = dids.map(did => checkDid(did))
-    return inviteEach(checked, batch => this.#owner.call('letIn', this.id, randomId(), batch))
+  async letIn(...args: string[] | [options: { all?: boolean }, ...dids: string[]]): Promise<Map<string, CatbirdError>> {
+    const options = args[0]?.constructor === Object ? (args[0] as { all?: boolean }) : undefined
+    const checked = args.slice(options ? 1 : 0).map(did => checkDid(did))
+    return inviteEach(checked, batch => this.#owner.call('letIn', this.id, randomId(), batch, options?.all === true))
   }
 
   /** Takes a request off the list. The account is not told, and cannot ask again with that link. */
   async refuse(did: string): Promise<void> {
     await this.#owner.call('refuse', this.id, checkDid(did))
+  }
+
+  /** For an invitation without a welcome, returns the server's inviter and the name in its link. Neither is verified. */
+  async claims(): Promise<{ inviter?: string; name?: string }> {
+    const { call } = this.#owner
+    const [inviter, name] = await Promise.all([call('inviter', this.id), call('linkName', this.id)])
+    return { inviter, name }
   }
 
   /** For a direct invitation, returns a group in which this device has verified the sender as a member. */

@@ -23,6 +23,7 @@ import { acceptsPredecessor } from '../state/standing.js'
 import { State, type StateView } from '../state/state.js'
 import type { Archived } from '../timeline/types.js'
 import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
+import { checkExpected, mayBeExpected, type Expected, type Groups } from '../trust/expected.js'
 import { heldKeysOf } from '../trust/holds.js'
 import { assemble, type Parts } from './parts.js'
 import { Sync } from './sync.js'
@@ -56,6 +57,8 @@ export class Actor {
   /** Resolves after the next step that starts. */
   #nextStep?: Deferred
   #bookmarkFailures = 0
+  #inviterFailures = 0
+  #refetching?: Promise<void>
   /** The sources of the roster at the end of the last step. */
   #basis: unknown[] = []
 
@@ -155,17 +158,45 @@ export class Actor {
     } catch (error) {
       // A signer that cannot be checked now must not hold up the other conversations.
       if (!hasCode(error, 'IdentityUnavailable')) throw error
-      void this.context.lifetime.sleep(backoff(this.#bookmarkFailures++ + 3, 600_000)).then(() => {
-        this.host.refetch(this.id)
-      })
+      this.#refetchLater(this.#bookmarkFailures++)
+    }
+  }
+
+  /** Listings that fail in the meantime share the timer. */
+  #refetchLater(failures: number): void {
+    this.#refetching ??= this.context.lifetime.sleep(backoff(failures + 3, 600_000)).then(() => {
+      this.#refetching = undefined
+      this.host.refetch(this.id)
+    })
+  }
+
+  /** Gives the server the consent to an invitation that needs no answer of the user. */
+  async #acceptExpected(view: ConvoView, groups?: Groups): Promise<Expected | undefined> {
+    const { context } = this
+    const { offer, seq } = this.state.current
+    // Any member can sign the later welcomes, which add the device back.
+    const welcomed = offer
+      ? { grants: offer.grants, by: offer.by, seq: offer.seq ?? 0 }
+      : (await previewWelcome(context, this.id, seq)).welcomed
+    try {
+      const expected = welcomed && (await checkExpected(context, this.id, welcomed, groups))
+      // The user may have answered in the meantime.
+      if (!expected || !mayBeExpected(context, this.state.current, view)) return undefined
+      if (!view.accepted) await context.api.call('acceptConvo', { convoId: this.id })
+      return expected
+    } catch (error) {
+      if (hasCode(error, 'IdentityUnavailable')) this.#refetchLater(this.#inviterFailures++)
+      else if (!hasCode(error, 'NotMember', 'ConvoNotFound', 'ConvoReplaced', 'QuotaExceeded')) throw error
+      return undefined
     }
   }
 
   /** Merges an entry of getConvos. `carriesConsent` says that the account has accepted a linked conversation. */
-  async observe(listed: Listed, carriesConsent = false): Promise<void> {
+  async observe(listed: Listed, carriesConsent = false, groups?: Groups): Promise<void> {
     const { invitation } = this.#parts
     if (invitation.mustRenew(listed, carriesConsent)) await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
-    const preview = invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : undefined
+    const expected = mayBeExpected(this.context, this.state.current, listed.view) && (await this.#acceptExpected(listed.view, groups))
+    const preview = expected ? { expected, welcomed: expected } : invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : undefined
     await this.#state.mailbox.request(() => this.#sync.observe(listed, preview))
   }
 

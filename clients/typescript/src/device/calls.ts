@@ -194,12 +194,13 @@ const ofFiles = ({ keeper }: Components): Handlers<FileOperations> => ({
 const ofLinks = ({ links }: Components) =>
   ({
     link: convoId => links.link(convoId),
-    turnOffLinks: convoId => links.turnOff(convoId),
-    joinRequests: () => links.requests(),
-    letIn: (convoId, changeId, dids) => links.letIn(convoId, changeId, dids),
+    turnOffLinks: (convoId, all) => links.turnOff(convoId, all),
+    joinRequests: all => links.requests(all),
+    letIn: (convoId, changeId, dids, all) => links.letIn(convoId, changeId, dids, all),
     refuse: (convoId, did) => links.refuse(convoId, did),
     askToJoin: link => links.ask(link),
-    ownJoinRequests: () => links.asked(),
+    ownJoinRequests: ended => links.asked(ended),
+    linkName: convoId => links.nameOf(convoId),
   }) satisfies Partial<Handlers<Operations>>
 
 function ofAccount({ context, actors, directs, people }: Components) {

@@ -48,7 +48,7 @@ export class Device implements Backend {
     this.#listing = new Listing(context, this.#actors, this.#timelines, () => this.#directs.reviewBlocks.wake())
     this.#keeper = new Keeper(context, this.#timelines.follower, fetchFilesTotal)
     this.#directs = new Directs(context, this.#actors, this.#listing)
-    this.#links = new JoinLinks(context, this.#actors)
+    this.#links = new JoinLinks(context, this.#actors, id => this.#listing.fetch(id))
     this.#push = new WebPush(context, renewPush)
     this.#subscription = new Subscription(context)
     this.#operations = operationsOf({
@@ -74,6 +74,7 @@ export class Device implements Backend {
       const observe = (event: DeviceEvent) => {
         if (event.kind === 'device') device.#timelines.noteDevice(event.device)
         if (event.kind === 'info') device.#keeper.noteInfo(event.info)
+        if (event.kind === 'info') device.#links.noteInfo(event.info)
         emit(event)
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)

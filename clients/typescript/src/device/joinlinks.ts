@@ -1,5 +1,6 @@
 // The account's invitation links and their requests, and its own requests. See docs/protocol.md.
 import type { WorkerContext } from '../account/context.js'
+import { LINKS_KEY, readLinks, type Asked, type StoredLinks as Stored } from '../account/storedlinks.js'
 import type { Output } from '../api/http.js'
 import { Task } from '../base/async.js'
 import { equal, randomId, toBase64 } from '../base/bytes.js'
@@ -7,8 +8,9 @@ import { CatbirdError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { Serial } from '../base/serial.js'
 import type { JoinLink, JoinRequest, OwnJoinRequest } from '../model/joining.js'
-import { member } from '../protection/grants.js'
-import { deriveLinkKey, isSignedRequest, signerOfRecord, signRecord } from '../protection/joinlink.js'
+import type { ConversationInfo } from '../model/types.js'
+import { adminsIn, member } from '../protection/grants.js'
+import { deriveLinkKey, isSignedRequest, MAX_LINK_ADMINS, openRecord, signRecord, withAdmins } from '../protection/joinlink.js'
 import { hasStarted } from '../protection/roster.js'
 import { rosterIn } from '../state/standing.js'
 import type { Actors } from './actors.js'
@@ -19,18 +21,16 @@ const LIFETIME_MS = 30 * DAY_MS
 const MIN_LEFT_MS = 7 * DAY_MS
 const MAX_LINKS = 100
 const MAX_REQUESTS = 100
-const STORE_KEY = 'links'
-
-/** Each entry has a public link key in base64, and is kept until the link has expired. */
-interface Stored {
-  made: { key: string; until: number; convoId: string; secret: string }[]
-  /** The server can list a link again after it was turned off. */
-  off: { key: string; until: number }[]
-  /** The server has no names. */
-  asked: { key: string; until: number; name: string }[]
-}
+/** Sixteen of these fit into a record. */
+const MAX_LISTED_DID = 256
 
 type Listed = Output<'getLinks'>['links'][number]
+
+/** With `all`, it adds those of other admins, which alone have a `creator`. */
+const linksIn = ({ links, shared = [] }: Output<'getLinks'>, all: boolean): Listed[] => [
+  ...links.map(link => ({ ...link, creator: undefined })),
+  ...(all ? shared : []),
+]
 
 const keyOf = ({ linkKey }: Pick<Listed, 'linkKey'>) => toBase64(bytesOf(linkKey))
 const asInput = (bytes: Uint8Array) => ({ $bytes: toBase64(bytes) })
@@ -42,10 +42,11 @@ export async function requestFor({ creator, secret }: JoinLink, did: string) {
 }
 
 export class JoinLinks {
-  /** Turns links off again that a restore has brought back. */
+  /** Turns links off again that a restore has brought back, and lists the present admins in those of this device. */
   readonly review = new Task(
     async () => {
       if ((await this.#read()).off.length > 0) await this.#list()
+      await this.#making.run(() => this.#relist())
     },
     error => {
       this.context.report(error)
@@ -53,104 +54,177 @@ export class JoinLinks {
   )
   readonly #writing = new Serial()
   readonly #making = new Serial()
+  readonly #admins = new Map<string, string>()
   #listing?: Promise<Output<'getLinks'>>
 
   constructor(
     private readonly context: WorkerContext,
     private readonly actors: Pick<Actors, 'get' | 'find' | 'change'>,
+    private readonly fetchConvo: (convoId: string) => Promise<void>,
   ) {}
 
+  noteInfo({ id, admins }: ConversationInfo): void {
+    const [before, now] = [this.#admins.get(id), admins.includes(this.context.signer.did) ? admins.join() : undefined]
+    if (now === before) return
+    if (now === undefined) this.#admins.delete(id)
+    else this.#admins.set(id, now)
+    if (this.context.online) this.review.wake()
+  }
+
   /** Returns the secret of this device's link to the conversation, and makes one if necessary. */
-  link(convoId: string): Promise<{ secret: string; expiresAt: number }> {
+  link(convoId: string): Promise<{ secret: string; expiresAt: number; full?: true }> {
     return this.#making.run(async () => {
       const { api, engine, signer } = this.context
-      const listed = (await this.#list()).links.map(keyOf)
+      const { links } = await this.#list()
+      const listed = links.map(keyOf)
       this.#requireFeature()
       const isUsable = ({ key, until }: Stored['made'][0]) => listed.includes(key) && until > Date.now() + MIN_LEFT_MS
       const known = (await this.#read()).made.findLast(link => link.convoId === convoId && isUsable(link))
-      if (known) return { secret: known.secret, expiresAt: known.until }
+      const full = links.some(link => keyOf(link) === known?.key && link.full)
+      if (known) return { secret: known.secret, expiresAt: known.until, ...(full && { full }) }
       const [secret, expiresAt] = [randomId(), Math.min(Date.now(), api.session.now()) + LIFETIME_MS]
       const { linkKey } = await deriveLinkKey(secret)
       const record = await signRecord(engine, signer, { convoId, linkKey, expiresAt })
       if (!record) throw new CatbirdError('NotProtected', 'the engine cannot sign a link')
-      const input = { convoId, linkKey: asInput(linkKey), record: asInput(record) }
+      const admins = this.#otherAdmins(convoId)
+      const input = { convoId, linkKey: asInput(linkKey), record: asInput(await withAdmins(engine, signer, record, admins)) }
       await api.call('putLink', { ...input, expiresAt: new Date(expiresAt).toISOString() })
       await this.#update(({ made }) => ({
-        made: [...made, { key: toBase64(linkKey), until: expiresAt, convoId, secret }],
+        made: [...made, { key: toBase64(linkKey), until: expiresAt, convoId, secret, admins }],
       }))
       return { secret, expiresAt }
     })
   }
 
   /** Turns off the account's links to the conversation. Those of this device are off whatever the server answers. */
-  async turnOff(convoId: string): Promise<void> {
+  async turnOff(convoId: string, all = false): Promise<void> {
     await this.#update(({ made, off }) => ({
       made: made.filter(link => link.convoId !== convoId),
       off: [...off, ...made.filter(link => link.convoId === convoId).map(({ key, until }) => ({ key, until }))],
     }))
-    for (const link of (await this.#list()).links.filter(link => link.convoId === convoId)) {
+    for (const link of linksIn(await this.#list(), all).filter(link => link.convoId === convoId)) {
       const ended = { key: keyOf(link), until: Date.parse(link.expiresAt) }
       if (await this.#isGenuine(link)) await this.#update(({ off }) => ({ off: [...off, ended] }))
-      await this.context.api.call('deleteLink', { linkKey: link.linkKey })
+      await this.context.api.call('deleteLink', { linkKey: link.linkKey, creator: link.creator })
     }
   }
 
-  /** Returns the requests that a holder of a live link of this account has signed, oldest first. */
-  async requests(): Promise<JoinRequest[]> {
+  /** Returns the requests that a holder of a live link has signed, oldest first. */
+  async requests(all = false): Promise<JoinRequest[]> {
     const { context } = this
     const found: JoinRequest[] = []
     const report = (error: unknown) => {
       context.report(error)
       return false
     }
-    for (const link of (await this.#listShared()).links.filter(({ requests }) => requests.length > 0)) {
+    for (const link of linksIn(await this.#listShared(), all).filter(({ requests }) => requests.length > 0)) {
       if (!(Date.now() < Date.parse(link.expiresAt)) || !(await this.#isGenuine(link).catch(report))) continue
       for (const { did, signature, createdAt: at, wasMember } of link.requests.slice(0, MAX_REQUESTS)) {
         const isSigned = await isSignedRequest(context.engine, bytesOf(link.linkKey), did, bytesOf(signature))
         const isNew = !found.some(other => other.convoId === link.convoId && other.did === did)
-        if (isSigned && isNew) found.push({ convoId: link.convoId, did, at, wasMember: wasMember === true })
+        if (isSigned && isNew) found.push({ convoId: link.convoId, did, at, wasMember: wasMember === true, ...(link.creator && { creator: link.creator }) })
       }
     }
     return found.flatMap(request => this.#withStanding(request) ?? []).sort((a, b) => a.at.localeCompare(b.at))
   }
 
   /** Adds those of the accounts whose requests still count. */
-  async letIn(convoId: string, changeId: string, wanted: string[]): Promise<void> {
+  async letIn(convoId: string, changeId: string, wanted: string[], all = false): Promise<void> {
     // A removal that the device reads from now on drops the addition.
     const asOf = { time: this.actors.get(convoId).state.current.rosterLog?.now ?? 0, present: [] }
     this.#listing = undefined
-    const requests = (await this.requests()).filter(request => request.convoId === convoId && !request.wasMember)
+    const requests = (await this.requests(all)).filter(request => request.convoId === convoId && !request.wasMember)
     const dids = wanted.filter(did => requests.some(request => request.did === did))
     if (dids.length > 0) await this.actors.change(convoId, { kind: 'add', id: changeId, dids, asOf })
   }
 
   async refuse(convoId: string, did: string): Promise<void> {
-    for (const { convoId: id, linkKey, requests } of (await this.#list()).links) {
+    for (const { convoId: id, creator, linkKey, requests } of linksIn(await this.#list(), true)) {
       const hasAsked = id === convoId && requests.some(request => request.did === did)
-      if (hasAsked) await this.context.api.call('refuseJoinRequest', { linkKey, did })
+      if (hasAsked) await this.context.api.call('refuseJoinRequest', { creator, linkKey, did })
     }
   }
 
   /** Returns the conversation if the account is in it already. */
   async ask(link: JoinLink): Promise<string | undefined> {
-    const { api, signer } = this.context
+    const { api, engine, signer } = this.context
     await api.session.accessToken()
     this.#requireFeature()
     const request = await requestFor(link, signer.did)
-    const { convoId } = await api.call('requestToJoin', request)
+    const { convoId, record: signed } = await api.call('requestToJoin', request)
+    const opened = signed && (await openRecord(engine, link.creator, bytesOf(request.linkKey), bytesOf(signed)))
+    const record = opened && { convoId: opened.convoId, expiresAt: opened.expiresAt, by: opened.by, admins: opened.admins }
     const key = keyOf(request)
-    const entry = { key, until: Date.now() + LIFETIME_MS, name: link.name }
+    const entry = { key, until: Date.now() + LIFETIME_MS, name: link.name, record }
     await this.#update(({ asked }) => ({
       asked: [...asked.filter(other => other.key !== key), entry].slice(-MAX_LINKS),
     }))
+    // The welcome may be there already.
+    const isInvited = record && (convoId !== undefined || this.actors.find(record.convoId) !== undefined)
+    if (isInvited && this.context.accepts.asked) await this.fetchConvo(record.convoId)
     this.noteChanged()
     return convoId
   }
 
-  async asked(): Promise<OwnJoinRequest[]> {
-    const [{ asked }, stored] = await Promise.all([this.#listShared(), this.#read()])
-    const nameOf = (key: string) => stored.asked.find(other => other.key === key)?.name ?? ''
-    return asked.map(request => ({ creator: request.creator, name: nameOf(keyOf(request)), at: request.createdAt }))
+  /** With `withEnded`, it adds this device's requests whose links have ended without an answer. */
+  async asked(withEnded = false): Promise<OwnJoinRequest[]> {
+    const [stored, { asked }] = await Promise.all([this.#read(), this.#listShared()])
+    const found = asked.map((request): OwnJoinRequest => {
+      const { name = '', record } = stored.asked.find(other => other.key === keyOf(request)) ?? {}
+      return { creator: request.creator, name, at: request.createdAt, ...(record?.admins.length && { admins: record.admins }) }
+    })
+    const waits = ({ key }: Asked) => asked.some(request => keyOf(request) === key)
+    for (const entry of withEnded ? stored.asked : []) {
+      const { record, name, until } = entry
+      const alike = stored.asked.filter(other => other.record?.convoId === record?.convoId)
+      if (!record || entry !== alike.at(-1) || alike.some(waits) || !(await this.#hasEnded(entry, record.convoId))) continue
+      found.push({ creator: record.by.did, name, at: new Date(until - LIFETIME_MS).toISOString(), ended: true })
+    }
+    return found
+  }
+
+  /** Returns the name in the link with which this device has asked to join the conversation. */
+  async nameOf(convoId: string): Promise<string | undefined> {
+    return (await this.#read()).asked.findLast(({ record }) => record?.convoId === convoId)?.name
+  }
+
+  async #hasEnded({ key, outcome: known }: Asked, convoId: string): Promise<boolean> {
+    const isIn = () => (this.actors.find(convoId)?.state.current.info.status ?? 'removed') !== 'removed'
+    if (!known && !isIn()) await this.fetchConvo(convoId)
+    const outcome = isIn() ? 'answered' : (known ?? 'ended')
+    if (outcome !== known)
+      await this.#update(({ asked }) => ({ asked: asked.map(old => (old.key === key ? { ...old, outcome } : old)) }))
+    return outcome === 'ended'
+  }
+
+  #adminsOf(convoId: string): string[] {
+    const snapshot = this.actors.find(convoId)?.state.current
+    return snapshot ? adminsIn(rosterIn(snapshot, this.context.signer.did).granted) : []
+  }
+
+  /** Returns the list for a record. Only an admin's link has one. */
+  #otherAdmins(convoId: string): string[] {
+    const { api, signer } = this.context
+    const admins = this.#adminsOf(convoId)
+    if (!admins.includes(signer.did) || !api.session.features.includes('sharedLinks')) return []
+    return admins.filter(did => did !== signer.did && did.length <= MAX_LISTED_DID).slice(0, MAX_LINK_ADMINS)
+  }
+
+  async #relist(): Promise<void> {
+    const { api, engine, signer } = this.context
+    if (!api.session.features.includes('sharedLinks')) return
+    for (const { key, convoId, admins: listed = [] } of (await this.#read()).made) {
+      const admins = this.#otherAdmins(convoId)
+      if (admins.join() === listed.join()) continue
+      // Storing a link that another admin has turned off would bring it back.
+      const link = (await this.#list()).links.find(other => keyOf(other) === key && other.convoId === convoId)
+      const opened = link && (await this.#open(link))
+      if (link && opened && equal(opened.by.signatureKey, signer.signatureKey)) {
+        const record = asInput(await withAdmins(engine, signer, opened.fixed, admins))
+        await api.call('putLink', { convoId, linkKey: link.linkKey, expiresAt: link.expiresAt, record })
+      }
+      await this.#update(({ made }) => ({ made: made.map(old => (old.key === key ? { ...old, admins } : old)) }))
+    }
   }
 
   /** Tells the app that the requests may have changed. */
@@ -168,11 +242,18 @@ export class JoinLinks {
     return { ...request, wasMember: request.wasMember || roster.removed.some(old => old.grant === member(request.did)) }
   }
 
-  async #isGenuine({ convoId, linkKey, expiresAt, record }: Listed): Promise<boolean> {
-    const { engine, lookups, signer } = this.context
-    const claimed = { convoId, linkKey: bytesOf(linkKey), expiresAt: Date.parse(expiresAt) }
-    const by = await signerOfRecord(engine, signer.did, claimed, bytesOf(record))
-    return by !== undefined && (equal(by.signatureKey, signer.signatureKey) || (await lookups.hasSigned(by)))
+  async #open({ creator = this.context.signer.did, convoId, linkKey, expiresAt, record }: Listed) {
+    const opened = await openRecord(this.context.engine, creator, bytesOf(linkKey), bytesOf(record))
+    return opened?.convoId === convoId && opened.expiresAt === Date.parse(expiresAt) ? opened : undefined
+  }
+
+  async #isGenuine(link: Listed): Promise<boolean> {
+    const { lookups, signer } = this.context
+    const { by, admins = [] } = (await this.#open(link)) ?? {}
+    if (!by) return false
+    if (by.did === signer.did) return equal(by.signatureKey, signer.signatureKey) || lookups.hasSigned(by)
+    const areAdmins = [by.did, signer.did].every(did => this.#adminsOf(link.convoId).includes(did))
+    return areAdmins && admins.includes(signer.did) && lookups.hasSigned(by)
   }
 
   /** An app asks for both kinds of requests at once. */
@@ -191,9 +272,10 @@ export class JoinLinks {
     const found = await api.call('getLinks', {})
     const off = (await this.#read()).off.map(link => link.key)
     const links = found.links.slice(0, MAX_LINKS)
+    const shared = found.shared?.slice(0, MAX_LINKS) ?? []
     const isOff = (link: Listed) => off.includes(keyOf(link))
-    for (const { linkKey } of links.filter(isOff)) await api.call('deleteLink', { linkKey })
-    return { links: links.filter(link => !isOff(link)), asked: found.asked.slice(0, MAX_LINKS) }
+    for (const { creator, linkKey } of [...links, ...shared].filter(isOff)) await api.call('deleteLink', { creator, linkKey })
+    return { links: links.filter(link => !isOff(link)), shared: shared.filter(link => !isOff(link)), asked: found.asked.slice(0, MAX_LINKS) }
   }
 
   #requireFeature(): void {
@@ -201,8 +283,8 @@ export class JoinLinks {
       throw new CatbirdError('MethodNotFound', 'this server is too old for invitation links')
   }
 
-  async #read(): Promise<Stored> {
-    return (await this.context.records.get<Stored>(STORE_KEY)) ?? { made: [], off: [], asked: [] }
+  #read(): Promise<Stored> {
+    return readLinks(this.context.records)
   }
 
   /** Also drops what has expired. A clock that is briefly ahead must not end the memory of a link. */
@@ -212,7 +294,7 @@ export class JoinLinks {
       const { made, off, asked } = { ...stored, ...change(stored) }
       const now = Math.min(Date.now(), this.context.api.session.now())
       const isLive = ({ until }: { until: number }) => until > now
-      await this.context.records.set(STORE_KEY, {
+      await this.context.records.set(LINKS_KEY, {
         made: made.filter(isLive),
         off: off.filter(isLive),
         asked: asked.filter(isLive),

@@ -6,6 +6,7 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import type { Listed } from '../send/invitation.js'
 import { acceptsPredecessor, isEstablished, isInvited } from '../state/standing.js'
 import type { Timelines } from '../timeline/timelines.js'
+import type { Groups } from '../trust/expected.js'
 import type { Actors } from './actors.js'
 import { isLinked, LinkChecker, MAX_PREDECESSORS } from './links.js'
 
@@ -31,6 +32,15 @@ export class Listing {
   #observed = 0
   /** The conversations that the last complete listing lacked. Their actors find out whether the account was removed. */
   #unlisted: string[] = []
+  readonly #groups: Groups = {
+    all: () => this.actors.all().map(({ state }) => state.current),
+    read: async convoId => {
+      const view = (await this.#fetchPage({ convoId }, 1)).conversations.find(({ id }) => id === convoId)
+      const actor = view && this.actors.find(convoId)
+      await actor?.catchUp()
+      return view && actor && { view, snapshot: actor.state.current }
+    },
+  }
 
   constructor(
     private readonly context: Context,
@@ -169,7 +179,7 @@ export class Listing {
     const carriesConsent =
       this.actors.find(links.replaces)?.state.current.info.accepted === true ||
       (successor !== undefined && acceptsPredecessor(successor, view.id, this.context.signer.did))
-    await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent)
+    await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent, depth === 0 ? this.#groups : undefined)
     // An archive has come before the list, and the successor may have deleted some of its messages.
     if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
   }

@@ -66,6 +66,7 @@ export async function createContext(
     signer,
     online: false,
     protection,
+    accepts: protection === 'strict' ? {} : { asked: options.acceptAsked, subgroups: options.acceptSubgroups },
     emit,
     report,
   }

@@ -58,13 +58,14 @@ export interface Operations extends TimelineOperations, FileOperations {
   reachable(dids: string[]): Promise<string[]>
   /** Returns the id of a group that the sender of a direct invitation is in. */
   sharedGroup(convoId: string): Promise<string | undefined>
-  link(convoId: string): Promise<{ secret: string; expiresAt: number }>
-  turnOffLinks(convoId: string): Promise<void>
-  joinRequests(): Promise<JoinRequest[]>
-  letIn(convoId: string, changeId: string, dids: string[]): Promise<void>
+  link(convoId: string): Promise<{ secret: string; expiresAt: number; full?: true }>
+  turnOffLinks(convoId: string, all?: boolean): Promise<void>
+  joinRequests(all?: boolean): Promise<JoinRequest[]>
+  letIn(convoId: string, changeId: string, dids: string[], all?: boolean): Promise<void>
   refuse(convoId: string, did: string): Promise<void>
   askToJoin(link: JoinLink): Promise<string | undefined>
-  ownJoinRequests(): Promise<OwnJoinRequest[]>
+  linkName(convoId: string): Promise<string | undefined>
+  ownJoinRequests(ended?: boolean): Promise<OwnJoinRequest[]>
   createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>
   getHistoryRequests(): Promise<Output<'getHistoryRequests'>>
   updateHistoryRequest(input: Input<'updateHistoryRequest'>): Promise<void>

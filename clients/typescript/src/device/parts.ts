@@ -12,6 +12,7 @@ import { Log } from '../receive/log.js'
 import { Notices } from '../receive/notices.js'
 import { Rejoins } from '../receive/rejoins.js'
 import { Stamps } from '../receive/stamps.js'
+import { AddBack } from '../send/addback.js'
 import { Amendments } from '../send/amendments.js'
 import { Copies } from '../send/copies.js'
 import { Departure } from '../send/departure.js'
@@ -63,6 +64,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const latecomers = new Latecomers(context, roster, task)
   const amendments = new Amendments(context, state, roster, guard)
   const parts = {
+    addBack: new AddBack(context, roster, guard),
     amendments,
     erasures,
     guard,

@@ -1,4 +1,5 @@
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { addsBack } from '../send/addback.js'
 import { evict } from '../send/evictions.js'
 import { Refusals } from '../send/refusals.js'
 import { replace } from '../send/replacement.js'
@@ -69,6 +70,10 @@ export class Worker {
       else await this.#maintenance.run()
     } catch (cause) {
       const error = toError(cause)
+      if (addsBack(pending) && !state.current.pending) {
+        this.parts.addBack.refused(hasCode(error, 'EpochMismatch'))
+        return task.wake() // The message goes ahead without those devices.
+      }
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
       if (pending?.next) requests.commitRefused()

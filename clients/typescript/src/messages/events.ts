@@ -1,19 +1,24 @@
 // The entries of a timeline that are no messages. They do not follow from the stored messages, so the update that causes
 // one also stores it, until the index has saved its row.
 import { randomId } from '../base/bytes.js'
+import { both, minus } from '../protection/extension.js'
+import { standingOf } from '../protection/grants.js'
+import { hasStarted } from '../protection/roster.js'
 import { successorOf } from '../state/chain.js'
 import type { News } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
+import { rosterIn } from '../state/standing.js'
 import { headKey } from '../store/heads.js'
 import { drop, put, type Records, type Write } from '../store/store.js'
 import type { History } from './history.js'
 import { affectsMembers, updateMembers, type MemberUpdate } from './members.js'
-import { MAIN, type EventRow } from './rows.js'
+import { MAIN, type EventRow, type GroupChange } from './rows.js'
 
 const MAX_WAITING = 1000
 
 type Change =
   | ({ kind: 'members' } & MemberUpdate)
+  | { kind: 'group'; change: GroupChange }
   | { kind: 'device'; did: string; deviceId: string }
   /** A commit has set a profile, which the device shows only once it has verified the signer. */
   | { kind: 'profile'; hash: string; did: string }
@@ -24,6 +29,9 @@ type Change =
 type Event = Change & { position: number; at: string }
 
 const eventsKey = (convoId: string) => headKey(convoId, 'events')
+
+/** Returns the time of the entry that an update has read, if any. */
+const timeOf = (before: Snapshot, { anchor }: Snapshot) => (anchor === before.anchor ? undefined : anchor?.createdAt)
 
 export class Events {
   #unsaved: Event[] = []
@@ -53,6 +61,7 @@ export class Events {
     const count = this.#unsaved.length
     this.#noteName(before, after, news)
     if (news.turnover || affectsMembers(before, after)) this.#noteMembers(after, news)
+    if (before.rosterLog !== after.rosterLog) this.#noteRoles(before, after)
     return this.#unsaved.length > count ? this.#writes() : []
   }
 
@@ -72,6 +81,7 @@ export class Events {
     for (let event; (event = this.#unsaved[this.#taken]) && event.position <= position; this.#taken++) {
       const { at } = event
       if (event.kind === 'members') this.#addMembers(event, at)
+      else if (event.kind === 'group') this.#append({ ...event.change, id: randomId(), at })
       else if (event.kind === 'name') await this.#addName(event, at)
       else if (event.kind === 'profile')
         this.#append({ kind: 'renamed', id: `profile/${event.hash}`, at, did: event.did, name: '', closed: true })
@@ -94,6 +104,19 @@ export class Events {
     if (profileSetBy && (isRenamed || profileSetBy.hash !== profile?.hash))
       this.#note(after, { kind: 'profile', ...profileSetBy }, anchor?.createdAt)
     if (isRenamed) this.#note(after, { kind: 'name', hash: profile.hash, name: info.name, isFirst: !before.profile })
+    if (!profile || !before.profile || info.description === before.info.description) return
+    const author = profileSetBy?.hash === profile.hash && { did: profileSetBy.did }
+    this.#note(after, { kind: 'group', change: { kind: 'described', ...author } }, timeOf(before, after))
+  }
+
+  /** Only the roster counts, so the server cannot cause an entry. A departure has its own. */
+  #noteRoles(before: Snapshot, after: Snapshot): void {
+    const [old, next] = [rosterIn(before, this.history.did), rosterIn(after, this.history.did)]
+    if (old.granted === next.granted || !hasStarted(old) || !hasStarted(next) || after.info.directWith !== undefined) return
+    const [was, is] = [standingOf(old.granted), standingOf(next.granted)]
+    const changed = [...minus(is.admins, was.admins), ...minus(was.admins, is.admins)]
+    for (const did of both(both(changed, was.members), is.members))
+      this.#note(after, { kind: 'group', change: { kind: 'role', did, admin: is.admins.includes(did) } }, timeOf(before, after))
   }
 
   #note({ info }: Snapshot, change: Change, at = this.now()): void {

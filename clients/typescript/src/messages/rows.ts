@@ -15,6 +15,9 @@ export const MAIN = 'main'
 /** The list of the rows that the timeline does not show. */
 export const HIDDEN = 'hidden'
 
+/** The member `did` has become an admin or is none any more, or `did` has changed the description. */
+export type GroupChange = { kind: 'role'; did: string; admin: boolean } | { kind: 'described'; did?: string }
+
 export type MemberRow = Extract<EventRow, MemberChange>
 
 /** A `closed` row has turned out to be false, or keeps a place. Only release 0.4 and earlier have rows for gaps. */
@@ -23,6 +26,7 @@ export type EventRow = { id: string; at: string; closed?: true } & (
   | { kind: 'device'; did: string; deviceId: string }
   | { kind: 'timer'; did: string; seconds: number; unverified?: true }
   | { kind: 'renamed'; did?: string; name: string }
+  | GroupChange
   | { kind: 'missing'; gap: Gap }
 )
 

@@ -154,6 +154,8 @@ export function checkOptions(options: Options): Options {
     ...checkAccountOptions(options),
     protection,
     staySignedIn: options.staySignedIn === true,
+    acceptAsked: options.acceptAsked === true,
+    acceptSubgroups: options.acceptSubgroups === true,
     readReceipts: options.readReceipts === true,
     passSlowUploads: options.passSlowUploads === true,
     fetchFilesUpTo: checkCount('fetchFilesUpTo', options.fetchFilesUpTo ?? DEFAULT_FETCHED_BYTES),

@@ -12,9 +12,11 @@ export interface JoinLink {
 export interface SharedLink {
   url: string
   expiresAt: string
+  /** It takes no further request until some are let in. Refused ones count until the link is turned off. */
+  full?: true
 }
 
-/** An account that asks to be let into a conversation, through a link of this account. */
+/** An account that asks to be let into a conversation. */
 export interface JoinRequest {
   convoId: string
   did: string
@@ -22,6 +24,8 @@ export interface JoinRequest {
   at: string
   /** It has left, declined or was removed, so only add() brings it back. */
   wasMember: boolean
+  /** The admin whose link it has used, unless that is this account. */
+  creator?: string
 }
 
 /** A request of this account that waits for the creator of a link. A refused one looks the same. */
@@ -30,4 +34,8 @@ export interface OwnJoinRequest {
   /** The name in the link. It is empty if another device has asked. */
   name: string
   at: string
+  /** The other admins who can answer, if this device has asked. */
+  admins?: string[]
+  /** The link has ended without an answer, so it takes a new one. */
+  ended?: true
 }

@@ -48,6 +48,10 @@ export interface Options {
    * - `strict`: also takes no member without proof, unless the user accepts a pending invitation or approves it.
    */
   protection?: Protection
+  /** Accepts the invitation that answers this device's askToJoin(), also in readPush. Default: false. */
+  acceptAsked?: boolean
+  /** Likewise accepts a group whose inviter and members are all in one accepted group. Default: false. */
+  acceptSubgroups?: boolean
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
   readReceipts?: boolean
   /** Whether a message goes before earlier ones whose upload takes more than five seconds. Default: false. */
@@ -304,6 +308,8 @@ export interface ConversationInfo extends Profile {
   announce?: true
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
+  /** The account that has set that timer. */
+  timerSetBy?: string
   /**
    * What this device can do in the conversation.
    * - `joining`: it is not in the MLS group yet. Changes wait.
@@ -323,6 +329,8 @@ export interface ConversationInfo extends Profile {
   acceptedElsewhere?: true
   /** The account that has added this one. For a protected invitation, the signer of its welcome, if it has one. */
   invitedBy?: string
+  /** The verified inviter, if this device has accepted because of `acceptSubgroups`. */
+  acceptedFrom?: string
   /** Whether the conversation is from `direct()`, and has no third account. */
   direct: boolean
   /** The other account of a direct conversation, even if it has left. */

@@ -8,9 +8,12 @@ import type { DeviceKey, Engine, Signer } from '../mls/engine.js'
 const VERSION = 1
 const KEY_INFO = 'blue.catbird.mls.linkKey'
 const RECORD_LABEL = 'blue.catbird.mls.link'
+const ADMINS_LABEL = 'blue.catbird.mls.linkAdmins'
 const REQUEST_LABEL = 'blue.catbird.mls.joinRequest'
 /** What precedes an Ed25519 seed in PKCS #8 (RFC 8410), the only form in which Web Crypto imports one. */
 const PKCS8_PREFIX = '302e020100300506032b657004220420'
+
+export const MAX_LINK_ADMINS = 16
 
 /** What the creator's device signs. `expiresAt` is in Unix milliseconds. */
 export interface LinkRecord {
@@ -48,18 +51,52 @@ export async function signRecord(engine: Engine, signer: Signer, record: LinkRec
   return signature && concat([content, ...[toUtf8(signer.deviceId), signer.signatureKey, signature].map(vector)])
 }
 
+/** A record whose signatures are valid. The caller must look `by` up. */
+export interface OpenedRecord extends LinkRecord {
+  by: DeviceKey
+  /** The other admins who answer the link. */
+  admins: string[]
+  /** The bytes before that list. */
+  fixed: Uint8Array
+}
+
+/** Appends a signed list of the other admins to a result of signRecord(). Release 0.5 ignores it. */
+export async function withAdmins(engine: Engine, signer: Signer, fixed: Uint8Array, admins: string[]) {
+  const listed = concat([fixed, vector(concat(admins.map(did => vector(toUtf8(did)))))])
+  const signature = admins.length > 0 && (await engine.sign?.(signer, ADMINS_LABEL, listed))
+  return signature ? concat([listed, vector(signature)]) : fixed
+}
+
 /**
- * Returns the key that has signed exactly this record, or undefined. The caller must look the key up. It always has
- * the account `self`, so the record of another account fails there.
+ * Returns undefined unless the record is signed, and for this link key. Its key always gets the account `creator`, so
+ * the record of another account fails at the lookup.
  */
-export async function signerOfRecord(engine: Engine, self: string, record: LinkRecord, signed: Uint8Array) {
+export async function openRecord(
+  engine: Engine,
+  creator: string,
+  linkKey: Uint8Array,
+  signed: Uint8Array,
+): Promise<OpenedRecord | undefined> {
   try {
-    const content = contentOf(record)
     const reader = new Reader(signed)
-    if (!equal(reader.bytes(content.length), content)) return undefined
-    const by: DeviceKey = { did: self, deviceId: fromUtf8(reader.vector()), signatureKey: reader.vector().slice() }
-    return (await engine.verify?.(by, RECORD_LABEL, content, reader.vector())) ? by : undefined
+    if (reader.integer(1) !== VERSION) return undefined
+    const record = { convoId: fromUtf8(reader.vector()), linkKey: reader.vector(), expiresAt: reader.integer(8) }
+    const [device, signatureKey, signature] = [reader.vector(), reader.vector().slice(), reader.vector()]
+    const by: DeviceKey = { did: creator, deviceId: fromUtf8(device), signatureKey }
+    if (!equal(record.linkKey, linkKey)) return undefined
+    if (!(await engine.verify?.(by, RECORD_LABEL, contentOf(record), signature))) return undefined
+    const fixed = concat([contentOf(record), ...[device, signatureKey, signature].map(vector)])
+    return { ...record, by, fixed, admins: await readAdmins(engine, by, fixed, reader).catch(() => []) }
   } catch {
     return undefined
   }
+}
+
+async function readAdmins(engine: Engine, by: DeviceKey, fixed: Uint8Array, rest: Reader): Promise<string[]> {
+  const list = rest.vector()
+  if (!(await engine.verify?.(by, ADMINS_LABEL, concat([fixed, vector(list)]), rest.vector()))) return []
+  const admins: string[] = []
+  for (const reader = new Reader(list); !reader.done && admins.length < MAX_LINK_ADMINS;)
+    admins.push(fromUtf8(reader.vector()))
+  return admins
 }

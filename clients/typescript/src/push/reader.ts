@@ -12,9 +12,10 @@ import { hasStarted } from '../protection/roster.js'
 import { beforeAnchor, pageInput } from '../receive/log.js'
 import { readPreview } from '../receive/preview.js'
 import type { Item } from '../state/snapshot.js'
-import { isEstablished, isNeverPlain, rosterIn } from '../state/standing.js'
+import { isEstablished, isNeverPlain, rosterIn, shownInfo } from '../state/standing.js'
 import { replayJournal } from '../store/journal.js'
 import { Records, type OpenStore } from '../store/store.js'
+import type { Groups } from '../trust/expected.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { StoppedActors } from './actors.js'
 import { Checkpoint } from './checkpoint.js'
@@ -43,12 +44,14 @@ export interface Invited {
   sharedGroup?: string
 }
 
-/** A conversation that people ask to join. */
+/** A conversation that people ask to join, or that the account has `joined` without being asked. */
 export interface Requested {
   info: ConversationInfo
+  joined?: true
 }
 
-export type Wanted = 'message' | 'messageOrInvitation' | 'name'
+/** `invitation` is like `messageOrInvitation`, for a push that need not name a message. */
+export type Wanted = 'message' | 'messageOrInvitation' | 'invitation' | 'name'
 type Result = Found | Invited | Requested | undefined
 
 /** Reading these records together saves a transaction for each. */
@@ -72,6 +75,7 @@ const RETRY = Symbol()
  * No background task runs, so nothing is encrypted and nothing is sent. The app later reads the same entries itself.
  */
 export class Reader {
+  #hasAccepted = false
   #onServer?: Promise<{ convo: ConvoView; entry?: Entry } | undefined>
   #checkpoint?: Checkpoint
   /** Cleared if the checkpoint has not led to the message, as after a restore of the server. */
@@ -124,7 +128,15 @@ export class Reader {
     if (await view.isStale()) return RETRY
 
     if (!onServer.entry) {
-      await actor.observe(this.#listed(onServer.convo))
+      await actor.observe(this.#listed(onServer.convo), false, this.#groups(context, actors))
+      const info = shownInfo(actor.state.current, options.did)
+      if (onServer.convo.accepted) return info.accepted && !info.direct ? { info, joined: true } : undefined
+      if (info.accepted && !this.#hasAccepted) {
+        this.#hasAccepted = true
+        this.#onServer = undefined
+        return RETRY
+      }
+      if (this.wanted === 'message') return undefined
       const shared = await sharedGroupOf(context, actor.state.current, actors.stored())
       return { ...(await invitationIn(context, actor, onServer.convo)), sharedGroup: shared?.info.name }
     }
@@ -155,8 +167,24 @@ export class Reader {
     await actor.loadBookmark(view)
     const links = await new LinkChecker(context, actors).check(actor, view)
     const carriesConsent = actors.find(links.replaces)?.state.current.info.accepted
-    await actor.observe(this.#listed({ ...view, ...links }), carriesConsent)
+    await actor.observe(
+      this.#listed({ ...view, ...links }),
+      carriesConsent,
+      depth === 0 ? this.#groups(context, actors) : undefined,
+    )
     return actor
+  }
+
+  #groups(context: WorkerContext, actors: StoppedActors): Groups {
+    return {
+      all: () => actors.stored(),
+      read: async convoId => {
+        const view = await this.#getConvo(convoId)
+        const actor = view && (await this.#observe(context, actors, view, 1))
+        if (actor?.state.current.info.accepted) await actor.readOnly('')
+        return view && actor && { view, snapshot: actor.state.current }
+      },
+    }
   }
 
   #listed(view: ConvoView) {
@@ -172,7 +200,8 @@ export class Reader {
       await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
       convo = await this.#getConvo(convoId)
     }
-    if (!convo?.accepted) return convo && this.wanted === 'messageOrInvitation' ? { convo } : undefined
+    const accepts = this.options.acceptAsked === true || this.options.acceptSubgroups === true
+    if (!convo?.accepted) return convo && (accepts || this.wanted !== 'message') ? { convo } : undefined
     if (seq === 0) return undefined
     const page = ahead?.messages.some(entry => entry.seq === seq)
       ? ahead
@@ -180,7 +209,7 @@ export class Reader {
           .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
           .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
     const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
-    return entry && { convo, entry }
+    return entry || (accepts && this.wanted === 'invitation') ? { convo, entry } : undefined
   }
 
   /** Usually, the page with which the device would continue has the message, and is the only request. */

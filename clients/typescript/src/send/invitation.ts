@@ -7,6 +7,7 @@ import { isVacant } from '../protection/offer.js'
 import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
+import type { Expected } from '../trust/expected.js'
 import { readWelcome, type Starts, type Welcomed } from '../trust/starts.js'
 import * as membership from '../state/membership.js'
 
@@ -23,6 +24,8 @@ export interface Preview {
   seq?: number
   welcomed?: Welcomed
   vouched?: Vouched
+  /** Set if the device has just accepted without asking. */
+  expected?: Expected
 }
 
 /**
@@ -79,6 +82,7 @@ export class Invitation {
     const { current } = this.state
     const { did } = this.context.signer
     const { view } = listed
+    if (preview.expected) this.#acceptedAt = Math.max(performance.now(), listed.asOf.time)
     const isOpen = this.#isOpen(listed) // The user may have accepted while the preview was fetched.
     const { seq, anchor, info, acceptedUntil } = current
     const profile = current.profile ?? (view.protected ? current.spareProfile : undefined)
@@ -93,6 +97,7 @@ export class Invitation {
     await this.state.ensure(
       membership.viewed(current, view, did, !isOpen, hasProfile),
       invites && this.starts.noteInvitation(isOpen, members, preview.welcomed),
+      preview.expected && this.starts.noteExpected(preview.expected),
       preview.vouched && this.starts.noteVouched(preview.vouched),
       lostConsent && (!current.locked || info.accepted) && membership.consentLost(true),
     )
@@ -104,12 +109,12 @@ export class Invitation {
   }
 }
 
-/** Reads the newest welcome, which stays unused. One from the own account is as good as its bookmark. */
-export async function previewWelcome(context: WorkerContext, convoId: string): Promise<Preview> {
+/** Reads the newest welcome or the first after a seq, which stays unused. The own account's is as good as its bookmark. */
+export async function previewWelcome(context: WorkerContext, convoId: string, afterSeq?: number): Promise<Preview> {
   const { api, engine, keyPackages, lookups, signer } = context
   const found = await api
     .background(convoId)
-    .call('getWelcome', { convoId, deviceId: signer.deviceId })
+    .call('getWelcome', { convoId, deviceId: signer.deviceId, afterSeq })
     .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
   const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
   const welcomed = found && joined?.group.id === convoId ? readWelcome(joined, found.seq, signer.did) : undefined

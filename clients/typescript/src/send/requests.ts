@@ -48,6 +48,7 @@ import { joinsFor, linkFor } from '../messages/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
+import type { AddBack } from './addback.js'
 import { copyToSend, isWorthSending, nextToSendAgain } from './again.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
@@ -81,6 +82,7 @@ export class Requests {
       amendments: Amendments
       stamps: Stamps
       notices: Notices
+      addBack: AddBack
     },
     task: Task,
   ) {
@@ -124,13 +126,29 @@ export class Requests {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
     } else if (await this.#isProven(group, 'message')) {
-      if (change.kind === 'send')
+      if (this.parts.addBack.isDue(group, change)) await this.#addBack(group)
+      else if (change.kind === 'send')
         await this.#encrypt(group, change, change.data, change.typed, expiryOnServer(state.current, change.typed))
       else await (change.kind === 'resend' ? this.#repeat(group, change) : this.#sendAgain(group, change))
     } else {
       return state.current.pending !== undefined
     }
     return true
+  }
+
+  /** With or without a commit, the next step checks the message's readers again. */
+  async #addBack(group: Group): Promise<void> {
+    const { addBack, amendments, guard } = this.parts
+    const found = await addBack.find(group)
+    if (!found) return
+    await this.state.ensure(guard.noteEncryption())
+    const options = await amendments.options(group, [], { withLeaf: found.hashes.map(({ did }) => did) })
+    const commit = await group.commit(found.messages, [], this.#options(options)).catch((error: unknown) => {
+      this.context.report(error, this.state.id)
+    })
+    if (!commit) return
+    const input = { convoId: this.state.id, didList: [], keyPackageHashes: found.hashes, ...commitInput(commit) }
+    await this.#stage(commit, { method: 'addMembers', input }, {})
   }
 
   /** Prepares a commit that replaces this device's leaf key. */

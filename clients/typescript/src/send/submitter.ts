@@ -20,6 +20,7 @@ import type { Mark, Pending } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone } from '../state/tombstones.js'
+import { addsBack } from './addback.js'
 import { ensureEvicted } from './evictions.js'
 
 /** The server has refused the request, or stored it. For a message, it says where. */
@@ -92,6 +93,9 @@ export class Submitter {
       } catch (cause) {
         const error = toError(cause)
         if (!error.temporary) return { refusal: error }
+        // A message must not wait until the group has room for another commit.
+        if (attempt === 1 && addsBack(pending) && hasCode(error, 'RateLimitExceeded', 'KeyPackageLimit'))
+          return { refusal: error }
         if (attempt >= MAX_ATTEMPTS || !isWorthRepeating(error)) throw error
         await context.wait(({ api }) => api.pause(error, attempt))
       }

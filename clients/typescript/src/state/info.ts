@@ -67,6 +67,7 @@ export function deriveInfo(
     unreachable: unreachable.length > 0 ? unreachable : undefined,
     profileMissing: lacksProfile(next, self) || undefined,
     timer: timer > 0 ? timer : undefined,
+    timerSetBy: timer === 0 ? undefined : queuedSetting(next) ? self : next.timers?.at(-1)?.by,
     ...pair,
   }
   const differs = ([name, value]: [string, unknown]) =>

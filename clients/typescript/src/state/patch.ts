@@ -41,7 +41,7 @@ export const patchKeys: Patcher<keyof Keys> = seal
 export const patchTrails: Patcher<keyof Trails> = seal
 export const patchNoted: Patcher<keyof Noted> = seal
 export const patchQueue: Patcher<keyof Queue> = seal
-export const patchEvidence: Patcher<keyof Evidence, 'held'> = seal
+export const patchEvidence: Patcher<keyof Evidence, 'held' | 'acceptedFrom'> = seal
 export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal
 export const patchMessages: Patcher<keyof Messages, 'messageCount'> = seal
 

@@ -46,6 +46,7 @@ export function revive(id: string, remnant: Remnant): Snapshot {
     usedWelcomes,
     welcomeEpoch,
     left,
+    wasAccepted: false,
     ...(wasProtected && { rosterLog: { ...NO_LOG, lacksRemovals } }),
   }
 }

@@ -275,7 +275,7 @@ export interface Membership {
   evicted?: readonly [did: string, joinedAt: string][]
   /** The value of `seq` when the server last reported an accepted conversation as a new invitation. */
   acceptedUntil?: number
-  /** Whether the account had accepted the membership that has ended last. */
+  /** Whether the account had accepted the membership that has ended last. It is missing until one has ended. */
   wasAccepted?: boolean
   /** Whether the account had accepted the conversation before a restore, which may have undone that. */
   lostConsent?: boolean

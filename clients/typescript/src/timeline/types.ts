@@ -1,5 +1,6 @@
 import type { Composed } from '../content/compose.js'
 import type { MemberChange } from '../messages/members.js'
+import type { GroupChange } from '../messages/rows.js'
 import type { Block } from '../messages/blocks.js'
 import type {
   ArchivedConversation,
@@ -67,6 +68,7 @@ export type TimelineEntry =
   | { kind: 'timer'; key: string; at: string; did: string; seconds: number; unverified?: true }
   /** The group has a new name, which may be empty. `did` has set it, if this device has seen that. */
   | { kind: 'renamed'; key: string; at: string; did?: string; name: string }
+  | (GroupChange & { key: string; at: string })
   | { kind: 'missing'; key: string; at: string; gap: Gap }
 
 /** A window of a conversation's entries that keeps itself up to date. */

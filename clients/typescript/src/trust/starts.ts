@@ -112,6 +112,14 @@ export class Starts {
     return patchEvidence({ offer, ...(profile && !hasStarted(this.#roster) && { profile }) })
   }
 
+  /** Notes an invitation that needs no answer of the user. */
+  noteExpected({ profile, isSubgroup, ...welcomed }: Welcomed & { isSubgroup: boolean }): Patch {
+    if (hasBasis(this.state.current, this.#self)) return []
+    const offer = this.#accepted({ kind: 'invitation', ...welcomed })
+    const info = { acceptedFrom: isSubgroup ? welcomed.by?.did : undefined }
+    return patchEvidence({ offer, info, ...(profile && { profile }) })
+  }
+
   /** Notes a welcome that the device has used. A server that does not know of the protection hands it out at once. */
   noteWelcome(joined: Joined, seq: number): Patch {
     const { current } = this.state
@@ -169,7 +177,7 @@ export class Starts {
     // A successor is linked before its members are added.
     if (offer?.kind === 'successor') return []
     const shown = offer && !offer.accepted ? { endedAt: Date.now(), ...offer } : undefined
-    return patchEvidence({ offer: shown, ...NOTHING_VOUCHED })
+    return patchEvidence({ offer: shown, info: { acceptedFrom: undefined }, ...NOTHING_VOUCHED })
   }
 
   /** Reports whether the conversation can still become the successor of another one. */

@@ -10,7 +10,7 @@ import { Branch, Convo, type Entry } from './logs.js'
 import { Peer } from './server.js'
 import type { World } from './world.js'
 
-const OPEN = { add: 'members', remove: 'members', profile: 'members' } as const
+export const OPEN = { add: 'members', remove: 'members', profile: 'members' } as const
 
 type Attack = (world: World, peer: Peer, convo: Convo) => Promise<string | undefined> | string | undefined
 
@@ -26,7 +26,7 @@ async function anyKey(world: World, victim: Peer): Promise<Signer> {
 const describe = (world: World, { did, deviceId }: Signer) => `${world.nameOf(did)}#${deviceId}`
 
 /** Stores a commit of the server, and lists the accounts of its leaves. */
-function store(world: World, branch: Branch, signer: Signer, commit: Commit, devices: string[] = []): void {
+export function store(world: World, branch: Branch, signer: Signer, commit: Commit, devices: string[] = []): void {
   const { message, group, groupInfo, welcome } = commit
   const entry: Omit<Entry, 'createdAt'> = {
     messageType: 'commit',

@@ -1,10 +1,12 @@
 // tier: more, dishonest
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type * as client from '@catbird/client'
+import * as client from '@catbird/client'
 import { SAFEGUARDS } from '../search/safeguards.js'
 import { importWeakened } from '../support/weakened.js'
 import { simulate } from './run.js'
+import { setUp, TRICKS } from './tricks.js'
+import { World } from './world.js'
 
 const MANY = Boolean(process.env.MANY_SEEDS)
 const SEEDS = MANY ? Array.from({ length: 100 }, (_, i) => i + 1) : [1, 2]
@@ -43,5 +45,25 @@ describe('the simulation with a dishonest server', () => {
       }
       assert.fail('no seed has found one')
     })
+  }
+})
+
+describe('a dishonest server’s trick', () => {
+  const inShortRun = ['inviterIsInTheRecord', 'addedAccountIsInTheRoster', 'copyNamesItsNewcomers', 'linkIsOfAnAdmin']
+  for (const [name, [edit, trick]] of Object.entries(TRICKS)) {
+    async function works({ Catbird }: typeof client): Promise<boolean> {
+      const world = new World(1, Catbird)
+      try {
+        await world.start()
+        return await trick(await setUp(world))
+      } finally {
+        await world.close()
+      }
+    }
+    test(`fails with the safeguard ${name}`, async () => assert.equal(await works(client), false))
+    if (MANY || inShortRun.includes(name))
+      test(`works without the safeguard ${name}`, async () => {
+        assert.equal(await works(await importWeakened('src/index.ts', name, [edit])), true)
+      })
   }
 })

@@ -13,7 +13,7 @@ import { Convo, timestamp, type Bookmark, type Entry, type Voucher } from './log
 import { placeOf } from './witness.js'
 
 const NEVER = '2100-01-01T00:00:00Z'
-const FEATURES = ['bookmarks', 'anyMemberRemoves']
+const FEATURES = ['bookmarks', 'anyMemberRemoves', 'addDevices']
 
 type Bytes = { $bytes: string }
 
@@ -46,6 +46,9 @@ export interface Lies {
   /** Entries that getMessages leaves out. */
   withheld?: Set<Entry>
   noGroupInfo?: boolean
+  /** Features beyond those that this server has, and the responses that they need. */
+  features?: string[]
+  responses?: Partial<Record<Method, object>>
   /** How many more commits are acknowledged, but not stored. */
   droppedCommits?: number
   /** Returns an earlier response to the same query, to replace the true one. */
@@ -125,7 +128,7 @@ export class Server {
       await new Promise(setImmediate) // A device that retries at once must not starve the timers.
       this.requests++
       try {
-        let output = this.#answer(peer, method, input)
+        let output = peer.lies.responses?.[method] ?? this.#answer(peer, method, input)
         if (input.convoId && !init?.body) {
           const earlier = peer.responses.get(method + search) ?? []
           peer.responses.set(method + search, [...earlier, output])
@@ -143,7 +146,11 @@ export class Server {
   #answer(peer: Peer, method: Method, input: Input): object {
     switch (method) {
       case 'createSession':
-        return { accessToken: String(this.peers.indexOf(peer)), serverTime: timestamp(), features: FEATURES }
+        return {
+          accessToken: String(this.peers.indexOf(peer)),
+          serverTime: timestamp(),
+          features: [...FEATURES, ...(peer.lies.features ?? [])],
+        }
       case 'getDevices':
         return { devices: this.#devicesOf(peer.did), status: 'registered' }
       case 'listKeyPackages':

@@ -1,6 +1,6 @@
 // The accounts and devices of a run with a dishonest server.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { memoryStore, type Catbird, type Protection, type Signer } from '@catbird/client'
+import { memoryStore, type Catbird, type Options, type Protection, type Signer } from '@catbird/client'
 import { equal, fromUtf8, toBase64 } from '../../src/base/bytes.js'
 import type { DeviceKey } from '../../src/mls/engine.js'
 import { minus } from '../../src/protection/extension.js'
@@ -21,6 +21,7 @@ const MAX_REQUESTS_PER_STEP = 150
 export interface Device {
   label: string
   peer: Peer
+  signer: Signer
   client: Catbird
   clock: Clock
   judgeOf(convoId: string): Judge
@@ -78,7 +79,12 @@ export class World {
   isGenuine = (key: DeviceKey) => this.#keys.some(k => k.did === key.did && equal(k.signatureKey, key.signatureKey))
 
   /** `prepare` can give the server its lies before the device first connects. */
-  async install(account: Account, protection: Protection, prepare?: (peer: Peer) => unknown): Promise<Device> {
+  async install(
+    account: Account,
+    protection: Protection,
+    prepare?: (peer: Peer) => unknown,
+    more?: Partial<Options>,
+  ): Promise<Device> {
     const { did } = account
     const signer = await this.#createSigner(account, `device${this.devices.length}`)
     const judges = new Map<string, Judge>()
@@ -97,10 +103,11 @@ export class World {
       store: memoryStore(),
       identity: account.identity(this.accounts),
       engine: { ...witnessed(engine, did, this.#witness(judgeOf)), createSigner: async () => signer },
+      ...more,
     }
     const client = await clock.run(() => this.Client.open(options))
     client.on('error', () => {}) // Devices report many of the lies.
-    const device = { label: `${account.name}${this.devices.length}`, peer, client, clock, judgeOf }
+    const device = { label: `${account.name}${this.devices.length}`, signer, peer, client, clock, judgeOf }
     this.devices.push(device)
     return device
   }
@@ -133,7 +140,8 @@ export class World {
           at: this.server.seen.get(toBase64(commit))?.at ?? tick(),
         }),
       encrypts: (convoId, data) => {
-        const { writtenAt, readers } = this.texts.get(fromUtf8(data))!
+        const text = fromUtf8(data) // A typed message has its text among other fields.
+        const { writtenAt, readers } = this.texts.get(text) ?? [...this.texts].find(([part]) => text.includes(part))![1]
         readers.push(judgeOf(convoId).encrypts(writtenAt))
       },
       decrypts: (convoId, data, isProtected) => {

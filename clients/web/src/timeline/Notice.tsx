@@ -31,6 +31,17 @@ function Renamed({ did, name }: { did?: string; name: string }) {
     : rich('{name} removed the group’s name', values)
 }
 
+function Role({ did, admin }: { did: string; admin: boolean }) {
+  if (did === useSession().me.did) return admin ? rich('You are now an admin') : rich('You are no longer an admin')
+  const name = <Name did={did} short />
+  return admin ? rich('{name} is now an admin', { name }) : rich('{name} is no longer an admin', { name })
+}
+
+function Described({ did }: { did?: string }) {
+  if (did === useSession().me.did) return rich('You changed the group’s description')
+  return rich('{name} changed the group’s description', { name: did ? <Name did={did} short /> : t('A member') })
+}
+
 function TimerSet({ did, seconds }: { did?: string; seconds: number }) {
   const { me } = useSession()
   const duration = formatTimer(seconds)
@@ -68,6 +79,12 @@ export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry
       ) : entry.kind === 'timer' ? (
         <>
           <Icon name="clock" /> <TimerSet did={entry.unverified ? undefined : entry.did} seconds={entry.seconds} />
+        </>
+      ) : entry.kind === 'role' ? (
+        <Role did={entry.did} admin={entry.admin} />
+      ) : entry.kind === 'described' ? (
+        <>
+          <Icon name="edit" /> <Described did={entry.did} />
         </>
       ) : entry.kind === 'renamed' ? (
         <>

@@ -1,0 +1,83 @@
+// Decides which invitations need no answer: the user has asked for them, or shares a group with all their members.
+// The server's word that the account has accepted plays no part. See docs/protocol.md.
+import type { WorkerContext } from '../account/context.js'
+import { readLinks } from '../account/storedlinks.js'
+import type { ConvoView } from '../api/api.js'
+import { within } from '../base/async.js'
+import { CatbirdError } from '../base/errors.js'
+import { both, minus } from '../protection/extension.js'
+import { membersIn } from '../protection/grants.js'
+import { hasSuccessor } from '../state/chain.js'
+import type { Snapshot } from '../state/snapshot.js'
+import { hasBasis, rosterIn } from '../state/standing.js'
+import type { Welcomed } from './starts.js'
+
+/** The other conversations wait meanwhile. */
+const LOOKUP_PATIENCE_MS = 5000
+const MAX_GROUPS_READ = 3
+
+export type Expected = Welcomed & { isSubgroup: boolean }
+
+/** The device's other conversations. */
+export interface Groups {
+  all(): Iterable<Snapshot> | AsyncIterable<Snapshot>
+  /** Fetches one, and reads its log. Returns undefined unless the account is in it. */
+  read(convoId: string): Promise<{ view: ConvoView; snapshot: Snapshot } | undefined>
+}
+
+const undecided = (why: string) => new CatbirdError('IdentityUnavailable', why, { temporary: true })
+
+const isGroup = (snapshot: Snapshot) =>
+  snapshot.info.accepted && snapshot.info.directWith === undefined && !hasSuccessor(snapshot)
+
+/** Reports whether this is the device's first invitation to a protected group. */
+export function mayBeExpected({ accepts, signer }: WorkerContext, snapshot: Snapshot, view: ConvoView): boolean {
+  const hasEnded = snapshot.wasAccepted !== undefined || snapshot.left !== undefined || snapshot.outbox.length > 0
+  const isOpen = view.protected === true && view.directWith === undefined && view.replacedBy === undefined
+  return (accepts.asked === true || accepts.subgroups === true) && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
+}
+
+/** It looks nobody up before the welcome matches. It throws IdentityUnavailable if it cannot tell now. */
+export async function checkExpected(
+  context: WorkerContext,
+  convoId: string,
+  welcomed: Welcomed,
+  groups?: Groups,
+): Promise<Expected | undefined> {
+  const { accepts, lookups, records } = context
+  const { by } = welcomed
+  if (!by) return undefined
+  const promptly = (lookup: Promise<boolean>) =>
+    within(LOOKUP_PATIENCE_MS, lookup, () => {
+      throw undecided('the lookup of an inviter is slow')
+    })
+  const asked = accepts.asked ? (await readLinks(records)).asked.flatMap(({ record }) => record ?? []) : []
+  const live = asked.filter(({ expiresAt }) => Date.now() < expiresAt)
+  const record = live.findLast(link => link.convoId === convoId && [link.by.did, ...link.admins].includes(by.did))
+  const isAsked = record !== undefined && (await promptly(lookups.hasSigned(record.by)))
+  const unread = minus(live.map(link => link.convoId), [convoId])
+  const people = [by.did, ...membersIn(welcomed.grants)]
+  const isSubgroup = !isAsked && accepts.subgroups === true && !!groups && (await areFellows(context, people, groups, unread))
+  if (!isAsked && !isSubgroup) return undefined
+  return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
+}
+
+/** A stored roster can be out of date either way, and the store can lack the groups in `asked`. */
+async function areFellows({ signer }: WorkerContext, people: string[], groups: Groups, asked: string[]) {
+  const others = minus(people, [signer.did])
+  const provenIn = (snapshot: Snapshot) => (isGroup(snapshot) ? membersIn(rosterIn(snapshot, signer.did).granted) : [])
+  const overlaps = new Map(asked.map(id => [id, 1]))
+  for await (const snapshot of groups.all()) {
+    const overlap = both(others, provenIn(snapshot)).length
+    if (overlap > 0) overlaps.set(snapshot.info.id, overlap)
+  }
+  for (const [id] of [...overlaps].sort((a, b) => b[1] - a[1]).slice(0, MAX_GROUPS_READ)) {
+    const { view, snapshot } = (await groups.read(id)) ?? {}
+    if (!view || !snapshot || !isGroup(snapshot)) continue
+    // Leaving needs no commit.
+    if (minus(others, view.members?.map(({ did }) => did) ?? []).length > 0) continue
+    if (snapshot.seq < view.lastSeq) throw undecided('a shared group is not read to its end')
+    if (minus(others, provenIn(snapshot)).length === 0) return true
+  }
+  return false
+}
