@@ -36,6 +36,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   /** The code of the trouble whose explanation the user has closed. */
   const [explained, setExplained] = useState('')
   const readReceipts = usePreference(account, 'readReceipts') === 'on'
+  const acceptSubgroups = usePreference(account, 'askForGroups') !== 'on'
   const current = useRef<{ me: Catbird; unwatch: () => void } | undefined>(undefined)
   const queue = useRef(Promise.resolve())
   // Preact would leave the failed components on the page, without their handlers.
@@ -56,7 +57,14 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   async function open() {
     current.current?.unwatch()
     await current.current?.me.close()
-    const me = await account.open({ readReceipts, protection: 'required', passSlowUploads: true, renewPush })
+    const me = await account.open({
+      readReceipts,
+      acceptAsked: true,
+      acceptSubgroups,
+      protection: 'required',
+      passSlowUploads: true,
+      renewPush,
+    })
     rememberDevice(account, me.deviceId)
     current.current = { me, unwatch: watch(me, setState) }
     onOpen?.(me)
@@ -118,7 +126,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   useEffect(() => {
     // A sign-out in another tab also resets the preference, and must not register a new device here.
     if (!('error' in state)) enqueue(open)
-  }, [readReceipts])
+  }, [readReceipts, acceptSubgroups])
 
   useEffect(() => {
     if (problem) toast(problem)

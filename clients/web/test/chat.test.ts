@@ -235,12 +235,16 @@ test('a conversation', async t => {
   })
 
   await t.test('a message can disappear', async () => {
-    await button(bob, 'Disappearing messages: Off').click()
+    await button(bob, 'Details').click()
+    assert.ok(await bob.getByRole('combobox', { name: 'Disappearing messages' }).isDisabled())
     await screenshots(bob, 'chat-timer')
-    await bob.getByRole('menuitemradio', { name: '1 hour' }).click()
+    await button(dialog(bob, 'Details'), 'Close').click()
+    await bob.evaluate(id => me.conversation(id).setTimer(3600), id) // as another program can
     await log(alice).getByText('bob set messages to disappear after 1 hour').waitFor()
     await button(alice, 'Disappearing messages: 1 hour').waitFor()
     await screenshots(alice, 'chat-timer-set')
+    await button(alice, 'Keep').click()
+    await button(alice, 'Keep').waitFor({ state: 'detached' })
     await say(bob, 'The door code is 4711')
     await message(alice, '4711').getByRole('img', { name: 'Disappears on' }).waitFor()
     await bob.evaluate(id => me.conversation(id).post({ text: 'Gone soon', expiresIn: 4 }), id)

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
-import { heading, list, press, problem, row, submit, submitPeople } from './actions.js'
-import { box, button, dialog, message, say } from './chat-support.js'
+import { heading, list, openSettings, press, problem, row, submit, submitPeople } from './actions.js'
+import { box, button, createGroup, dialog, message, say, show } from './chat-support.js'
 import { Demo, openConversation, screenshots, SIZES, watchedContext } from './support.js'
 import { becomes, observeWorker, usePushService, WITH_WORKER } from './worker-support.js'
 
@@ -91,12 +91,11 @@ test('an invitation link', async t => {
   await t.test('lets everybody in with one tap, and they are notified in turn', async () => {
     await press(alice, 'Let all in')
     await requests().waitFor({ state: 'detached' })
-    await row(carol, 'Invited by alice').waitFor()
+    await box(carol).waitFor()
     await row(carol, 'Waiting for').waitFor({ state: 'detached' })
     await ofBob.ring()
-    await ofBob.worker.shows('Catbird: New invitation')
+    await ofBob.worker.shows('Climbing: You are now a member.')
     bob = await ofBob.open(await ofBob.worker.click())
-    await press(bob, 'Accept')
     await say(bob, 'Hello, club')
     await message(alice, 'Hello, club').waitFor()
     await follow(bob, link)
@@ -131,10 +130,26 @@ test('an invitation link', async t => {
     await button(bob, 'Accept').waitFor()
   })
 
+  await t.test('a fellow member’s group needs no answer, unless the user wants to be asked', async () => {
+    await show(carol, await createGroup(alice, 'Altos', ['carol']))
+    await carol.getByText('alice added you to this group.').waitFor()
+    await screenshots(carol, 'subgroup')
+    await press(carol, 'Leave')
+    await button(dialog(carol, 'Leave this conversation?'), 'Leave').click()
+    await box(carol).waitFor({ state: 'detached' })
+    await openSettings(carol)
+    await carol.getByRole('switch', { name: 'Ask before I am added' }).click()
+    await carol.reload()
+    await heading(carol, 'Settings')
+    await show(carol, await createGroup(alice, 'Tenors', ['carol']))
+    await press(carol, 'Decline')
+    await carol.waitForFunction(() => me.inbox().length === 1)
+  })
+
   await t.test('names somebody who was a member before, and can be turned off', async () => {
-    await carol.evaluate(() => me.inbox()[0]!.decline())
+    await carol.evaluate(() => me.inbox()[0]!.leave())
     await openConversation(alice, 'Climbing')
-    await alice.waitForFunction(() => me.inbox().every(({ info }) => info.members.length === 2))
+    await alice.waitForFunction(() => me.inbox().every(({ info }) => info.members.length <= 2))
     await follow(carol, link)
     await press(carol, 'Ask to join')
     await requests().getByText('was a member before').waitFor()
@@ -150,5 +165,27 @@ test('an invitation link', async t => {
     await follow(carol, link)
     await press(carol, 'Ask to join')
     await problem(carol, 'This link has expired or was turned off')
+  })
+
+  await t.test('ends when its creator leaves, who is warned and names the next admin', async () => {
+    await press(alice, 'Invite with a link')
+    await follow(carol, await alice.getByRole('textbox', { name: 'Link' }).inputValue())
+    await button(dialog(alice, 'Invite with a link'), 'Close').click()
+    await press(carol, 'Ask to join')
+    await press(alice, 'Leave')
+    const leaving = dialog(alice, 'Leave this conversation?')
+    await leaving.getByText('1 person still waits').waitFor()
+    await leaving.getByLabel('Who takes over?').selectOption('bob')
+    await screenshots(alice, 'leave-successor')
+    await button(leaving, 'Leave').click()
+    await leaving.waitFor({ state: 'detached' })
+    await press(bob, 'Back')
+    await openConversation(bob, 'Climbing')
+    await bob.getByText('You are now an admin').waitFor()
+    await carol.reload()
+    await carol.getByText('The link has ended before you were let in.').waitFor()
+    await screenshots(carol, 'join-ended')
+    await button(carol.locator('.pane'), 'Dismiss').click()
+    await row(carol, 'Ask for a new link').waitFor({ state: 'detached' })
   })
 })

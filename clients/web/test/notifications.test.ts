@@ -187,6 +187,11 @@ test('notifications', async t => {
   await t.test('announce an invitation again after it was declined', async () => {
     await setWindow(bob, 'hidden')
     const party = await alice.create({ name: 'Party', members: [BOB] })
+    // The first one needs no answer.
+    await bob.waitForFunction(id => me.conversations().some(chat => chat.id === id), party.id)
+    await bob.evaluate(id => me.conversation(id).leave(), party.id)
+    await becomes(async () => party.info.members, [ALICE])
+    await party.add(BOB)
     for (const isLast of [false, true]) {
       await worker.shows('Catbird: New invitation')
       await bob.evaluate(id => me.conversation(id).decline(), party.id)

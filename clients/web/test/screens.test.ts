@@ -108,6 +108,10 @@ test('no screen has a text from outside the catalog, or a clipped button', async
 
   await checkDialog(alice, 'message-menu', 'Message actions')
   await checkDialog(alice, 'chat-menu', 'Conversation actions')
+  await bob.evaluate(id => me.conversation(id).setTimer(3600), id)
+  await button(alice, 'Keep').waitFor()
+  await check(alice, 'timer-of-a-member')
+  await press(alice, 'Keep')
   await checkDialog(alice, 'timer', /^Disappearing messages/)
   await checkDialog(alice, 'viewer', /^Enlarge/)
   for (const item of ['Forward', 'Report', 'More reactions']) {

@@ -34,7 +34,9 @@ const isGroup = (snapshot: Snapshot) =>
 export function mayBeExpected({ accepts, signer }: WorkerContext, snapshot: Snapshot, view: ConvoView): boolean {
   const hasEnded = snapshot.wasAccepted !== undefined || snapshot.left !== undefined || snapshot.outbox.length > 0
   const isOpen = view.protected === true && view.directWith === undefined && view.replacedBy === undefined
-  return (accepts.asked === true || accepts.subgroups === true) && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
+  return (
+    (accepts.asked === true || accepts.subgroups === true) && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
+  )
 }
 
 /** It looks nobody up before the welcome matches. It throws IdentityUnavailable if it cannot tell now. */
@@ -46,7 +48,7 @@ export async function checkExpected(
 ): Promise<Expected | undefined> {
   const { accepts, lookups, records } = context
   const { by } = welcomed
-  if (!by) return undefined
+  if (!by || by.did === context.signer.did) return undefined // The own account's welcome is as good as a bookmark.
   const promptly = (lookup: Promise<boolean>) =>
     within(LOOKUP_PATIENCE_MS, lookup, () => {
       throw undecided('the lookup of an inviter is slow')
@@ -55,9 +57,13 @@ export async function checkExpected(
   const live = asked.filter(({ expiresAt }) => Date.now() < expiresAt)
   const record = live.findLast(link => link.convoId === convoId && [link.by.did, ...link.admins].includes(by.did))
   const isAsked = record !== undefined && (await promptly(lookups.hasSigned(record.by)))
-  const unread = minus(live.map(link => link.convoId), [convoId])
+  const unread = minus(
+    live.map(link => link.convoId),
+    [convoId],
+  )
   const people = [by.did, ...membersIn(welcomed.grants)]
-  const isSubgroup = !isAsked && accepts.subgroups === true && !!groups && (await areFellows(context, people, groups, unread))
+  const isSubgroup =
+    !isAsked && accepts.subgroups === true && !!groups && (await areFellows(context, people, groups, unread))
   if (!isAsked && !isSubgroup) return undefined
   return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
 }

@@ -138,7 +138,7 @@ export const TRICKS: Record<string, [Edit, (scene: Scene) => Promise<boolean>]> 
     async s => accepts(s, s.mallory, [], await asks(s)),
   ],
   recordNamesTheGroup: [
-    [EXPECTED, 'link.convoId === convoId', 'true'],
+    [EXPECTED, 'link.convoId === convoId &&', ''],
     s => asks(s).then(() => accepts(s, s.alice.signer, [s.mallory])),
   ],
   recordIsOfTheLink: [

@@ -23,7 +23,7 @@ import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
 import { DeliveryBar } from './Delivery.js'
 import { Pins } from './Pins.js'
-import { InvitationBar, UnconfirmedBar } from './Questions.js'
+import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
 
 interface Props {
   chat: Conversation
@@ -103,6 +103,8 @@ export function ChatView({ chat, onBack }: Props) {
       <Activity chat={chat} />
       {isOpen(info) && !alone && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
       {writable && !unconfirmed && <RequestsBar chat={chat} />}
+      {writable && <AddedBar chat={chat} onLeft={onLeft} />}
+      {writable && <TimerBar chat={chat} />}
       {writable && <DeliveryBar chat={chat} />}
       {posts && !unconfirmed && info.pins && <NewcomersBar chat={chat} />}
       {!posts && <UnsentBar chat={chat} />}

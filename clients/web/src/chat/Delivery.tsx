@@ -1,5 +1,6 @@
 // The bars that say who does not get a message, or may have missed some.
 import type { Conversation } from '@catbird/client'
+import { CopiesBar } from '../message/Copies.js'
 import { Name } from '../people/Name.js'
 import { useInfo, useSession } from '../session/session.js'
 import { countOthers, formatList } from '../text/format.js'
@@ -29,9 +30,14 @@ export function DeliveryBar({ chat }: { chat: Conversation }) {
         {directWith && <small>{t('You can send it again once they have signed in.')}</small>}
       </>
     )
-    return <Bar label={t('No device')} text={text} />
+    return (
+      <>
+        <Bar label={t('No device')} text={text} />
+        <CopiesBar chat={chat} />
+      </>
+    )
   }
-  if (!toSendAgain || !directWith) return null
+  if (!toSendAgain || !directWith) return <CopiesBar chat={chat} />
   const button = (label: string, work: () => Promise<void>, primary = false) => (
     <button
       class={primary ? 'primary' : undefined}

@@ -1,12 +1,14 @@
 // The bars that ask the user who belongs in a conversation. Each names the people, and says what the choices do.
 import type { Conversation, Policy, Unconfirmed } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { GroupName } from '../join/Join.js'
 import { Name } from '../people/Name.js'
+import { useDismissed } from '../session/dismissed.js'
 import { may } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
-import { countOthers } from '../text/format.js'
+import { countOthers, formatTimer } from '../text/format.js'
 import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
@@ -51,6 +53,27 @@ function Names({ dids, max = Infinity }: { dids: string[]; max?: number }) {
   return <b>{richList(dids.length > max ? [...names, countOthers(dids.length - max)] : names)}</b>
 }
 
+async function leave(chat: Conversation, onLeft: () => void): Promise<void> {
+  const text = t('You leave it on all your devices, and somebody has to invite you again.')
+  if (!(await confirm({ title: t('Leave this conversation?'), text, action: t('Leave') }))) return
+  await chat.leave()
+  onLeft()
+}
+
+/** A device that is newer than its invitation has only the server's word, and perhaps the link. */
+function Claims({ chat, needsLink }: { chat: Conversation; needsLink?: boolean }) {
+  const { inviter, name } = useLoaded(() => chat.claims(), [chat]).value ?? {}
+  if (needsLink && !name) return null
+  if (!inviter) return <p>{rich('{name} invited you to this group.', { name: <b>{t('Somebody')}</b> })}</p>
+  const values = { name: <Names dids={[inviter]} />, group: <GroupName name={name ?? ''} /> }
+  return (
+    <p>
+      {name ? rich('{name} invited you to {group}.', values) : rich('{name} invited you to this group.', values)}{' '}
+      {t('This device cannot verify that.')}
+    </p>
+  )
+}
+
 export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDeclined: () => void }) {
   const session = useSession()
   const { me, nameOf } = session
@@ -68,22 +91,17 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
     await chat.decline({ block })
     onDeclined()
   }
-  const leave = async () => {
-    const text = t('You leave it on all your devices, and somebody has to invite you again.')
-    if (!(await confirm({ title: t('Leave this conversation?'), text, action: t('Leave') }))) return
-    await chat.leave()
-    onDeclined()
-  }
   const max = acceptedElsewhere || showsAll ? Infinity : NAMED_IN_INVITATION
   const readers = { count: others.length, names: <Names dids={others} max={max} /> }
   const name = <b>{inviter ? <Name did={inviter} /> : t('Somebody')}</b>
   if (acceptedElsewhere) {
     const choices: Choice[] = [
-      [t('Leave'), leave, 'danger'],
+      [t('Leave'), () => leave(chat, onDeclined), 'danger'],
       [t('Continue'), () => chat.accept(), 'primary'],
     ]
     return (
       <Question label={t('Check the members')} choices={choices}>
+        {!direct && !chat.info.name && <Claims chat={chat} needsLink />}
         <p>
           {rich(
             'This conversation is new on this device. Is it yours, with {count, plural, =0 {nobody else} other {{names}}}?',
@@ -105,11 +123,15 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
   ]
   return (
     <Question label={t('Invitation')} choices={choices}>
-      <p>
-        {direct
-          ? rich('{name} wants to chat with you.', { name })
-          : rich('{name} invited you to this group.', { name })}
-      </p>
+      {direct || inviter ? (
+        <p>
+          {direct
+            ? rich('{name} wants to chat with you.', { name })
+            : rich('{name} invited you to this group.', { name })}
+        </p>
+      ) : (
+        <Claims chat={chat} />
+      )}
       {shared && <p>{rich('You are both in “{name}”.', { name: <bdi>{titleOf(shared.info, session)}</bdi> })}</p>}
       {!direct && (
         <p>
@@ -180,6 +202,57 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
           'That is normal if it happened while you were signed out. It can also be the server’s doing, so ask a member if you are unsure.',
         )}
       </small>
+    </Question>
+  )
+}
+
+/** Says who has added the user to a group that needed no answer. Writing there ends it too. */
+export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => void }) {
+  const { me, nameOf } = useSession()
+  const { acceptedFrom: did, lastMessage } = useInfo(chat)
+  const [isDismissed, dismiss] = useDismissed('added', chat.id)
+  useEffect(() => {
+    if (did && !isDismissed && lastMessage?.sender === me.did) dismiss()
+  }, [lastMessage?.sender])
+  if (!did || isDismissed) return null
+  const block = async () => {
+    const text = t('You leave this group, and they cannot add you again. You can unblock them in the settings.')
+    if (!(await confirm({ title: t('Block {name}?', { name: nameOf(did) }), text, action: t('Block') }))) return
+    await me.block(did)
+    await chat.leave()
+    onLeft()
+  }
+  const choices: Choice[] = [
+    [t('Block'), block, 'danger'],
+    [t('Leave'), () => leave(chat, onLeft)],
+    [t('Stay'), () => Promise.resolve().then(dismiss), 'primary'],
+  ]
+  return (
+    <Question label={t('New group')} choices={choices}>
+      <p>{rich('{name} added you to this group.', { name: <Names dids={[did]} /> })}</p>
+    </Question>
+  )
+}
+
+/** Other programs let any member set the timer. Keeping it sets it anew, which answers for all admins. */
+export function TimerBar({ chat }: { chat: Conversation }) {
+  const { me } = useSession()
+  const info = useInfo(chat)
+  const { timer, timerSetBy: did } = info
+  if (!timer || !did || !may(info, me.did, 'profile')) return null
+  if (info.members.includes(did) && may(info, did, 'profile')) return null
+  const choices: Choice[] = [
+    [t('Keep'), () => chat.setTimer(timer)],
+    [t('Turn off'), () => chat.setTimer(0), 'primary'],
+  ]
+  return (
+    <Question label={t('Disappearing messages')} choices={choices}>
+      <p>
+        {rich('New messages disappear after {duration}. That was set by {name}, who cannot edit this group.', {
+          duration: formatTimer(timer),
+          name: <Names dids={[did]} />,
+        })}
+      </p>
     </Question>
   )
 }

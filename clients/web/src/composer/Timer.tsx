@@ -1,5 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
+import { may } from '../session/rights.js'
+import { useSession } from '../session/session.js'
 import { formatTimer } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
@@ -7,13 +9,41 @@ import { Menu, MenuItem } from '../ui/Menu.js'
 
 const CHOICES = [0, 30, 300, 3600, 86_400, 604_800]
 
-/** Shows and sets the conversation's timer for disappearing messages. */
+/** Another app can set any time. */
+const choicesWith = (timer: number) => [...new Set([...CHOICES, timer])].sort((a, b) => a - b)
+
+/** The timer in a group's details. */
+export function TimerField({ chat }: { chat: Conversation }) {
+  const { me } = useSession()
+  const { timer = 0 } = chat.info
+  return (
+    <div class="details-section">
+      <label class="details-row">
+        {t('Disappearing messages')}
+        <select
+          value={timer}
+          disabled={!may(chat.info, me.did, 'profile')}
+          onChange={event => void chat.setTimer(Number(event.currentTarget.value)).catch(toast)}
+        >
+          {choicesWith(timer).map(seconds => (
+            <option key={seconds} value={seconds}>
+              {formatTimer(seconds)}
+            </option>
+          ))}
+        </select>
+      </label>
+    </div>
+  )
+}
+
+/** Shows and sets the timer for disappearing messages. A group has it here only while it runs. */
 export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: boolean }) {
   const [anchor, setAnchor] = useState<Element>()
-  const { timer = 0 } = chat.info
+  const { me } = useSession()
+  const { timer = 0, direct } = chat.info
+  const maySet = direct || may(chat.info, me.did, 'profile')
   const label = t('Disappearing messages: {duration}', { duration: formatTimer(timer) })
-  // Another app can set any time.
-  const choices = [...new Set([...CHOICES, timer])].sort((a, b) => a - b)
+  if (!direct && !timer) return null
   return (
     <>
       <button
@@ -21,10 +51,11 @@ export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: 
         class={timer ? 'icon-button timer-on' : 'icon-button'}
         aria-label={label}
         title={label}
-        aria-haspopup="menu"
+        aria-haspopup={maySet && 'menu'}
         disabled={disabled}
         onClick={event => {
-          setAnchor(event.currentTarget)
+          if (maySet) setAnchor(event.currentTarget)
+          else toast(label)
         }}
       >
         <Icon name="clock" />
@@ -38,7 +69,7 @@ export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: 
           }}
         >
           <small class="menu-title">{t('Everybody’s new messages disappear after')}</small>
-          {choices.map(seconds => (
+          {choicesWith(timer).map(seconds => (
             <MenuItem
               key={seconds}
               checked={seconds === timer}

@@ -1,5 +1,6 @@
 import type { Conversation, Permission, Policy } from '@catbird/client'
 import { useState } from 'preact/hooks'
+import { TimerField } from '../composer/Timer.js'
 import { FileSpace } from '../media/FileSpace.js'
 import { Words } from '../message/Words.js'
 import { ChatFace, Handle } from '../people/Person.js'
@@ -14,6 +15,7 @@ import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { Announcements } from './Announcements.js'
+import { LeaveDialog } from './LeaveDialog.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
 
@@ -29,6 +31,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
   const session = useSession()
   const info = useInfo(chat)
   const [editing, setEditing] = useState(false)
+  const [leaving, setLeaving] = useState(false)
   const { busy, run } = useAction(toast)
   const title = shortTitleOf(info, session)
   const clear = async () => {
@@ -43,14 +46,6 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
     if (!(await confirm({ title: t('Delete this conversation?'), text, action: t('Delete') }))) return
     if (chat.info.status !== 'removed') await chat.leave()
     await chat.forget()
-    onLeft()
-  }
-  const leave = async () => {
-    const text = t(
-      'You receive no more messages on any of your devices. Those that you have stay until you delete the conversation.',
-    )
-    if (!(await confirm({ title: t('Leave this conversation?'), text, action: t('Leave') }))) return
-    await chat.leave()
     onLeft()
   }
   return (
@@ -76,6 +71,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
       </div>
       {!isInvitation(info) && <SharedButton chat={chat} onClose={onClose} />}
       <Members chat={chat} />
+      {!info.direct && info.accepted && isMember(info) && <TimerField chat={chat} />}
       {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}
       {!info.protected && info.accepted && isMember(info) && (
         <small>
@@ -103,13 +99,22 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
             class="danger"
             aria-disabled={busy}
             onClick={() => {
-              run(leave)
+              setLeaving(true)
             }}
           >
             {t('Leave')}
           </button>
         )}
       </div>
+      {leaving && (
+        <LeaveDialog
+          chat={chat}
+          onLeft={onLeft}
+          onClose={() => {
+            setLeaving(false)
+          }}
+        />
+      )}
       {editing && (
         <ProfileDialog
           chat={chat}

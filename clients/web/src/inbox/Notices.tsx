@@ -30,7 +30,11 @@ export function Notices({ children }: { children?: ComponentChildren }) {
   const { me } = useSession()
   const since = Date.parse(devices?.all.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
   const notifications = <NotificationOffer key="notifications" />
-  const others = [<OldDevice key="old" devices={devices} />, <Eviction key="backup" />]
+  const others = [
+    <HistoryOffer key="history" devices={devices} />,
+    <OldDevice key="old" devices={devices} />,
+    <Eviction key="backup" />,
+  ]
   // An offer that the user ignores must not hide the others for good.
   const offers = Date.now() - since > DAY_MS ? [...others, notifications] : [notifications, ...others]
   return (
@@ -44,7 +48,6 @@ export function Notices({ children }: { children?: ComponentChildren }) {
       <LostDevices lost={devices?.lost} />
       <Update />
       {backup && <backup.Urgent />}
-      <HistoryOffer devices={devices} />
       {offers}
     </div>
   )

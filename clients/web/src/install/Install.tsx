@@ -15,12 +15,14 @@ addEventListener('beforeinstallprompt', event => {
 export const needsHomeScreen = (): boolean =>
   Reflect.get(navigator, 'standalone') === false && navigator.maxTouchPoints > 0
 
-export function HomeScreenSteps() {
+export const isOnHomeScreen = (): boolean => Reflect.get(navigator, 'standalone') === true
+
+export function HomeScreenSteps({ last }: { last?: string }) {
   return (
     <ol class="steps">
       <li>{rich('Tap the browser’s <b>Share</b> button.')}</li>
       <li>{rich('Choose <b>Add to Home Screen</b>.')}</li>
-      <li>{t('Open Catbird from there, sign in, and turn on notifications.')}</li>
+      <li>{last ?? t('Open Catbird from there, sign in, and turn on notifications.')}</li>
     </ol>
   )
 }

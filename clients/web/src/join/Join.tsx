@@ -67,6 +67,7 @@ function AskForm({
   return (
     <Form action={action} label={t('Ask to join')} onSubmit={ask}>
       {children}
+      <p>{t('Once you are let in, you are a member.')}</p>
     </Form>
   )
 }
@@ -74,7 +75,7 @@ function AskForm({
 export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   const { me } = useSession()
   const { own, reload } = useRequests()
-  const hasAsked = own?.some(({ creator, name }) => creator === link.creator && name === link.name)
+  const hasAsked = own?.some(({ creator, name, ended }) => !ended && creator === link.creator && name === link.name)
   async function ask(signal: AbortSignal) {
     agreed = undefined
     const convoId = await me.askToJoin(location.hash)

@@ -7,6 +7,11 @@ import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 
+export const linkIsFull = () =>
+  t(
+    'The link is full. Each person whom you let in makes room for another. If strangers have filled it, turn it off and share a new one.',
+  )
+
 async function copy(url: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(url)
@@ -24,15 +29,19 @@ const share = (url: string) =>
 
 /** Shows the link with which people ask to join. `leftOut` says who could not be added, and why. */
 export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut?: string[] }) {
-  const { hide } = useShell()
+  const { account, hide } = useShell()
+  const isShared = chat.info.admins.length > 1 && chat.info.admins.includes(account.did)
   const action = useAction()
   const { value: link, error } = useLoaded(() => chat.link(location.origin + location.pathname), [chat])
   const { value: qr } = useLoaded(() => import('../ui/Qr.js'), [])
   const canShare = 'share' in navigator
   const turnOff = async () => {
-    const text = t('Nobody can ask with it any more, and the requests that wait are deleted. You can make a new link.')
+    const text = sentences(
+      t('Nobody can ask with it any more, and the requests that wait are deleted. You can make a new link.'),
+      isShared && t('The links of the other admins end too.'),
+    )
     if (!(await confirm({ title: t('Turn the link off?'), text, action: t('Turn off') }))) return
-    await chat.turnOffLinks()
+    await chat.turnOffLinks({ all: true })
     hide()
   }
   const button = (label: string, work: () => Promise<unknown>, style?: string) => (
@@ -55,9 +64,10 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
         {sentences(
           leftOut.length > 0 && t('Send them this link.'),
           t('Whoever opens it can ask to join, and you let them in. They see only what is written after that.'),
+          isShared && t('The other admins can let them in too.'),
         )}
       </p>
-      <Problem text={error ?? action.error} />
+      <Problem text={error ?? (action.error || (link?.full && linkIsFull()))} />
       {link && (
         <>
           <div class="dialog-actions">

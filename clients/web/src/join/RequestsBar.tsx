@@ -8,9 +8,12 @@ import { useAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { cannotAdd } from './invite.js'
 import { useCatchUp } from './Newcomers.js'
+import { linkIsFull } from './LinkDialog.js'
 import { useRequests, useRequestsFor } from './requests.js'
 
-/** Lists who asks to join by the user's link. It shows only handles, because anybody can choose any name. */
+const MAX_WAITING = 100
+
+/** Lists who asks to join by the user's or another admin's link. It shows only handles, because anybody can choose any name. */
 export function RequestsBar({ chat }: { chat: Conversation }) {
   const { nameOf } = useSession()
   const requests = useRequestsFor(useInfo(chat))
@@ -20,7 +23,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   if (requests.length === 0) return null
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {
-    const waiting = [...(await chat.letIn(...dids)).keys()].map(nameOf)
+    const waiting = [...(await chat.letIn({ all: true }, ...dids)).keys()].map(nameOf)
     if (waiting.length > 0) toast(cannotAdd({ names: formatList(waiting), count: waiting.length }))
   }
   const refuse = async (did: string) => {
@@ -61,6 +64,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
           </li>
         ))}
       </ul>
+      {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
     </>
   )
   return <Bar label={t('Requests to join')} text={text} />

@@ -1,8 +1,10 @@
-// The user's own requests to join. A refusal looks like waiting, and the answer is an ordinary invitation.
-import { useEffect } from 'preact/hooks'
+// The user's own requests to join. A refusal looks like waiting.
+import type { OwnJoinRequest } from '@catbird/client'
+import { useEffect, useState } from 'preact/hooks'
 import { NotifyMe } from '../notifications/Notifications.js'
 import { Name } from '../people/Name.js'
-import { WAITING } from '../platform/route.js'
+import { navigate, routeOf, WAITING } from '../platform/route.js'
+import { useDismissals, useDismissed } from '../session/dismissed.js'
 import { isInvitation } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { plain } from '../text/text.js'
@@ -11,37 +13,37 @@ import { Centered } from '../ui/Centered.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
-import { rich } from '../ui/rich.js'
+import { rich, richList } from '../ui/rich.js'
+import { PasteLink } from './Browser.js'
 import { GroupName } from './Join.js'
 import { useRequests } from './requests.js'
 
 export function WaitingPane({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
   useEvents(me, 'conversation', 'change')
+  const [before] = useState(() => me.inbox())
   // The shared list may be from before the request that has led here.
-  const { value: own, error } = useLoaded(() => me.ownJoinRequests(), [useRequests().own])
-  const isAnswered = own?.length === 0 && me.inbox().some(({ info }) => isInvitation(info))
+  const { value: own, error } = useLoaded(() => me.ownJoinRequests({ ended: true }), [useRequests().own])
+  const waiting = own?.filter(({ ended }) => !ended)
+  const joined = me.inbox().find(chat => chat.info.accepted && !chat.info.direct && !before.includes(chat))
+  const isAnswered =
+    waiting?.length === 0 &&
+    (joined !== undefined || (own?.length === 0 && me.inbox().some(({ info }) => isInvitation(info))))
   useEffect(() => {
-    if (isAnswered) onBack()
+    if (isAnswered && joined) navigate(routeOf(joined.id))
+    else if (isAnswered) onBack()
   }, [isAnswered])
   return (
     <Centered title={t('Waiting')} onBack={onBack}>
       <Icon name="clock" />
-      {own?.map(({ creator, name, at }) => (
-        <p key={creator + at}>
-          {name
-            ? rich('You have asked to join {group}.', { group: <GroupName name={name} /> })
-            : t('You have asked to join a group.')}{' '}
-          {rich('When <b>{name}</b> lets you in, you get their invitation. Accept it, and you are in.', {
-            name: <Name did={creator} />,
-          })}
-        </p>
+      {own?.map(request => (
+        <Request key={request.creator + request.at} {...request} onDismissed={onBack} />
       ))}
-      {!own ? (
-        <p class="muted">{error ?? t('Loading…')}</p>
-      ) : own.length > 0 ? (
-        <NotifyMe />
-      ) : (
+      {!own && <p class="muted">{error ?? t('Loading…')}</p>}
+      {!!waiting?.length && <NotifyMe />}
+      {/* Another device has asked. With the link, this one needs no further answer either. */}
+      {waiting?.some(({ name }) => !name) && <PasteLink />}
+      {own?.length === 0 && (
         <p>
           {t('No request is waiting. If you were let in, the group is in your list. Otherwise ask for a new link.')}
         </p>
@@ -50,16 +52,45 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
   )
 }
 
+function Request({ creator, admins = [], name, at, ended, onDismissed }: OwnJoinRequest & { onDismissed: () => void }) {
+  const [isDismissed, dismiss] = useDismissed('request', at)
+  if (isDismissed) return null
+  const names = richList([creator, ...admins].map(did => <Name key={did} did={did} />))
+  return (
+    <>
+      <p>
+        {name
+          ? rich('You have asked to join {group}.', { group: <GroupName name={name} /> })
+          : t('You have asked to join a group.')}{' '}
+        {ended
+          ? t('The link has ended before you were let in. Ask a member for a new one.')
+          : rich('<b>{names}</b> can let you in. The group then appears in your list.', { names })}
+      </p>
+      {ended && (
+        <button
+          onClick={() => {
+            dismiss()
+            onDismissed()
+          }}
+        >
+          {t('Dismiss')}
+        </button>
+      )}
+    </>
+  )
+}
+
 /** The rows of the list. */
 export function WaitingRows({ route }: { route: string }) {
   const { nameOf } = useSession()
-  const { own = [] } = useRequests()
+  const isDismissed = useDismissals('request')
+  const own = useRequests().own?.filter(({ at }) => !isDismissed(at)) ?? []
   if (own.length === 0) return null
   return (
     <>
       <h2>{t('Waiting')}</h2>
       <ul aria-label={t('Waiting')}>
-        {own.map(({ creator, name, at }) => (
+        {own.map(({ creator, name, at, ended }) => (
           <li key={creator + at}>
             <Link to={WAITING} route={route}>
               <Avatar name={name} />
@@ -71,7 +102,9 @@ export function WaitingRows({ route }: { route: string }) {
                 </span>
                 <span>
                   <span class="inbox-preview">
-                    <bdi class="ellipsis">{t('Waiting for {name}', { name: nameOf(creator) })}</bdi>
+                    <bdi class="ellipsis">
+                      {ended ? t('Ask for a new link') : t('Waiting for {name}', { name: nameOf(creator) })}
+                    </bdi>
                   </span>
                 </span>
               </span>

@@ -20,18 +20,19 @@ export function useRequestsFor({ id, members }: { id: string; members: readonly 
   return useRequests().incoming.filter(({ convoId, did }) => convoId === id && !members.includes(did))
 }
 
-/** Changes when the device has joined a conversation, or knows other members of one that people ask to join. */
+/** Changes when the device has joined a conversation or gained a role, or knows other members of one that people ask to join. */
 function standingOf(me: Catbird, { incoming }: Pick<Requests, 'incoming'>): string {
   const joined = me.conversations().filter(({ info }) => info.status === 'active')
   const asked = joined.filter(({ id }) => incoming.some(({ convoId }) => convoId === id))
-  return [joined.length, ...asked.map(({ info }) => info.members.length)].join()
+  const governed = joined.filter(({ info }) => info.admins.includes(me.did))
+  return [joined.length, governed.length, ...asked.map(({ info }) => info.members.length)].join()
 }
 
 /** Keeps the requests of the account up to date. */
 export function useLoadedRequests(me: Catbird): Requests {
   const { value, reload } = useLoaded(async () => {
     if (!me.online) throw new Error('the requests are on the server') // The last ones stay.
-    const [incoming, own] = await Promise.all([me.joinRequests(), me.ownJoinRequests()])
+    const [incoming, own] = await Promise.all([me.joinRequests({ all: true }), me.ownJoinRequests({ ended: true })])
     return { incoming, own }
   }, [me])
   const requests = useMemo(() => ({ incoming: [], ...value, reload }), [value])

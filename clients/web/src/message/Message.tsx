@@ -8,10 +8,11 @@ import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { isServerFull } from '../text/errors.js'
 import { nameFiles, nameLargest } from '../text/fileerrors.js'
-import { formatList, formatMoment, formatProgress, formatTime } from '../text/format.js'
+import { formatList, formatMoment, formatProgress, formatTime, shortTime } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
+import { MayLack } from './Copies.js'
 import { Body } from './Body.js'
 import { Forwarded } from './Forward.js'
 import { hueOfSender } from './hues.js'
@@ -68,6 +69,7 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
   const { me, nameOf, shortNameOf } = useSession()
   const { show } = useShell()
   const { own, sender, replyTo, deleted } = entry
+  const missedBy = entry.missedBy?.filter(did => !entry.mayLack?.includes(did)) ?? []
   const showsSender = named && first && !own
   const hue = showsSender ? hueOfSender(chat, sender) : undefined
   const showPerson = () => {
@@ -153,11 +155,12 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
       </div>
       {entry.reactions.length > 0 && <Reactions chat={chat} entry={entry} writable={writable} />}
       {entry.progress && <Sending chat={chat} id={entry.id} {...entry.progress} />}
-      {entry.missedBy && (
+      {entry.mayLack && <MayLack chat={chat} entry={entry} />}
+      {missedBy.length > 0 && (
         <div class="failure">
           {t('Not delivered to {names}, who {count, plural, one {had} other {had}} no device in this conversation.', {
-            names: formatList(entry.missedBy.map(shortNameOf)),
-            count: entry.missedBy.length,
+            names: formatList(missedBy.map(shortNameOf)),
+            count: missedBy.length,
           })}
         </div>
       )}
@@ -212,7 +215,7 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
 
 function Meta({ entry }: { entry: MessageEntry }) {
   const { me, shortNameOf } = useSession()
-  const { at, own, status, expiresAt, missedBy, partlyMissedBy } = entry
+  const { at, own, status, expiresAt, missedBy, partlyMissedBy, mayLack, firstSentAt } = entry
   const readers = entry.readBy.filter(did => did !== me.did)
   const mark = (label: string, ...icons: ('clock' | 'check' | 'warning')[]) => (
     <span class="mark" role="img" aria-label={label} title={label}>
@@ -224,6 +227,7 @@ function Meta({ entry }: { entry: MessageEntry }) {
   return (
     <small class="meta">
       {entry.edited && !entry.deleted && <span>{t('edited')} ·</span>}
+      {firstSentAt && <span>{t('first sent {date}', { date: shortTime(firstSentAt) })} ·</span>}
       {expiresAt && mark(t('Disappears on {date}', { date: formatMoment(expiresAt) }), 'clock')}
       {status === 'pending' ? (
         t('Sending…')
@@ -239,7 +243,9 @@ function Meta({ entry }: { entry: MessageEntry }) {
           ? mark(t('Read by {names}', { names: formatList(readers.map(shortNameOf)) }), 'check', 'check')
           : missedBy
             ? mark(t('Not delivered to everybody'), 'warning')
-            : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(shortNameOf)) : t('Sent'), 'check'))}
+            : mayLack
+              ? mark(t('May not have reached everybody'), 'warning')
+              : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(shortNameOf)) : t('Sent'), 'check'))}
     </small>
   )
 }

@@ -34,6 +34,7 @@ function useNotifications(): void {
   const { storeName, url } = account
   const on = useIsOn(account)
   const hideText = usePreference(account, 'hideText') === 'on'
+  const askForGroups = usePreference(account, 'askForGroups') === 'on'
   const language = currentLanguage()
   const names = usePreference(account, 'names')
   const recipient = () => ({
@@ -42,6 +43,7 @@ function useNotifications(): void {
     storeName,
     url,
     hideText,
+    askForGroups,
     language,
     people: keptNames(account),
   })
@@ -55,7 +57,7 @@ function useNotifications(): void {
   }, [me, on, hideText, language])
   useEffect(() => {
     if (on) addRecipient(recipient()).catch(toast)
-  }, [me, on, hideText, language, names])
+  }, [me, on, hideText, askForGroups, language, names])
   useLoaded(
     async signal => {
       if (!on && (await me.pushSubscribed())) await me.unsubscribePush()

@@ -9,6 +9,8 @@ export interface Recipient {
   /** The address of the app, without a route. */
   url: string
   hideText: boolean
+  /** Records of release 0.5 lack it. */
+  askForGroups?: boolean
   /** The page's language. A worker cannot read the user's choice. Records of release 0.5 lack it. */
   language?: string
   /** The people whom the app has shown, so that a notification can tell whether a name looks like another. */

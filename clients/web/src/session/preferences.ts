@@ -4,6 +4,8 @@ import type { Account } from './account.js'
 
 type Name =
   | 'readReceipts'
+  | 'askForGroups'
+  | 'dismissed'
   | 'newDevices'
   | 'names'
   | 'pinsAnswered'

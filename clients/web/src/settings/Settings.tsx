@@ -112,6 +112,7 @@ export function Settings({ onBack }: { onBack: () => void }) {
         <h3>{t('Privacy')}</h3>
         <ul class="card">
           <ReadReceipts />
+          <AskForGroups />
           <Item
             label={t('Manage')}
             title={t('Blocked accounts')}
@@ -165,6 +166,28 @@ function Item({ title, text, label, danger, busy, onClick }: ItemProps) {
       >
         {label}
       </button>
+    </li>
+  )
+}
+
+function AskForGroups() {
+  const { account } = useShell()
+  const on = usePreference(account, 'askForGroups') === 'on'
+  return (
+    <li>
+      <label for="ask-for-groups">
+        <strong>{t('Ask before I am added to a group')}</strong>
+        <small>{t('Otherwise this device joins at once if you already share a group with all its members.')}</small>
+      </label>
+      <input
+        id="ask-for-groups"
+        type="checkbox"
+        role="switch"
+        checked={on}
+        onChange={() => {
+          setPreference(account, 'askForGroups', on ? 'off' : 'on')
+        }}
+      />
     </li>
   )
 }

@@ -15,7 +15,9 @@ const texts = (): Partial<Record<string, string>> => ({
   PdsTooOld: pdsTooOld(),
   NoKeyPackages: t('This account cannot be invited at the moment. Ask them to open Catbird, and try again.'),
   LinkNotFound: t('This link has expired or was turned off. Ask for a new one.'),
-  LinkFull: t('Too many people have asked with this link. Ask for a new one.'),
+  LinkFull: t(
+    'Too many people have asked with this link. Tell whoever sent it, and try again when they have let some in.',
+  ),
   CreatorBlocked: t('You have blocked the account that made this link. Unblock it in the settings, and try again.'),
   StoreFailed: t('This device could not store that.'),
   StoreFull: t('This device has no room for more photos and files. You can free space in the settings.'),

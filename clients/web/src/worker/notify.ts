@@ -27,9 +27,15 @@ const after = (ms: number) => new Promise<undefined>(resolve => setTimeout(resol
 type Navigate = (url: string) => string | undefined
 
 async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<Alert | undefined> {
-  const options = { ...(await optionsOf(recipient)), protection: 'required' as const }
+  const options = {
+    ...(await optionsOf(recipient)),
+    protection: 'required' as const,
+    acceptAsked: true,
+    acceptSubgroups: !recipient.askForGroups,
+  }
   const content = await readPush(options, push, readLimit())
   if (!content) return undefined
+  if (content.joined) return { title: plain(content.name) || 'Catbird', body: t('You are now a member.'), once: true }
   const person = await readPerson(options, content.sender)
   const unread = (content.settled ?? content.passesMute) ? 0 : push.unread
   const alert = wordAlert(

@@ -1,10 +1,10 @@
 // The judge compares what the devices show with what has really happened. It needs no browser.
 import type { Viewer } from './lines.js'
 import { isTitleOf, judgeList, judgeNotices, type LastOpen } from './news.js'
-import { ABOUT_MEMBERS, GOOD_NEWS, isBannerCalledFor, isPromptCalledFor } from './questions.js'
+import { ABOUT_MEMBERS, GOOD_NEWS, NOT_DELIVERED, isBannerCalledFor, isPromptCalledFor } from './questions.js'
 import type { Notice, Row, Screen } from './screen.js'
 import { missingFrom, readTimeline } from './timeline.js'
-import { labelOf, type Chat, type Device, type Fact, type Said } from './truth.js'
+import { labelOf, type Chat, type Device, type Fact, type Said, type Truth } from './truth.js'
 
 const FAULTS = [
   'missing message',
@@ -23,9 +23,11 @@ const FAULTS = [
   'missing notification',
   'false notification',
   'handle for a name',
+  'no text for an invitee',
+  'member not reached',
 ] as const
 /** Known shortcomings of the app. They are counted, and fail nothing. */
-const COUNTED = ['late name', 'no text for an invitee'] as const
+const COUNTED = ['late name'] as const
 
 export interface Finding {
   kind: (typeof FAULTS | typeof COUNTED)[number]
@@ -47,7 +49,10 @@ export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
     ...as('raw id', screen.text.match(RAW_ID) ?? []),
     ...as(
       'error',
-      alerts.filter(text => !GOOD_NEWS.test(text)),
+      alerts.filter(
+        text =>
+          !GOOD_NEWS.test(text) && !(chat && NOT_DELIVERED.test(text) && viewer.truth.in(chat, 'cutOff').length > 0),
+      ),
     ),
     ...as('banner too many', banners.length > room ? [banners.join(' | ')] : []),
     ...as('question about members', aboutMembers),
@@ -90,7 +95,8 @@ function judgeState({ chat: shown, members: rows }: Screen, chat: Chat, viewer: 
   if (!isTitleOf(chat, shown.title, viewer)) wrong.push(`the title ${shown.title}`)
   if (name && !new RegExp(`\\b${members.length} member`).test(shown.subtitle)) wrong.push(shown.subtitle)
   if (rows) {
-    const mark = (person = 'nobody', invited: boolean) => (invited ? `${person} (invited)` : person)
+    const isOpen = (person: string) => truth.needsNoAnswer(chat, person) && truth.hasNotOpened(chat, person)
+    const mark = (person = 'nobody', invited: boolean) => (invited && !isOpen(person) ? `${person} (invited)` : person)
     const personOf = (row: string) => [...truth.names].find(([label]) => row.includes(label))?.[1]
     const listed = rows.map(row => mark(personOf(row), /\bInvited\b/.test(row))).sort()
     const real = members.map(person => mark(person, truth.isInvited(chat, person))).sort()
@@ -110,6 +116,9 @@ export class Judge {
   /** When a person last had a chat open, by name and route. */
   readonly #openedAt = new Map<string, number>()
 
+  /** Whom the author of a message was offered to send it again for. */
+  readonly #offered = new Map<Said, string[]>()
+
   see(screen: Screen, viewer: Viewer): void {
     this.frames++
     this.record(viewer.device, judgeFrame(screen, viewer))
@@ -124,6 +133,7 @@ export class Judge {
     const shown = this.#shownOn(viewer.device, chat)
     const reading = readTimeline(screen.chat.entries, chat, viewer)
     for (const item of reading.shown) shown.add(item)
+    for (const [said, people] of reading.offered) this.#offered.set(said, people)
     if (reading.unnamed.length > 0)
       this.record(viewer.device, [{ kind: 'late name', detail: chat.name ?? 'a direct chat' }])
     this.#openedAt.set(viewer.device.person + screen.chat.route, viewer.truth.now)
@@ -150,6 +160,13 @@ export class Judge {
 
   ofNotices(notices: Notice[], viewer: Viewer): Finding[] {
     return judgeNotices(notices, viewer, this.#lastOpen(viewer))
+  }
+
+  /** At the end, each message must have reached each member, or its author must have been able to mend that. */
+  checkReach(truth: Truth): void {
+    for (const said of truth.all('said').filter(said => !truth.mayBeGone(said)))
+      for (const person of truth.unreached(said).filter(name => !this.#offered.get(said)?.includes(name)))
+        this.record(truth.devicesOf(person)[0]!, [{ kind: 'member not reached', detail: labelOf(said) }])
   }
 
   /** Makes a device show the whole chat again. */

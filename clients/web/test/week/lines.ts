@@ -23,6 +23,7 @@ const SENTENCES: [RegExp, ...Fact['kind'][]][] = [
   [/^(?<who>.+) (?:is|are) no longer (?:a member|members)$/, 'left', 'removed'],
   [/^(?<by>.+) added (?<who>.+)$/, 'added'],
   [/^(?<by>.+) removed (?<who>.+)$/, 'removed'],
+  [/^(?<who>.+) (?:is|are) now an admin$/, 'appointed'],
   [/^(?<who>.+) left$/, 'left'],
   [/^(?<who>.+) (?:has|have) (?:a new device|new devices)$/, 'signedIn'],
 ]
@@ -67,7 +68,7 @@ export function factsFor({ kinds, by, who, name }: Claim, chat: Chat, viewer: Vi
       .laterDevices()
       .filter(({ device, start }) => is(who, device.person) && haveMet([device.person, viewer.device.person], start))
   return truth
-    .in(chat, 'added', 'left', 'removed', 'renamed', 'setTimer')
+    .in(chat, 'added', 'left', 'removed', 'appointed', 'renamed', 'setTimer')
     .filter(fact => kinds.includes(fact.kind) && (fact.kind === 'left' || is(by, fact.by)))
     .filter(fact => ('who' in fact ? is(who, fact.who) : fact.name === name))
 }
@@ -89,11 +90,15 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
     // A backup has no disappearing messages.
     return truth
       .in(chat, 'said')
-      .filter(said => !history || (history.backup && truth.timerOf(said) && !truth.mayBeGone(said)))
+      .filter(
+        said =>
+          !history ||
+          (history.backup && (truth.timerOf(said) ?? said.end > history.backup.start) && !truth.mayBeGone(said)),
+      )
       .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said))
   },
   'Some messages were sent while this device was out of the conversation.': (chat, { truth, device }) => {
-    const first = truth.in(chat, 'left', 'removed').find(({ who }) => who === device.person)
+    const first = truth.in(chat, 'left', 'removed', 'cutOff').find(({ who }) => who === device.person)
     return truth
       .in(chat, 'said')
       .some(said => first && said.start > first.start && !truth.witnessed(device, chat, said))

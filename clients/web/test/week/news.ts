@@ -70,13 +70,26 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
     )
 
   for (const notice of notices) {
-    const [chat, detail] = [truth.chatAt(notice.route), `${notice.title}: ${notice.body}`]
+    const [chat, detail] = [truth.chatAt(notice.route.replace('requests/', '')), `${notice.title}: ${notice.body}`]
     const said =
       chat && truth.in(chat, 'said').find(said => truth.witnessed(device, chat, said) && isAbout(notice, said))
     const isInvitation = chat && truth.isInvited(chat, device.person) && /invitation|wants to chat/i.test(notice.body)
-    if (!said && !isInvitation) findings.push({ kind: 'false notification', detail })
+    const isTrue =
+      chat &&
+      notice.title === truth.nameOf(chat) &&
+      (notice.body === 'You are now a member.'
+        ? truth.needsNoAnswer(chat, device.person)
+        : /asks? to join$/.test(notice.body) && truth.in(chat, 'asked').length > 0)
+    if (!said && !isInvitation && !isTrue) findings.push({ kind: 'false notification', detail })
     if (said && !notice.title.startsWith(labelsOf(said.by).at(-1)!))
       findings.push({ kind: 'handle for a name', detail })
+  }
+  for (const { chat, end } of truth.all('appointed').filter(({ who }) => who === device.person)) {
+    const asking = truth
+      .in(chat, 'asked')
+      .find(f => f.start > Math.max(since, end) && !truth.members(chat).includes(f.who))
+    if (asking && !notices.some(({ body }) => body.endsWith('to join')))
+      findings.push({ kind: 'missing notification', detail: `the request of ${asking.who}` })
   }
   for (const chat of truth.chatsOf(device.person)) {
     const last = newest(unseen(chat, viewer, lastOpen).filter(({ start }) => start > since))

@@ -38,14 +38,20 @@ export class Organizer extends Writer {
   follows(link: string, chat: Chat, creator: Reader): Promise<void> {
     const end = this.world.truth.begin({ kind: 'signedIn', device: this }, { kind: 'asked', chat, who: this.person })
     const naming = (start: string) => new RegExp(`${start}(?=.*${chat.name})(?=.*${creator.account.handle})`)
-    return this.visits(async visit => {
-      assert.ok(await visit.until(({ text }) => naming('With this link').test(text)), 'the link names nobody')
-      assert.doesNotMatch(visit.screen.text, /Home Screen/)
-      await this.account.signIn(visit.page)
-      assert.ok(await visit.until(({ text }) => naming('You have asked').test(text)), 'the request is not sent')
-      assert.doesNotMatch(visit.page.url(), /join/)
-      end()
-    }, link)
+    const pastes = this.kind === 'Home Screen'
+    return this.visits(
+      async visit => {
+        if (pastes) await visit.page.getByLabel('Have an invitation link?').fill(link)
+        assert.ok(await visit.until(({ text }) => naming('With this link').test(text)), 'the link names nobody')
+        assert.doesNotMatch(visit.screen.text, /AT Protocol/)
+        if (this.kind === 'iPhone' || this.kind === 'Instagram') await button(visit.page, 'Continue here').click()
+        await this.account.signIn(visit.page)
+        assert.ok(await visit.until(({ text }) => naming('You have asked').test(text)), 'the request is not sent')
+        assert.doesNotMatch(visit.page.url(), /join/)
+        end()
+      },
+      pastes ? undefined : link,
+    )
   }
 
   letsIn(chat: Chat, people: Reader[]): Promise<void> {
@@ -53,7 +59,7 @@ export class Organizer extends Writer {
       const isListed = ({ account }: Reader) => visit.screen.prompts.join().includes(account.handle)
       assert.ok(await visit.until(() => people.every(isListed)), 'not everybody is listed')
       const end = this.beginAdding(chat, people)
-      await button(visit.page, 'Let all in').click()
+      await visit.page.getByRole('button', { name: people.length > 1 ? 'Let all in' : 'Let in' }).click()
       assert.ok(await visit.until(() => !people.some(isListed)), 'somebody still waits')
       end()
       await this.awaitChat(visit, chat)
@@ -68,19 +74,19 @@ export class Organizer extends Writer {
     })
   }
 
-  /** Accepts the invitation, reads the chat, and writes `texts`. */
+  /** Accepts the invitation if it needs an answer, reads the chat, and writes `texts`. */
   accepts(chat: Chat, ...texts: string[]): Promise<void> {
     return this.visits(async visit => {
       await this.open(visit, chat)
       const end = this.world.truth.begin({ kind: 'accepted', chat, who: this.person })
-      await button(visit.page, 'Accept').click()
+      if (this.world.truth.isInvited(chat, this.person)) await button(visit.page, 'Accept').click()
       await this.open(visit, chat, screen => !!screen.chat?.writable)
       end()
       await this.says(chat, ...texts)
     })
   }
 
-  adds(chat: Chat, ...people: Reader[]): Promise<void> {
+  adds(chat: Chat, ...people: Named[]): Promise<void> {
     return this.inDetails(chat, async ({ page }) => {
       const end = this.beginAdding(chat, people)
       await page.getByRole('textbox', { name: 'Add people' }).fill(handlesOf(people))
@@ -90,13 +96,24 @@ export class Organizer extends Writer {
     })
   }
 
-  removes(chat: Chat, other: Reader): Promise<void> {
+  removes(chat: Chat, other: Named): Promise<void> {
     return this.inDetails(chat, async ({ page }) => {
       const end = this.world.truth.begin({ kind: 'removed', chat, by: this.person, who: other.person })
       await actionsFor(page, other).click()
       await page.getByRole('menuitem', { name: 'Remove from group' }).click()
       await button(page, 'Remove').click()
       await actionsFor(page, other).waitFor({ state: 'detached' })
+      end()
+    })
+  }
+
+  appoints(chat: Chat, other: Named): Promise<void> {
+    return this.inDetails(chat, async ({ page }) => {
+      const end = this.world.truth.begin({ kind: 'appointed', chat, by: this.person, who: other.person })
+      const listed = page.waitForResponse(response => response.url().endsWith('putLink') && response.ok())
+      await actionsFor(page, other).click()
+      await page.getByRole('menuitem', { name: 'Make admin' }).click()
+      await listed
       end()
     })
   }
@@ -120,7 +137,7 @@ export class Organizer extends Writer {
     return this.inChat(chat, async ({ page }) => {
       const end = this.world.truth.begin({ kind: 'left', chat, who: this.person })
       await button(page, 'Details').click()
-      await button(page, 'Leave').click()
+      await button(dialog(page, 'Details'), 'Leave').click()
       await button(dialog(page, 'Leave this conversation?'), 'Leave').click()
       await log(page).waitFor({ state: 'detached' })
       end()
@@ -146,7 +163,7 @@ export class Organizer extends Writer {
   }
 }
 
-const handlesOf = (people: Reader[]) => people.map(({ account }) => account.handle).join(', ')
+const handlesOf = (people: Named[]) => people.map(({ account }) => account.handle).join(', ')
 
-export const actionsFor = (page: Page, { person }: Reader) =>
+export const actionsFor = (page: Page, { person }: Named) =>
   page.getByRole('button', { name: new RegExp(`^Actions for ${person}`, 'i') })

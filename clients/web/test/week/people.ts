@@ -16,6 +16,11 @@ export class Person extends Organizer {
     return new Person(this.person, kind, this.account, this.world)
   }
 
+  /** The person never uses this device again, and nobody else can tell. */
+  isLost(): void {
+    this.world.truth.begin({ kind: 'lost', device: this })()
+  }
+
   /** Dismisses a banner, which must then stay away. */
   dismisses(banner: keyof typeof BANNERS): Promise<void> {
     return this.visits(async visit => {
@@ -30,6 +35,7 @@ export class Person extends Organizer {
     return this.visits(receiver =>
       from.visits(async sender => {
         const end = this.world.truth.begin({ kind: 'gotHistory', device: this, from })
+        await this.dismisses('notifications') // That offer comes first.
         await this.answer(receiver, 'historyOffer', 'Get history')
         await from.answer(sender, 'historyRequest', 'Answer')
         const pages = [receiver.page, sender.page]

@@ -142,3 +142,24 @@ test('the list or an unread count is wrong', () => {
   happen({ kind: 'read', chat, device: bob! })
   assert.deepEqual([found({ ...ROW, unread: 0 }), found({ ...ROW, unread: 1 })], [[], ['wrong unread count']])
 })
+
+test('a message has reached only a lost phone, and its author was not told', () => {
+  happen({ kind: 'lost', device: bob! })
+  const said = say('alice', 'Cancelled')
+  happen({ kind: 'signedIn', device: { person: 'bob', kind: 'new phone' } })
+  function faultsAfter(offer?: string) {
+    const judge = new Judge()
+    const entries: Entry[] = [
+      { kind: 'message', sender: 'You', text: said.text, photos: 0, loaded: 0, sent: true, offer },
+    ]
+    const shown = { route, title: 'Club', subtitle: '', entries, writable: true }
+    judge.see({ text: '', banners: [], prompts: [], alerts: [], chat: shown }, { truth, device: alice!, since: 0 })
+    judge.checkReach(truth)
+    return judge.faults.map(fault => fault.split(',')[0])
+  }
+  assert.deepEqual(faultsAfter(), ['member not reached'])
+  assert.deepEqual(faultsAfter('carol.test may not have this.'), ['false line', 'member not reached'])
+  assert.deepEqual(faultsAfter('bob.test may not have this.'), [])
+  happen({ kind: 'sentAgain', chat, message: said })
+  assert.deepEqual(faultsAfter(), [])
+})

@@ -15,7 +15,9 @@ export const ABOUT_MEMBERS = [
 
 /** The alerts that are no errors. */
 export const GOOD_NEWS =
-  /^(Sign in to Catbird|Join a group|Your name and picture|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
+  /^(Sign in to Catbird|That is an email address\..*|Join a group|Your name and picture|Join “.+”|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
+
+export const NOT_DELIVERED = /^Not delivered to .+, who had no device/
 
 /** Reports whether a deed had not ended when the visit began. */
 const isOpen = ({ end }: { end: number }, { since }: Viewer) => end > since
@@ -79,9 +81,24 @@ export function isBannerCalledFor(text: string, viewer: Viewer): boolean {
   )
 }
 
-export const INVITATION = /invited you to this group|wants to chat with you/
+export const INVITATION = /invited you to (this group|“)|wants to chat with you/
 
 const PROMPTS: Question[] = [
+  {
+    pattern: /added you to this group/,
+    isCalledFor: ({ truth, device }, chat) => !!chat && truth.needsNoAnswer(chat, device.person) === 'subgroup',
+  },
+  {
+    pattern: /no device in this conversation|may not have \d+ messages? of yours/,
+    isCalledFor: ({ truth }, chat) => !!chat && truth.in(chat, 'cutOff').length > 0,
+  },
+  {
+    pattern: /^New messages disappear after .+, who cannot edit this group/,
+    isCalledFor: ({ truth, since }, chat) => {
+      const setting = chat && truth.in(chat, 'setTimer').findLast(({ end }) => end <= since)
+      return !!setting?.name && setting.by !== truth.in(setting.chat, 'added')[0]?.by
+    },
+  },
   {
     pattern: /^(New group|New chat|Invite with a link|Details|Edit group|Get your history|Send your history)$/,
     isCalledFor: () => true,
@@ -89,7 +106,7 @@ const PROMPTS: Question[] = [
   { pattern: /^(Set up your backup|Get your messages back)$/, isCalledFor: viewer => backupsOf(viewer).length > 0 },
   {
     // The sender cannot know whether the new device has restored a backup.
-    pattern: /has a new device, which did not get \d+ unanswered/,
+    pattern: /has a new device, which did not get \d+ unanswered|may not have \d+ messages? of yours/,
     isCalledFor: ({ truth, device: { person } }, chat) =>
       !!chat &&
       truth

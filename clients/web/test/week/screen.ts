@@ -9,6 +9,8 @@ export interface Message {
   sent: boolean
   quote?: string
   edited?: boolean
+  /** The text beside its button “Send again”. */
+  offer?: string
   disappears?: boolean
   /** The count of each emoji. */
   reactions?: Record<string, number>
@@ -64,6 +66,7 @@ export function watchScreen(origin: string): void {
       loaded: [...element.querySelectorAll<HTMLImageElement>('.pictures img')].filter(img => img.naturalWidth).length,
       sent: visible('time', element).length > 0,
       quote: textOf(visible('.quote > :last-child', element)[0]) || undefined,
+      offer: textOf(visible('.may-lack:has(> button) > span', element)[0]) || undefined,
       edited: textOf(visible('.meta', element)[0]).includes('edited'),
       disappears: visible('[aria-label^=Disappears]', element).length > 0,
       reactions: Object.fromEntries(
@@ -91,7 +94,7 @@ export function watchScreen(origin: string): void {
       text: `${document.title} ${textOf(document.body)}`,
       banners: texts('.app-notice'),
       prompts: texts('.chat-bar, dialog h2'),
-      alerts: texts('[role=alert], .toast, .failure, .screen h1'),
+      alerts: texts('[role=alert], .toast, .failure:not(.may-lack), .screen h1'),
       members: members.length > 0 ? members : undefined,
       rows: [...document.querySelectorAll<HTMLAnchorElement>('.inbox li a[href^="#/chat/"]')].map(rowOf),
       blank: !textOf(document.body),

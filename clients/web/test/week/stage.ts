@@ -35,6 +35,7 @@ export class Stage implements World {
       })
     test('every screen was true and quiet', t => {
       const { truth, judge } = this
+      judge.checkReach(truth)
       const [messages, devices] = [truth.all('said').length, truth.all('signedIn').length]
       t.diagnostic(`${messages} messages, ${devices} devices, ${judge.visits} visits, ${judge.frames} frames`)
       for (const line of judge.report()) t.diagnostic(line)

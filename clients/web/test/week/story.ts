@@ -23,7 +23,7 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
   return {
     ...scenes,
 
-    async 'Monday: most accept, and five more people sign in'() {
+    async 'Monday: most look in, and five more people sign in'() {
       await each([hugo, ines, jonas, kenji, lena], person => person.signsIn())
       await each([mona, pete], person => person.turnsOnNotifications())
       await alice.visits(async () => {
@@ -121,17 +121,17 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       await farid.whispers(direct, 'My locker is number 42', () => carol.reads(direct))
       await farid.turnsOnNotifications()
       await carol.says(direct, 'Found it')
-      await bob.visits(async () => {
-        await bob.catchesUp(club, bobsLaptop)
-        await bob.setsTimer(trip, '1 day')
-        await bob.says(trip, 'The key is under the mat')
-        await bob.setsTimer(trip)
+      await bob.catchesUp(club, bobsLaptop)
+      await carol.visits(async () => {
+        await carol.setsTimer(trip, '1 day')
+        await carol.says(trip, 'The key is under the mat')
+        await carol.setsTimer(trip)
       })
       await each([farid, mona], person => person.checksNotifications())
       await farid.checksList()
     },
 
-    async 'Friday: Alice gets a phone, and removes somebody who never answered'() {
+    async 'Friday: Alice gets a phone, and removes somebody who never wrote'() {
       await alice.visits(async () => {
         await alicesPhone.signsIn(club)
         await alice.removes(club, grace)
@@ -165,6 +165,7 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
     },
 
     async 'Sunday: Carol has lost her phone, and gets everything back while all other apps are closed'() {
+      carol.isLost()
       await carolsNewPhone.visits(async () => {
         await carolsNewPhone.signsIn()
         await carolsNewPhone.restores(carol, carolsCode, club, trip)

@@ -12,7 +12,7 @@ import {
   type Viewer,
 } from './lines.js'
 import type { Entry } from './screen.js'
-import { labelOf, type Chat, type Fact } from './truth.js'
+import { labelOf, type Chat, type Fact, type Said } from './truth.js'
 
 export interface Reading {
   faults: Finding[]
@@ -22,14 +22,22 @@ export interface Reading {
   stale: string[]
   /** The facts that are shown in full, and the remarks. */
   shown: Set<Fact | string>
+  /** The people for whom a message can be sent again. */
+  offered: Map<Said, string[]>
 }
 
 export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Reading {
   const { truth, device } = viewer
-  const reading: Reading = { faults: [], unnamed: [], stale: [], shown: new Set() }
+  const reading: Reading = { faults: [], unnamed: [], stale: [], shown: new Set(), offered: new Map() }
   const said = new Map(truth.in(chat, 'said').flatMap(fact => truth.versionsOf(fact).map(text => [text, fact])))
   let deletions = truth.in(chat, 'deleted').length
   const messages = entries.map(entry => (entry.kind === 'message' ? said.get(labelOf(entry)) : undefined))
+  // A copy stands where it has arrived.
+  const places = messages.map(fact =>
+    !fact || truth.witnessed(device, chat, fact)
+      ? fact
+      : (truth.about(fact, 'sentAgain').find(copy => truth.witnessed(device, chat, copy)) ?? fact),
+  )
   const fail = (kind: Finding['kind'], detail: string) => void reading.faults.push({ kind, detail })
 
   function readMessage(entry: Entry & { kind: 'message' }, i: number) {
@@ -37,13 +45,27 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
     if (label === DELETED && deletions-- > 0) return
     if (!fact) return fail('false line', `nobody wrote: ${label}`)
     if (messages.indexOf(fact) < i) return fail('doubled line', label)
-    if (!truth.members(chat, fact.start).includes(device.person)) return fail('false line', `for others: ${label}`)
-    if (messages.slice(0, i).some(other => other && other.start > fact.end)) fail('false line', `too late: ${label}`)
+    const place = places[i] ?? fact
+    if (!truth.members(chat, place.start).includes(device.person)) return fail('false line', `for others: ${label}`)
+    if (places.slice(0, i).some(other => other && other.start > place.end)) fail('false line', `too late: ${label}`)
     if (!sender) reading.unnamed.push(`${entry.sender}: ${label}`)
     else if (sender !== fact.by) fail('false line', `${entry.sender} did not write: ${label}`)
     for (const what of falseIn(entry, fact, viewer)) fail('false line', `${label}: ${what}`)
     reading.stale.push(...staleIn(entry, fact, viewer).map(what => `${label}: ${what}`))
     if (entry.sent && entry.loaded === fact.photos) reading.shown.add(fact)
+    if (entry.offer) readOffer(entry.offer, fact)
+  }
+
+  function readOffer(text: string, fact: Said) {
+    const people = text
+      .split(' may not have')[0]!
+      .split(/,? and |, /)
+      .flatMap(name => personIn(name, viewer) ?? [])
+    const mayLack = (person: string) =>
+      truth.members(chat, fact.start).includes(person) &&
+      truth.devicesOf(person).some(own => !truth.witnessed(own, chat, fact))
+    if (fact.by !== device.person || !people.every(mayLack)) fail('false line', `${labelOf(fact)}: ${text}`)
+    reading.offered.set(fact, people)
   }
 
   function readRemark(text: string) {
@@ -62,7 +84,7 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
     if (claims.some(({ by, who }) => [by, who].some(name => name !== undefined && !personIn(name, viewer))))
       return void reading.unnamed.push(text)
     if (isAboutMembers(entries[i]) && isAboutMembers(entries[i - 1])) fail('doubled line', `second in a row: ${text}`)
-    const [before, after] = [messages.slice(0, i).findLast(Boolean), messages.slice(i).find(Boolean)]
+    const [before, after] = [places.slice(0, i).findLast(Boolean), places.slice(i).find(Boolean)]
     // A new device is announced when it is noticed, which can be anywhere among the messages.
     const isInPlace = ({ kind, start, end }: Fact) =>
       kind === 'signedIn' || (end > (before?.start ?? 0) && start < (after?.end ?? Infinity))
@@ -84,7 +106,10 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
 }
 
 const isAboutMembers = (entry?: Entry) =>
-  entry?.kind === 'line' && !REMARKS[entry.text] && claimsOf(entry.text)?.[0]?.who !== undefined
+  entry?.kind === 'line' &&
+  !REMARKS[entry.text] &&
+  !/an admin$/.test(entry.text) &&
+  claimsOf(entry.text)?.[0]?.who !== undefined
 
 /** Returns what a device must show in a chat, and is not among `shown`. */
 export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewer): Finding[] {
@@ -93,7 +118,7 @@ export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewe
   const missing: Finding[] = messages
     .filter(fact => !shown.has(fact))
     .map(fact => ({ kind: 'missing message', detail: labelOf(fact) }))
-  for (const fact of truth.in(chat, 'added', 'left', 'removed', 'renamed', 'setTimer')) {
+  for (const fact of truth.in(chat, 'added', 'left', 'removed', 'appointed', 'renamed', 'setTimer')) {
     // A departure reaches the log with another member's commit, at the latest before the next message.
     const isDue = fact.kind === 'left' ? messages.some(({ start }) => start > fact.end) : fact.end <= truth.now
     const isOwn = 'who' in fact && fact.who === device.person

@@ -10,22 +10,24 @@ export interface Chat {
 export interface Device {
   /** The first name of its user. */
   person: string
-  kind: 'phone' | 'new phone' | 'iPhone' | 'laptop'
+  kind: 'phone' | 'new phone' | 'iPhone' | 'Home Screen' | 'Instagram' | 'laptop'
 }
 
 type Deed =
   | { kind: 'signedIn'; device: Device }
   /** With `backup`, the history is as of that backup. */
   | { kind: 'gotHistory'; device: Device; from: Device; backup?: { start: number } }
-  | { kind: 'backedUp' | 'subscribed'; device: Device }
+  /** Nobody uses a `lost` device again. */
+  | { kind: 'backedUp' | 'subscribed' | 'lost'; device: Device }
   | { kind: 'dismissed'; device: Device; banner: string }
-  | { kind: 'asked' | 'accepted' | 'left'; chat: Chat; who: string }
-  | { kind: 'added' | 'removed'; chat: Chat; by: string; who: string }
+  /** While somebody is `cutOff`, their PDS is down, and messages are not encrypted to them. */
+  | { kind: 'asked' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
+  | { kind: 'added' | 'removed' | 'appointed'; chat: Chat; by: string; who: string }
   | { kind: 'renamed'; chat: Chat; by: string; name: string }
   | { kind: 'said'; chat: Chat; by: string; text: string; photos: number; replyTo?: Said }
   | { kind: 'edited'; chat: Chat; message: Said; text: string }
   | { kind: 'reacted'; chat: Chat; message: Said; emoji: string }
-  | { kind: 'deleted' | 'expired'; chat: Chat; message: Said }
+  | { kind: 'deleted' | 'expired' | 'sentAgain'; chat: Chat; message: Said }
   /** `name` is the time in the app's words. Without it, the timer is off. */
   | { kind: 'setTimer'; chat: Chat; by: string; name?: string }
   /** The person has read the chat to its end, and this device must know. */
@@ -90,6 +92,39 @@ export class Truth {
 
   /** Reports whether a person has yet to answer the latest invitation. Only answers that ended by `time` count. */
   isInvited(chat: Chat, person: string, time = this.now): boolean {
+    return this.hasNotOpened(chat, person, time) && !this.needsNoAnswer(chat, person)
+  }
+
+  /** Returns why a person's app accepts a group by itself, if it does. */
+  needsNoAnswer(chat: Chat, person: string): 'asked' | 'subgroup' | undefined {
+    const [added, again] = this.in(chat, 'added').filter(({ who }) => who === person)
+    if (!added || again || !chat.name || added.by === person) return undefined
+    const hasDevice = this.devicesOf(person, added.start).length > 0
+    if (hasDevice && this.in(chat, 'asked').some(({ who }) => who === person)) return 'asked'
+    const people = this.members(chat, added.start + 1)
+    const hasAll = (other: Chat) => people.every(name => this.members(other, added.start).includes(name))
+    const isShared = this.chatsOf(person).some(other => other.name && hasAll(other) && !this.isInvited(other, person))
+    return hasDevice && isShared ? 'subgroup' : undefined
+  }
+
+  /** Returns the devices that a person uses at a time. */
+  devicesOf(person: string, time = Infinity): Device[] {
+    const before = (kind: 'signedIn' | 'lost') => this.all(kind).flatMap(fact => (fact.start < time ? fact.device : []))
+    return before('signedIn').filter(device => device.person === person && !before('lost').includes(device))
+  }
+
+  /** Returns the members who use the app, but have never had a message on a device that they used. */
+  unreached(said: Said): string[] {
+    const { chat, start } = said
+    const hasStayed = (person: string) =>
+      !this.in(chat, 'left', 'removed').some(f => f.who === person && f.start > start)
+    const hasIt = (person: string) =>
+      [...this.devicesOf(person, start), ...this.devicesOf(person)].some(device => this.hasReached(device, said))
+    return this.members(chat, start).filter(name => hasStayed(name) && this.devicesOf(name).length > 0 && !hasIt(name))
+  }
+
+  /** Like isInvited, but also if the person's app may have accepted by itself in the meantime. */
+  hasNotOpened(chat: Chat, person: string, time = this.now): boolean {
     const facts = this.in(chat, 'added', 'accepted', 'left', 'removed').filter(({ who }) => who === person)
     const last = facts.findLast(({ kind, end }) => kind === 'added' || end <= time)
     return last?.kind === 'added' && last.by !== person
@@ -98,11 +133,13 @@ export class Truth {
   /** Reports whether a device was in a chat when something happened there. */
   witnessed(device: Device, chat: Chat, { start }: Fact): boolean {
     const isSignedIn = this.all('signedIn').some(fact => fact.device === device && fact.end < start)
-    return isSignedIn && this.members(chat, start).includes(device.person)
+    const isCutOff = this.in(chat, 'cutOff').some(f => f.who === device.person && f.start < start && start < f.end)
+    return isSignedIn && !isCutOff && this.members(chat, start).includes(device.person)
   }
 
   /** Reports whether a device must know of a deed: it has witnessed it, or got the history of one that has. */
   hasReached(device: Device, deed: Fact & { chat: Chat }): boolean {
+    if (deed.kind === 'said' && this.about(deed, 'sentAgain').some(copy => this.hasReached(device, copy))) return true
     const histories = this.all('gotHistory').filter(fact => fact.device === device && fact.end <= this.now)
     const isBackedUp = deed.kind !== 'said' || !this.timerOf(deed)
     const sources = histories

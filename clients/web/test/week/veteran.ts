@@ -42,6 +42,14 @@ export class Veteran {
     })
   }
 
+  setsTimer(chat: Chat): Promise<void> {
+    return this.#visits(async me => {
+      const end = this.truth.begin({ kind: 'setTimer', chat, by: this.person, name: '30 seconds' })
+      await (await conversationOf(me, chat)).setTimer(30)
+      end()
+    })
+  }
+
   async #visits(action: (me: Catbird) => Promise<void>): Promise<void> {
     const url = new URL('atproto.js', releasedUrl(RELEASES['0.4'])).href
     const released = (await import(url)) as { openWithAgent: typeof openWithAgent }

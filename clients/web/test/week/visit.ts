@@ -19,15 +19,18 @@ const PHONE = {
   isMobile: true,
   userAgent: 'Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 Chrome/140.0.0.0 Mobile Safari/537.36',
 }
+const IPHONE = {
+  ...PHONE,
+  userAgent:
+    'Mozilla/5.0 (iPhone; CPU iPhone OS 18_6 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.6 Mobile/15E148 Safari/604.1',
+}
 const HARDWARE: Record<Device['kind'], BrowserContextOptions> = {
   laptop: { viewport: SIZES.desktop },
   phone: PHONE,
   'new phone': PHONE,
-  iPhone: {
-    ...PHONE,
-    userAgent:
-      'Mozilla/5.0 (iPhone; CPU iPhone OS 18_6 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.6 Mobile/15E148 Safari/604.1',
-  },
+  Instagram: { ...PHONE, userAgent: `${PHONE.userAgent} Instagram 400.0.0.0 Android` },
+  iPhone: IPHONE,
+  'Home Screen': IPHONE,
 }
 
 export class Visit {
@@ -71,8 +74,11 @@ export class Visit {
         await usePushService(context, subscription)
       }
       // Safari on an iPhone has this property, and it is false in a tab.
-      if (viewer.device.kind === 'iPhone')
-        await context.addInitScript(() => Object.assign(navigator, { standalone: false }))
+      if (HARDWARE[viewer.device.kind] === IPHONE)
+        await context.addInitScript(
+          standalone => Object.assign(navigator, { standalone }),
+          viewer.device.kind === 'Home Screen',
+        )
       await visit.page.goto(url, { waitUntil: 'commit' })
     } catch (error) {
       await context.close()

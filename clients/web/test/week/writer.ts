@@ -52,13 +52,34 @@ export class Writer extends Reader {
 
   /** Without a time, it turns the timer off. */
   setsTimer(chat: Chat, time?: string): Promise<void> {
-    return this.inChat(chat, async visit => {
+    const set = async (visit: Visit) => {
       const { page } = visit
       const end = this.world.truth.begin({ kind: 'setTimer', chat, by: this.person, name: time })
-      await page.getByRole('button', { name: /^Disappearing messages/ }).click()
-      await sending(page, () => page.getByRole('menuitemradio', { name: time ?? 'Off' }).click())
+      const control = page.getByRole(chat.name ? 'combobox' : 'button', { name: /^Disappearing messages/ })
+      await sending(page, async () => {
+        if (chat.name) return void (await control.selectOption(time ?? 'Off'))
+        await control.click()
+        await page.getByRole('menuitemradio', { name: time ?? 'Off' }).click()
+      })
       end()
       await this.awaitChat(visit, chat)
+    }
+    return chat.name ? this.inDetails(chat, set) : this.inChat(chat, set)
+  }
+
+  /** Takes one tap: below a single message, or in the bar for several. */
+  sendsAgain(chat: Chat, ...texts: [string, ...string[]]): Promise<void> {
+    return this.inChat(chat, async visit => {
+      const [{ page }, { truth }] = [visit, this.world]
+      const place = texts.length > 1 ? page.getByRole('region', { name: 'Missed messages' }) : message(page, texts[0])
+      await button(place, 'Send again').waitFor()
+      await visit.photograph()
+      const end = truth.begin(
+        ...texts.map(text => ({ kind: 'sentAgain' as const, chat, message: truth.message(chat, text) })),
+      )
+      await button(place, 'Send again').click()
+      for (const text of texts) await message(page, text).getByRole('img', { name: 'Sent', exact: true }).waitFor()
+      end()
     })
   }
 

@@ -1,0 +1,102 @@
+// Tells the author of a group's message that a member's new device may lack it, and sends it again.
+import { mayPost, type Conversation, type CopyOffer, type MessageEntry } from '@catbird/client'
+import { NameList } from '../people/NameList.js'
+import { useDismissed } from '../session/dismissed.js'
+import { useInfo, useSession } from '../session/session.js'
+import { codeOf } from '../text/errors.js'
+import { t } from '../text/translate.js'
+import { Bar } from '../ui/Bar.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
+import { toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
+
+/** In a larger group, only admins get the bar. */
+const SMALL_GROUP = 12
+const DAY_MS = 86_400_000
+
+const countOf = ({ ids, anew }: CopyOffer) => ids.length + anew.length
+
+/** Returns the offer for one message or for all, what else to know before sending it, and the button. */
+function useOffer(chat: Conversation, entry?: MessageEntry, onSent?: () => Promise<void>) {
+  const { me } = useSession()
+  const info = useInfo(chat)
+  const { busy, run } = useAction(toast)
+  const inputs = [info.members, entry ?? info.messageCount, info.mayLack?.join()]
+  const { value: offer, reload } = useLoaded(() => chat.offerAgain(entry && [entry.id]), inputs)
+  if (!offer || countOf(offer) === 0 || !mayPost(info, me.did)) return undefined
+  const send = async () => {
+    await chat.sendAgain(offer).catch((cause: unknown) => {
+      if (codeOf(cause) !== 'NotAuthorized') throw cause
+      throw new Error(t('Somebody has just joined. Check who gets it, and try again.'), { cause })
+    })
+    for (const id of offer.anew) {
+      await chat.postAnew(id)
+      await chat.skipSendAgain([id])
+    }
+    await onSent?.()
+  }
+  const note = (
+    <>
+      {offer.newcomers.length > 0 &&
+        rich('{names} joined later, and would get a copy too.', { names: <NameList dids={offer.newcomers} /> })}{' '}
+      {offer.anew.length > 0 && t('What was edited or is too old is posted as a new message.')}
+    </>
+  )
+  const button = (
+    <button
+      class={entry ? undefined : 'primary'}
+      aria-disabled={busy}
+      onClick={() => {
+        run(() => send().finally(reload))
+      }}
+    >
+      {t('Send again')}
+    </button>
+  )
+  return { offer, note, button }
+}
+
+export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEntry }) {
+  const { note, button } = useOffer(chat, entry) ?? {}
+  return (
+    <div class="failure muted may-lack">
+      <span>
+        {rich('{names} may not have this.', { names: <NameList dids={entry.mayLack ?? []} first={3} /> })} {note}
+      </span>
+      {button}
+    </div>
+  )
+}
+
+export function CopiesBar({ chat }: { chat: Conversation }) {
+  const { me } = useSession()
+  const { admins, members, mayLack } = useInfo(chat)
+  const [isDismissed, dismiss] = useDismissed('copies', chat.id, DAY_MS)
+  const isShown = mayLack && !isDismissed && (admins.includes(me.did) || members.length <= SMALL_GROUP)
+  return isShown ? <Offer chat={chat} dismiss={dismiss} /> : null
+}
+
+function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
+  const shown = useOffer(chat, undefined, async () => {
+    if (countOf(await chat.offerAgain()) === 0) dismiss()
+  })
+  if (!shown) return null
+  const { offer, note, button } = shown
+  const text = (
+    <>
+      <p>
+        {rich('{names} may not have {count, plural, one {# message} other {# messages}} of yours.', {
+          names: <NameList dids={offer.mayLack} first={3} />,
+          count: countOf(offer),
+        })}
+      </p>
+      <small>{note}</small>
+    </>
+  )
+  return (
+    <Bar label={t('Missed messages')} text={text}>
+      <button onClick={dismiss}>{t('Not now')}</button>
+      {button}
+    </Bar>
+  )
+}

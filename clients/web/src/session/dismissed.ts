@@ -1,0 +1,28 @@
+// Remembers which hints the user has dismissed on this device.
+import { preference, setPreference, usePreference } from './preferences.js'
+import { useShell } from './shell.js'
+
+const MAX_KEPT = 200
+
+const parse = (stored: string) => JSON.parse(stored || '[]') as [key: string, at: number][]
+/** It outlasts a deleted conversation, and so has only a part of its id. */
+const keyOf = (hint: string, subject: string) => hint + subject.slice(-10)
+
+/** Returns a function that reports whether the hint about a subject was dismissed in the last `ms`. */
+export function useDismissals(hint: string, ms = Infinity): (subject: string) => boolean {
+  const all = parse(usePreference(useShell().account, 'dismissed'))
+  return subject => all.some(([key, at]) => key === keyOf(hint, subject) && Date.now() - at < ms)
+}
+
+export function useDismissed(hint: string, subject: string, ms?: number): [isDismissed: boolean, dismiss: () => void] {
+  const { account } = useShell()
+  const dismiss = () => {
+    const others = parse(preference(account, 'dismissed')).filter(([key]) => key !== keyOf(hint, subject))
+    setPreference(
+      account,
+      'dismissed',
+      JSON.stringify([...others, [keyOf(hint, subject), Date.now()]].slice(-MAX_KEPT)),
+    )
+  }
+  return [useDismissals(hint, ms)(subject), dismiss]
+}
