@@ -28,11 +28,12 @@ func (n *Notifier) read(ctx context.Context, ids []string, due map[string]newest
 			convos, seqs = append(convos, id), append(seqs, d.seq)
 		}
 	}
-	if len(convos) > 0 {
-		a.counts, err = n.cfg.Store.Unread(ctx, convos, seqs)
-	}
-	if err == nil && n.cfg.Invitations != nil {
+	// Invitees come first, so that one who accepts between the two reads is not missed by both.
+	if n.cfg.Invitations != nil {
 		a.invitees, err = n.cfg.Invitations.Invitees(ctx, windows)
+	}
+	if err == nil && len(convos) > 0 {
+		a.counts, err = n.cfg.Store.Unread(ctx, convos, seqs)
 	}
 	return a, err
 }

@@ -18,6 +18,7 @@ import {
   texts,
   until,
 } from './support/clients.js'
+import { withoutAddBack } from './support/network.js'
 import { LONG, long } from './support/tier.js'
 
 test('expired messages are reported once, with their place, and the report is stored', async t => {
@@ -102,11 +103,11 @@ const noJoin: typeof fetch = (url, init) =>
   methodOf(url) === 'commit' ? Promise.reject(new Error('offline')) : fetch(url, init)
 
 test('a new device reports what was sent between its registration and its joining apart from what is older', async t => {
-  const { alice, bobChat, id } = await pair(t)
-  await bobChat.send('older')
-  const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: noJoin })
+  const { bob, aliceChat, id } = await pair(t, { fetch: withoutAddBack })
+  await aliceChat.send('older')
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: noJoin })
   await phone.close()
-  await bobChat.send('missed')
+  await aliceChat.send('missed')
   const chat = await joined(await open(t, { ...phone.options, fetch }), id)
   assert.deepEqual(
     chat.info.gaps.map(({ reason, fromSeq, toSeq, position }) => [reason, fromSeq, toSeq, position]),

@@ -5,13 +5,14 @@ import { memoryStore, repositoryIdentity, trustOnFirstUse } from '@catbird/clien
 import { toBase64, toUtf8 } from '../src/base/bytes.js'
 import { assertTexts, cluster, joined, open, pair, unreachable, until } from './support/clients.js'
 import { assertLeaves, engine, forgeJoin } from './support/mls.js'
+import { withoutAddBack } from './support/network.js'
 import { long } from './support/tier.js'
 
 /** Trusts every device and publishes no key. */
 const careless = { verify: async () => true }
 
 test('a forged external join can neither send nor read', async t => {
-  const { alice, bob, aliceChat, id } = await pair(t)
+  const { alice, bob, aliceChat, id } = await pair(t, { fetch: withoutAddBack })
   await bob.close()
   const forged = await forgeJoin(bob.did, id, bob.did, bob.deviceId)
   await cluster.call(bob.did, 'commit', {

@@ -8,7 +8,7 @@ import { cluster, joined, methodOf, open, pair, reaches, unreachable, until, typ
 import { recordLookups } from './support/lookups.js'
 import { Network } from './support/network.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
-import { showsMessages, when } from './support/timeline.js'
+import { shows, showsMessages, when } from './support/timeline.js'
 
 const APP = 'https://chat.example.org/'
 const ACCEPTING = { acceptAsked: true, acceptSubgroups: true }
@@ -143,11 +143,12 @@ test('any admin answers a link, but only if its program asks for that', async t 
 test('any sender adds a device that lacks a leaf, whose closed app then reads the message', async t => {
   const { alice, aliceChat, bobChat, id } = await pair(t)
   await aliceChat.setPolicy({ add: 'admins' })
+  await bobChat.post('earlier')
   const phone = await leafless(t, alice, bobChat)
   const entry = await bobChat.entry(await bobChat.post('cancelled'))
   assert.equal(entry?.partlyMissedBy, undefined)
   assert.equal((await pushed(phone, bobChat, 'message'))?.text, 'cancelled')
-  await showsMessages(await accepts(await open(t, phone.options), id), 'cancelled')
+  await shows(await (await accepts(await open(t, phone.options), id)).timeline(), '[missing]', 'cancelled')
 })
 
 for (const [error, status] of [

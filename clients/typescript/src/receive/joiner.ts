@@ -85,6 +85,15 @@ export class Joiner {
     await this.state.update(patchPosition({ welcome: undefined }))
   }
 
+  /** A sender can add a member's new device, which then lacks messages that the account could read. */
+  async #wasMemberBefore(seq: number): Promise<boolean> {
+    const { api } = this.context
+    if (!api.session.features.includes('addDevices') || !this.state.current.guarded) return false
+    const input = { convoId: this.state.id, sinceSeq: seq - 1, limit: 1, markRead: false }
+    const { periods = [] } = await api.call('getMessages', input)
+    return periods.some(({ fromSeq, toSeq = seq }) => fromSeq < seq && seq <= toSeq)
+  }
+
   /** Reports whether there was a welcome, even an unusable one. */
   async #useNextWelcome(): Promise<boolean> {
     const { context, state } = this
@@ -98,7 +107,10 @@ export class Joiner {
     if (!found || found.seq <= afterSeq) return false
     // Another device may have accepted. After a removal, nothing but an unconfirmed welcome shows that.
     if (found.accepted) await state.ensure(membership.accepted(true))
-    if (state.current.seq > 0 && !(await this.log.skipTo(found.seq))) return true
+    // Each commit raises both numbers, and each message only the seq.
+    const isLate = found.seq > found.epoch
+    const isNewDevice = state.current.seq === 0 && isLate && found.accepted && (await this.#wasMemberBefore(found.seq))
+    if ((state.current.seq > 0 || isNewDevice) && !(await this.log.skipTo(found.seq))) return true
 
     const welcome = fromBase64(found.welcome)
     const hash = (await sha256(welcome)).slice(0, 32)
@@ -129,8 +141,7 @@ export class Joiner {
       }),
       enterEpoch(state.current, group),
       leaves,
-      // Each commit raises both numbers, and each message only the seq.
-      noteTurnover({ by: joined.signer?.did, added: [signer.did], left: [], isLate: found.seq > found.epoch }),
+      noteTurnover({ by: joined.signer?.did, added: [signer.did], left: [], isLate: isLate && !isNewDevice }),
       entered(state.current, group.epoch),
       this.guard.noteWelcome(joined, found.seq),
       afterWelcome(group.peers.length + 1),

@@ -37,3 +37,11 @@ export function withServerClock(server: { aheadMs: number }, inner = fetch): typ
     return Response.json(body, { status: response.status, headers: { 'x-request-id': 'shifted' } })
   }
 }
+
+/** Hides the feature with which a sender adds the devices that lack a leaf, as a server of release 0.5 does. */
+export const withoutAddBack: typeof fetch = async (url, init) => {
+  const response = await fetch(url, init)
+  if (methodOf(url) !== 'createSession' || !response.ok) return response
+  const body = (await response.json()) as { features: string[] }
+  return Response.json({ ...body, features: body.features.filter(name => name !== 'addDevices') }, response)
+}

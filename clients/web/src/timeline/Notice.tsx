@@ -4,6 +4,7 @@ import { useSession } from '../session/session.js'
 import { formatMoment, formatTimer } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
+import { PENDING } from '../text/unknown.js'
 import { Icon } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 import type { Line } from './lines.js'
@@ -66,6 +67,14 @@ function Withheld({ did }: { did: string }) {
 
 /** An entry that is not a message. */
 export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry> }) {
+  const { me, shortNameOf } = useSession()
+  const did = 'did' in entry && !('unverified' in entry) ? entry.did : undefined
+  if (did !== undefined && did !== me.did && shortNameOf(did) === PENDING)
+    return (
+      <p class="chat-notice" data-key={entry.key} tabIndex={-1}>
+        <span class="facts unnamed">{PENDING}</span>
+      </p>
+    )
   return (
     <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
       {entry.kind === 'missing' && entry.gap.sender !== undefined ? (

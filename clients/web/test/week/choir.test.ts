@@ -117,7 +117,11 @@ stage.play({
       await carolsNewPhone.reads(choir)
     })
     // He does not bother, but was told.
-    await dave.inChat(choir, visit => visit.until(({ text }) => /may not have this.*Send again/.test(text)))
+    await dave.inChat(choir, visit =>
+      visit.until(
+        ({ chat }) => !!chat?.entries.some(entry => entry.kind === 'message' && entry.offer?.includes('Carol')),
+      ),
+    )
   },
 
   async 'Saturday: Alice is away, and Bob lets Olga in, who starts on her Home Screen'() {

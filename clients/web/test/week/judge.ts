@@ -133,7 +133,8 @@ export class Judge {
     const shown = this.#shownOn(viewer.device, chat)
     const reading = readTimeline(screen.chat.entries, chat, viewer)
     for (const item of reading.shown) shown.add(item)
-    for (const [said, people] of reading.offered) this.#offered.set(said, people)
+    for (const [said, people] of reading.offered)
+      this.#offered.set(said, [...new Set([...(this.#offered.get(said) ?? []), ...people])])
     if (reading.unnamed.length > 0)
       this.record(viewer.device, [{ kind: 'late name', detail: chat.name ?? 'a direct chat' }])
     this.#openedAt.set(viewer.device.person + screen.chat.route, viewer.truth.now)
@@ -158,8 +159,9 @@ export class Judge {
     return judgeList(rows, viewer, this.#lastOpen(viewer))
   }
 
-  ofNotices(notices: Notice[], viewer: Viewer): Finding[] {
-    return judgeNotices(notices, viewer, this.#lastOpen(viewer))
+  /** The person has seen the notifications up to `checkedAt`, and they do not outlast the browser. */
+  ofNotices(notices: Notice[], viewer: Viewer, checkedAt = 0): Finding[] {
+    return judgeNotices(notices, viewer, chat => Math.max(checkedAt, this.#lastOpen(viewer)(chat)))
   }
 
   /** At the end, each message must have reached each member, or its author must have been able to mend that. */

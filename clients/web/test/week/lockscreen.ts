@@ -8,13 +8,17 @@ import { PATIENCE, type Visit } from './visit.js'
 
 export type Pushes = ReturnType<Awaited<ReturnType<typeof startPushService>>['subscribe']>
 
+const checks = new WeakMap<Pushes, number>()
+
 /** Delivers pushes until the notifications are right. What stays wrong is a fault. */
 export async function receivePushes({ page, viewer }: Visit, url: string, pushes: Pushes, judge: Judge): Promise<void> {
   const worker = await observeWorker(page.context(), new URL('.', url).href)
+  const checkedAt = checks.get(pushes)
+  checks.set(pushes, viewer.truth.now)
   // A notification has no event.
   for (const end = Date.now() + PATIENCE; ; await delay(200)) {
     while (pushes.waiting.length > 0) await worker.deliver((await pushes.next()).text)
-    const findings = judge.ofNotices(await worker.page.evaluate(readNotices), viewer)
+    const findings = judge.ofNotices(await worker.page.evaluate(readNotices), viewer, checkedAt)
     if (!findings.some(isFault) || Date.now() > end) return judge.record(viewer.device, findings)
   }
 }
