@@ -58,7 +58,7 @@ export class Actor {
   #nextStep?: Deferred
   #bookmarkFailures = 0
   #inviterFailures = 0
-  #refetching?: Promise<void>
+  #willRefetch = false
   /** The sources of the roster at the end of the last step. */
   #basis: unknown[] = []
 
@@ -164,8 +164,10 @@ export class Actor {
 
   /** Listings that fail in the meantime share the timer. */
   #refetchLater(failures: number): void {
-    this.#refetching ??= this.context.lifetime.sleep(backoff(failures + 3, 600_000)).then(() => {
-      this.#refetching = undefined
+    if (this.#willRefetch) return
+    this.#willRefetch = true
+    void this.context.lifetime.sleep(backoff(failures + 3, 600_000)).then(() => {
+      this.#willRefetch = false
       this.host.refetch(this.id)
     })
   }
