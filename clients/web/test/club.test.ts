@@ -1,7 +1,9 @@
 // Polls, pins, mentions, styles, voice notes, the gallery and announcements.
+import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
+import { findShared } from '../src/details/shared.js'
 import { press, problem, row } from './actions.js'
 import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'
@@ -183,6 +185,7 @@ test('what a club does', async t => {
         await alice.reload()
         await row(alice, 'Draft').click()
         await button(alice, 'Remove Voice note').waitFor()
+        await pins(alice).waitFor()
         await look(alice, 'voice-draft')
       },
     ]
@@ -190,7 +193,7 @@ test('what a club does', async t => {
       await press(alice, 'Record a voice note')
       await alice
         .getByRole('timer')
-        .filter({ hasNotText: /00:0[01]/ })
+        .filter({ hasNotText: /0:0[01]/ })
         .waitFor()
       await interrupt()
       await press(alice, 'Send')
@@ -199,22 +202,26 @@ test('what a club does', async t => {
     }
     await button(bob, 'Speed: 1×').last().press('Enter')
     await button(bob, 'Speed: 1.5×').waitFor()
+    await bob.getByRole('slider', { name: 'Position' }).last().click()
+    assert.ok(
+      await log(bob)
+        .locator('audio')
+        .last()
+        .evaluate((audio: HTMLAudioElement) => audio.currentTime > 0.5),
+    )
     await look(bob, 'voice')
+    await button(bob, 'Play').first().press('Enter')
+    await bob.waitForFunction(() => document.querySelector('audio')?.ended)
   })
 
-  await step('the details list media, files and links, also behind many messages, until they are deleted', async () => {
+  await step('the details list media, files and links, until they are deleted', async () => {
     const photo = { name: 'peak.png', mimeType: 'image/png', buffer: await drawPicture(alice) }
     await alice
       .locator('.composer [type=file]')
       .setInputFiles([photo, { name: 'minutes.txt', mimeType: 'text/plain', buffer: Buffer.from('x') }])
     await say(alice, 'From the meeting')
-    const sent = await alice.evaluate(async id => {
-      const chat = me.conversation(id)
-      const { lastMessage } = chat.info
-      for (let n = 0; n < 210; n++) await chat.post(`Line ${n}`)
-      return lastMessage!.id
-    }, id)
-    await row(bob, 'Line 209').waitFor()
+    await row(bob, 'From the meeting').waitFor()
+    const sent = await bob.evaluate(id => me.conversation(id).info.lastMessage!.id, id)
     await press(bob, 'Details')
     await press(bob, 'Media, files and links')
     const shared = dialog(bob, 'Media, files and links')
@@ -229,6 +236,24 @@ test('what a club does', async t => {
     await shared.getByRole('link', { name: 'https://example.com/_a_/b' }).waitFor()
     await press(bob, 'Show in chat')
     await message(bob, 'Mill Lane').waitFor()
+  })
+
+  await t.test('the search for them pages through a conversation', async t => {
+    const [did, service] = ['did:example:dana', demo.cluster.url]
+    const token = () => demo.cluster.token(did)
+    const dana = await Catbird.open({
+      service,
+      did,
+      token,
+      deviceId: 'a',
+      store: memoryStore(),
+      identity: trustOnFirstUse(),
+    })
+    t.after(() => dana.close())
+    const [chat, sent, found] = [await dana.create(), [] as string[], [] as string[]]
+    for (let n = 0; n < 205; n++) sent.unshift(await chat.post(`www.example.com/${n}`))
+    for await (const id of findShared(chat, 'links', t.signal)) found.push(id)
+    assert.deepEqual(found, sent)
   })
 
   await step('in a group for announcements, members only react', async () => {

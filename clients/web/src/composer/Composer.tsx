@@ -73,7 +73,8 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
       class="composer"
       onClick={({ target }) => {
         // These buttons remove themselves, which would lose the focus.
-        if (!isTouch() && (target as Element).closest(':is(.uploads, .composer-context) button')) input.current?.focus()
+        if (!isTouch() && (target as Element).closest(':is(.uploads li, .composer-context) > button'))
+          input.current?.focus()
       }}
       onSubmit={event => {
         event.preventDefault()

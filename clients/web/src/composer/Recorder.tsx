@@ -2,6 +2,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Draft } from '../drafts/draft.js'
 import { useRefresh } from '../platform/refresh.js'
 import { describe } from '../text/errors.js'
+import { formatLength } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Dialog, Icon } from '../ui/index.js'
 import { record } from './recording.js'
@@ -43,7 +44,7 @@ export function Recorder({ draft, onEnd }: { draft: Draft; onEnd: () => void }) 
   return (
     <div class="recorder">
       <span role="status">{start === undefined ? t('Waiting for the microphone…') : t('Recording…')}</span>
-      {start !== undefined && <b role="timer">{new Date(performance.now() - start).toISOString().slice(14, 19)}</b>}
+      {start !== undefined && <b role="timer">{formatLength((performance.now() - start) / 1000)}</b>}
       <button
         ref={button}
         type="button"

@@ -47,7 +47,7 @@ async function collect(recorder: MediaRecorder, signal: AbortSignal): Promise<Bl
     target.addEventListener(type, stop, { signal: listening.signal })
   }
   recorder.ondataavailable = ({ data }) => pieces.push(data)
-  recorder.start(1000)
+  recorder.start() // With a time slice, WebKitGTK can lose the last one.
   const limit = setTimeout(stop, MAX_MS)
   stopAt(signal, 'abort')
   stopAt(document, 'visibilitychange')

@@ -11,7 +11,16 @@ import {
   Output,
   WEBM,
   WebMOutputFormat,
+  type EncodedPacket,
+  type InputAudioTrack,
 } from 'mediabunny'
+
+/** WebKitGTK can write the header of the last fragment twice, and only the second one points to the sound. */
+async function packetsOf(track: InputAudioTrack): Promise<EncodedPacket[]> {
+  const byTime = new Map<number, EncodedPacket>()
+  for await (const packet of new EncodedPacketSink(track).packets()) byTime.set(packet.timestamp, packet)
+  return [...byTime.values()]
+}
 
 /** It copies the packets. A conversion would encode Firefox's recordings again, which its Android version cannot do. */
 export async function rewriteRecording(file: File): Promise<File> {
@@ -25,14 +34,13 @@ export async function rewriteRecording(file: File): Promise<File> {
     const source = new EncodedAudioPacketSource(codec)
     output.addAudioTrack(source)
     await output.start()
-    let start: number | undefined
-    for await (const packet of new EncodedPacketSink(track).packets()) {
-      start ??= packet.timestamp
+    const packets = await packetsOf(track)
+    const start = packets[0]?.timestamp ?? 0
+    for (const packet of packets)
       await source.add(packet.clone({ timestamp: packet.timestamp - start }), { decoderConfig })
-    }
     await output.finalize()
     const { buffer } = output.target
-    return buffer && start !== undefined ? new File([buffer], file.name, { type: file.type }) : file
+    return buffer && packets.length > 0 ? new File([buffer], file.name, { type: file.type }) : file
   } finally {
     input.dispose()
   }

@@ -21,7 +21,7 @@ export function useSwipe(onSwiped: (() => void) | undefined) {
   }
   return {
     onPointerDown: ({ pointerType, isPrimary, clientX, target }: PointerEvent) => {
-      const isOnSlider = (target as Element).closest('audio, video, input, dialog')
+      const isOnSlider = (target as Element).closest('.voice, audio, video, input, dialog')
       if (pointerType === 'touch' && isPrimary && clientX > EDGE && !isOnSlider) start.current = clientX
     },
     onPointerMove: (event: PointerEvent) => {

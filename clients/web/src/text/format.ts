@@ -75,6 +75,10 @@ export const askToJoin = (count: number): string =>
 const withUnit = (value: number, unit: string, options: Intl.NumberFormatOptions) =>
   value.toLocaleString(currentLanguage(), { style: 'unit', unit, ...options })
 
+/** Minutes and seconds, as in 1:05. */
+export const formatLength = (seconds: number): string =>
+  `${String(Math.floor(seconds / 60))}:${String(Math.floor(seconds % 60)).padStart(2, '0')}`
+
 export function formatSize(bytes: number): string {
   if (bytes < 1000) return withUnit(bytes, 'byte', { unitDisplay: 'long' })
   if (bytes < 999_500) return withUnit(bytes / 1e3, 'kilobyte', { maximumFractionDigits: 0 })

@@ -55,7 +55,12 @@ async function start(optionsFor: (downloads: string) => LaunchOptions): Promise<
 export const startChromium = () =>
   start(downloadPath => ({
     executablePath: process.env.CHROMIUM,
-    args: process.getuid?.() === 0 ? ['--disable-gpu', '--no-sandbox'] : ['--disable-gpu'],
+    args: [
+      '--disable-gpu',
+      '--use-fake-device-for-media-stream',
+      '--use-fake-ui-for-media-stream',
+      ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+    ],
     downloadBehavior: { policy: 'allow', downloadPath },
   }))
 
@@ -67,5 +72,7 @@ export const startFirefox = () =>
       'browser.download.folderList': 2,
       'browser.download.dir': downloads,
       'browser.download.alwaysOpenPanel': false,
+      'media.navigator.streams.fake': true,
+      'media.navigator.permission.disabled': true,
     },
   }))

@@ -9,7 +9,12 @@ need "${FIREFOX:-firefox-esr}" firefox-esr
 need WebKitWebDriver webkit2gtk-driver
 need Xvfb xvfb
 need import imagemagick
+need pulseaudio pulseaudio
 need ip iproute2
+# WebKitGTK records with these.
+for package in gstreamer1.0-plugins-bad gstreamer1.0-libav; do
+  if command -v dpkg >/dev/null && ! dpkg -s $package >/dev/null 2>&1; then missing="$missing $package"; fi
+done
 if [ -n "$missing" ]; then
   if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
     echo "install these packages of Debian:$missing (FIREFOX can name another Firefox)" >&2

@@ -78,7 +78,13 @@ export async function startWebKit(): Promise<Driver> {
   const display = `:${String(number).trim()}`
   const port = await freePort()
   const env = {
-    ...{ PATH: process.env.PATH, LANG: 'C.UTF-8', HOME: home, XDG_RUNTIME_DIR: home },
+    ...{
+      PATH: process.env.PATH,
+      PULSE_SERVER: process.env.PULSE_SERVER,
+      LANG: 'C.UTF-8',
+      HOME: home,
+      XDG_RUNTIME_DIR: home,
+    },
     ...{ DISPLAY: display, NO_AT_BRIDGE: '1', WEBKIT_DISABLE_COMPOSITING_MODE: '1' },
   }
   start('WebKitWebDriver', [`--port=${port}`, '--host=127.0.0.1'], { env, stdio: 'ignore' })
@@ -87,7 +93,13 @@ export async function startWebKit(): Promise<Driver> {
   const driver = await new Builder()
     .disableEnvironmentOverrides()
     .usingServer(url)
-    .withCapabilities({ browserName: 'MiniBrowser', timeouts: { pageLoad: 60_000, script: 60_000 } })
+    .withCapabilities({
+      browserName: 'MiniBrowser',
+      'webkitgtk:browserOptions': {
+        args: ['--automation', '--enable-mock-capture-devices=true', '--autoplay-policy=allow'],
+      },
+      timeouts: { pageLoad: 60_000, script: 60_000 },
+    })
     .build()
   // The session ends with its last window, so the first one stays empty.
   const first = await driver.getWindowHandle()
