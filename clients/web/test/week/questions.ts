@@ -15,7 +15,7 @@ export const ABOUT_MEMBERS = [
 
 /** The alerts that are no errors. */
 export const GOOD_NEWS =
-  /^(Sign in to Catbird|That is an email address\..*|Join a group|Your name and picture|Join “.+”|The link is copied\.|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
+  /^(Sign in to Catbird|That is an email address\..*|Join a group|Your name and picture|Join “.+”|The link is copied\.|Muted on all your devices\..*|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\.)$/
 
 export const NOT_DELIVERED = /^Not delivered to .+, who had no device/
 
@@ -84,6 +84,12 @@ export function isBannerCalledFor(text: string, viewer: Viewer): boolean {
 export const INVITATION = /invited you to (this group|“)|wants to chat with you/
 
 const PROMPTS: Question[] = [
+  { pattern: /^(New poll|Who reacted|Media, files and links)$/, isCalledFor: () => true },
+  {
+    pattern: /^Only admins write here/,
+    isCalledFor: ({ truth, device }, chat) =>
+      !!chat && truth.in(chat, 'restricted').some(({ by }) => by !== device.person),
+  },
   {
     pattern: /added you to this group/,
     isCalledFor: ({ truth, device }, chat) => !!chat && truth.needsNoAnswer(chat, device.person) === 'subgroup',

@@ -54,6 +54,12 @@ export function watchScreen(origin: string): void {
   const textOf = (element?: HTMLElement) => element?.innerText.replace(/\s+/g, ' ').trim() ?? ''
   const texts = (selector: string) => visible(selector).map(textOf).filter(Boolean)
 
+  /** Returns a message's text with the handles of its mentions, and without the time of a poll's count. */
+  function writtenIn(element: HTMLElement): string {
+    const shown = textOf(visible('.message-text', element)[0]).replace(/^Votes as of .*?: /, 'Votes as of then: ')
+    return visible('.mention', element).reduce((text, mention) => text.replace(textOf(mention), mention.title), shown)
+  }
+
   function entryOf(element: HTMLElement): Entry {
     if (element.matches('h3')) return { kind: 'separator' }
     if (element.matches('p'))
@@ -61,11 +67,11 @@ export function watchScreen(origin: string): void {
     return {
       kind: 'message',
       sender: textOf(visible('.bubble > :first-child', element)[0]),
-      text: textOf(visible('.message-text', element)[0]),
+      text: writtenIn(element),
       photos: visible('.pictures button', element).length,
       loaded: [...element.querySelectorAll<HTMLImageElement>('.pictures img')].filter(img => img.naturalWidth).length,
       sent: visible('time', element).length > 0,
-      quote: textOf(visible('.quote > :last-child', element)[0]) || undefined,
+      quote: textOf(visible('.quote > :last-child', element)[0]).replace(/^Poll: /, '') || undefined,
       offer: textOf(visible('.may-lack:has(> button) > span', element)[0]) || undefined,
       edited: textOf(visible('.meta', element)[0]).includes('edited'),
       disappears: visible('[aria-label^=Disappears]', element).length > 0,

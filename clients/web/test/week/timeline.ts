@@ -32,11 +32,22 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
   const said = new Map(truth.in(chat, 'said').flatMap(fact => truth.versionsOf(fact).map(text => [text, fact])))
   let deletions = truth.in(chat, 'deleted').length
   const messages = entries.map(entry => (entry.kind === 'message' ? said.get(labelOf(entry)) : undefined))
+  const hadImported = (original: Fact, copy: Fact) =>
+    truth
+      .all('gotHistory')
+      .some(
+        got =>
+          got.device === device &&
+          got.end < copy.start &&
+          original.end < (got.backup ?? got).start &&
+          truth.witnessed(got.from, chat, original),
+      )
   // A copy stands where it has arrived.
   const places = messages.map(fact =>
     !fact || truth.witnessed(device, chat, fact)
       ? fact
-      : (truth.about(fact, 'sentAgain').find(copy => truth.witnessed(device, chat, copy)) ?? fact),
+      : (truth.about(fact, 'sentAgain').find(copy => truth.witnessed(device, chat, copy) && !hadImported(fact, copy)) ??
+        fact),
   )
   const fail = (kind: Finding['kind'], detail: string) => void reading.faults.push({ kind, detail })
 

@@ -23,6 +23,8 @@ type Deed =
   /** While somebody is `cutOff`, their PDS is down, and messages are not encrypted to them. */
   | { kind: 'asked' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
   | { kind: 'added' | 'removed' | 'appointed'; chat: Chat; by: string; who: string }
+  /** Only admins may write. */
+  | { kind: 'restricted'; chat: Chat; by: string }
   | { kind: 'renamed'; chat: Chat; by: string; name: string }
   | { kind: 'said'; chat: Chat; by: string; text: string; photos: number; replyTo?: Said }
   | { kind: 'edited'; chat: Chat; message: Said; text: string }
