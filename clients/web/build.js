@@ -133,8 +133,12 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     banner: { js: `import'./${libraries.file}';` },
     plugins: [libraries.plugin, oneSharedFile, client(false)],
   })
-  const chunks = kind =>
-    metafile.outputs[`${outdir}/main.js`].imports.filter(file => file.kind === kind).map(({ path }) => basename(path))
+  const atStart = metafile.outputs[`${outdir}/main.js`].imports
+    .filter(({ kind }) => kind === 'import-statement')
+    .map(({ path }) => basename(path))
+  const onDemand = Object.keys(metafile.outputs)
+    .map(path => basename(path))
+    .filter(name => !['main.js', 'main.css', ...atStart].includes(name))
   const define = { OLDEST: JSON.stringify(OLDEST), TEXTS: JSON.stringify(translationsFor('src/check.js')) }
   await build({ entryPoints: ['src/check.js'], bundle: true, target: 'es5', define, outdir, minify: true })
   const page = await readFile('public/index.html', 'utf8')
@@ -143,11 +147,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     page
       .replace('CONNECT_SOURCES', connectSources)
       .replace('LIBRARIES', libraries.file)
-      .replace(/.*SHARED_CODE.*\n/, link =>
-        chunks('import-statement')
-          .map(name => link.replace('SHARED_CODE', name))
-          .join(''),
-      ),
+      .replace(/.*SHARED_CODE.*\n/, link => atStart.map(name => link.replace('SHARED_CODE', name)).join('')),
   )
   await buildLanguages(outdir)
   for (const name of [...STATIC, ...ON_DEMAND]) await copyFile(`public/${name}`, `${outdir}/${name}`)
@@ -157,7 +157,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     format: 'iife',
     inject: ['src/worker/libraries.ts'],
     define: {
-      BUILD: JSON.stringify(await describeBuild(outdir, await buildHelp(outdir), chunks('dynamic-import'))),
+      BUILD: JSON.stringify(await describeBuild(outdir, await buildHelp(outdir), onDemand)),
       LIBRARIES: JSON.stringify(libraries.file),
     },
     outdir,

@@ -10,8 +10,7 @@ import { gzipSync } from 'node:zlib'
 import { launch } from '../../typescript/test/support/browser.js'
 import { becomes } from './worker-support.js'
 
-/** Release 0.4 downloads 625 kB. */
-const MAX_BYTES = 0.7 * 625_000
+const MAX_BYTES = 450_000
 const MAX_CATALOG_BYTES = 30_000
 const TYPES: Partial<Record<string, string>> = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css' }
 

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import ts from 'typescript'
 import { nodesOf, sourceFiles } from '../texts-check.js'
 
-const ROOT = ['App.tsx', 'Client.tsx', 'check.js', 'layout.css', 'main.css', 'main.tsx', 'style.css']
+const ROOT = ['App.tsx', 'Client.tsx', 'check.js', 'large.css', 'layout.css', 'main.css', 'main.tsx', 'style.css']
 
 /** The folders in the table of the README, lowest first. */
 const folders = Array.from(readFileSync('README.md', 'utf8').matchAll(/^\| `(\w+)\/` \|/gm), ([, name]) => name!)
