@@ -84,8 +84,10 @@ export const squeezed = (page: Page) =>
       if (!element.checkVisibility() || element.closest('.visually-hidden, .emoji-categories, noscript')) return []
       const [box, em] = [element.getBoundingClientRect(), parseFloat(getComputedStyle(element).fontSize)]
       const isBelow = top === document.body && element.closest('.composer') && box.bottom > innerHeight
-      if (element.matches('button, input, select, textarea') && (isOutside(box) || isBelow)) return element.ariaLabel ?? element.textContent
-      if (element.closest('.ellipsis')) return element.scrollWidth > element.clientWidth && box.width < 3 * em ? element.textContent : []
+      if (element.matches('button, input, select, textarea') && (isOutside(box) || isBelow))
+        return element.ariaLabel ?? element.textContent
+      if (element.closest('.ellipsis'))
+        return element.scrollWidth > element.clientWidth && box.width < 3 * em ? element.textContent : []
       return [...element.childNodes].flatMap(node =>
         [...(node instanceof Text ? node.data : '').matchAll(/\p{L}+/gu)].flatMap(({ index, 0: word }) => {
           const range = new Range()

@@ -197,8 +197,13 @@ export class Actor {
   async observe(listed: Listed, carriesConsent = false, groups?: Groups): Promise<void> {
     const { invitation } = this.#parts
     if (invitation.mustRenew(listed, carriesConsent)) await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
-    const expected = mayBeExpected(this.context, this.state.current, listed.view) && (await this.#acceptExpected(listed.view, groups))
-    const preview = expected ? { expected, welcomed: expected } : invitation.needsWelcome(listed) ? await previewWelcome(this.context, this.id) : undefined
+    const expected =
+      mayBeExpected(this.context, this.state.current, listed.view) && (await this.#acceptExpected(listed.view, groups))
+    const preview = expected
+      ? { expected, welcomed: expected }
+      : invitation.needsWelcome(listed)
+        ? await previewWelcome(this.context, this.id)
+        : undefined
     await this.#state.mailbox.request(() => this.#sync.observe(listed, preview))
   }
 

@@ -10,7 +10,14 @@ import { Serial } from '../base/serial.js'
 import type { JoinLink, JoinRequest, OwnJoinRequest } from '../model/joining.js'
 import type { ConversationInfo } from '../model/types.js'
 import { adminsIn, member } from '../protection/grants.js'
-import { deriveLinkKey, isSignedRequest, MAX_LINK_ADMINS, openRecord, signRecord, withAdmins } from '../protection/joinlink.js'
+import {
+  deriveLinkKey,
+  isSignedRequest,
+  MAX_LINK_ADMINS,
+  openRecord,
+  signRecord,
+  withAdmins,
+} from '../protection/joinlink.js'
 import { hasStarted } from '../protection/roster.js'
 import { rosterIn } from '../state/standing.js'
 import type { Actors } from './actors.js'
@@ -87,7 +94,11 @@ export class JoinLinks {
       const record = await signRecord(engine, signer, { convoId, linkKey, expiresAt })
       if (!record) throw new CatbirdError('NotProtected', 'the engine cannot sign a link')
       const admins = this.#otherAdmins(convoId)
-      const input = { convoId, linkKey: asInput(linkKey), record: asInput(await withAdmins(engine, signer, record, admins)) }
+      const input = {
+        convoId,
+        linkKey: asInput(linkKey),
+        record: asInput(await withAdmins(engine, signer, record, admins)),
+      }
       await api.call('putLink', { ...input, expiresAt: new Date(expiresAt).toISOString() })
       await this.#update(({ made }) => ({
         made: [...made, { key: toBase64(linkKey), until: expiresAt, convoId, secret, admins }],
@@ -122,7 +133,14 @@ export class JoinLinks {
       for (const { did, signature, createdAt: at, wasMember } of link.requests.slice(0, MAX_REQUESTS)) {
         const isSigned = await isSignedRequest(context.engine, bytesOf(link.linkKey), did, bytesOf(signature))
         const isNew = !found.some(other => other.convoId === link.convoId && other.did === did)
-        if (isSigned && isNew) found.push({ convoId: link.convoId, did, at, wasMember: wasMember === true, ...(link.creator && { creator: link.creator }) })
+        if (isSigned && isNew)
+          found.push({
+            convoId: link.convoId,
+            did,
+            at,
+            wasMember: wasMember === true,
+            ...(link.creator && { creator: link.creator }),
+          })
       }
     }
     return found.flatMap(request => this.#withStanding(request) ?? []).sort((a, b) => a.at.localeCompare(b.at))
@@ -153,7 +171,12 @@ export class JoinLinks {
     const request = await requestFor(link, signer.did)
     const { convoId, record: signed } = await api.call('requestToJoin', request)
     const opened = signed && (await openRecord(engine, link.creator, bytesOf(request.linkKey), bytesOf(signed)))
-    const record = opened && { convoId: opened.convoId, expiresAt: opened.expiresAt, by: opened.by, admins: opened.admins }
+    const record = opened && {
+      convoId: opened.convoId,
+      expiresAt: opened.expiresAt,
+      by: opened.by,
+      admins: opened.admins,
+    }
     const key = keyOf(request)
     const entry = { key, until: Date.now() + LIFETIME_MS, name: link.name, record }
     await this.#update(({ asked }) => ({
@@ -171,13 +194,19 @@ export class JoinLinks {
     const [stored, { asked }] = await Promise.all([this.#read(), this.#listShared()])
     const found = asked.map((request): OwnJoinRequest => {
       const { name = '', record } = stored.asked.find(other => other.key === keyOf(request)) ?? {}
-      return { creator: request.creator, name, at: request.createdAt, ...(record?.admins.length && { admins: record.admins }) }
+      return {
+        creator: request.creator,
+        name,
+        at: request.createdAt,
+        ...(record?.admins.length && { admins: record.admins }),
+      }
     })
     const waits = ({ key }: Asked) => asked.some(request => keyOf(request) === key)
     for (const entry of withEnded ? stored.asked : []) {
       const { record, name, until } = entry
       const alike = stored.asked.filter(other => other.record?.convoId === record?.convoId)
-      if (!record || entry !== alike.at(-1) || alike.some(waits) || !(await this.#hasEnded(entry, record.convoId))) continue
+      if (!record || entry !== alike.at(-1) || alike.some(waits) || !(await this.#hasEnded(entry, record.convoId)))
+        continue
       found.push({ creator: record.by.did, name, at: new Date(until - LIFETIME_MS).toISOString(), ended: true })
     }
     return found
@@ -274,8 +303,13 @@ export class JoinLinks {
     const links = found.links.slice(0, MAX_LINKS)
     const shared = found.shared?.slice(0, MAX_LINKS) ?? []
     const isOff = (link: Listed) => off.includes(keyOf(link))
-    for (const { creator, linkKey } of [...links, ...shared].filter(isOff)) await api.call('deleteLink', { creator, linkKey })
-    return { links: links.filter(link => !isOff(link)), shared: shared.filter(link => !isOff(link)), asked: found.asked.slice(0, MAX_LINKS) }
+    for (const { creator, linkKey } of [...links, ...shared].filter(isOff))
+      await api.call('deleteLink', { creator, linkKey })
+    return {
+      links: links.filter(link => !isOff(link)),
+      shared: shared.filter(link => !isOff(link)),
+      asked: found.asked.slice(0, MAX_LINKS),
+    }
   }
 
   #requireFeature(): void {

@@ -112,11 +112,16 @@ export class Events {
   /** Only the roster counts, so the server cannot cause an entry. A departure has its own. */
   #noteRoles(before: Snapshot, after: Snapshot): void {
     const [old, next] = [rosterIn(before, this.history.did), rosterIn(after, this.history.did)]
-    if (old.granted === next.granted || !hasStarted(old) || !hasStarted(next) || after.info.directWith !== undefined) return
+    if (old.granted === next.granted || !hasStarted(old) || !hasStarted(next) || after.info.directWith !== undefined)
+      return
     const [was, is] = [standingOf(old.granted), standingOf(next.granted)]
     const changed = [...minus(is.admins, was.admins), ...minus(was.admins, is.admins)]
     for (const did of both(both(changed, was.members), is.members))
-      this.#note(after, { kind: 'group', change: { kind: 'role', did, admin: is.admins.includes(did) } }, timeOf(before, after))
+      this.#note(
+        after,
+        { kind: 'group', change: { kind: 'role', did, admin: is.admins.includes(did) } },
+        timeOf(before, after),
+      )
   }
 
   #note({ info }: Snapshot, change: Change, at = this.now()): void {

@@ -74,11 +74,14 @@ export class AddBack {
   }
 
   #absent(group: Group) {
-    return this.roster.absent(group).filter(device => (this.#tried.get(nameOf(device))?.dueAt ?? 0) <= performance.now())
+    return this.roster
+      .absent(group)
+      .filter(device => (this.#tried.get(nameOf(device))?.dueAt ?? 0) <= performance.now())
   }
 
   #postpone(ms: number): void {
-    for (const name of this.#added) this.#tried.set(name, { failures: 0, ...this.#tried.get(name), dueAt: performance.now() + ms })
+    for (const name of this.#added)
+      this.#tried.set(name, { failures: 0, ...this.#tried.get(name), dueAt: performance.now() + ms })
   }
 
   #backOff(names: string[]): void {
