@@ -69,6 +69,8 @@ test('what a club does', async t => {
     await alice.getByLabel('Date', { exact: true }).fill('2030-03-05')
     await alice.getByLabel('Time (optional)').fill('19:00')
     await press(alice, 'Add date as an answer')
+    await alice.getByLabel('Answer 2').fill('')
+    await alice.getByLabel('Date', { exact: true }).fill('2030-03-05') // It counts without the button too.
     await look(alice, 'poll-form')
     await press(alice, 'Send poll')
     await option(alice, 'Tue, Mar 5, 2030, 7:00').press('Space')
@@ -127,6 +129,8 @@ test('what a club does', async t => {
     await press(alice, 'Close poll')
     await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
     await message(carol, /Result:\s2 × Tue.*\s1 × Any day/).waitFor()
+    await message(carol, 'The poll is closed').waitFor()
+    await message(carol, 'Result:').locator('.reactions').waitFor({ state: 'detached' })
     await alice.evaluate(async id => {
       const chat = me.conversation(id)
       await chat.post({ text: 'Odd\n1️⃣ alone', custom: { type: 'blue.catbird.poll', value: 1 } })

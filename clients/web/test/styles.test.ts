@@ -27,6 +27,7 @@ test('other marks stay', () => {
     '**a*',
     '***',
     '~5 to ~10',
+    '~6pm~ 7pm',
   ]
   for (const text of [
     ...texts,

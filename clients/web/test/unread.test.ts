@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
-import { box, button, log, message, show } from './chat-support.js'
+import { box, button, choose, log, message, show } from './chat-support.js'
 import { Demo, openConversation } from './support.js'
 import { becomes, setWindow } from './worker-support.js'
 
@@ -118,17 +118,25 @@ test('unread messages', async t => {
     await becomes(async () => [await belowLine(), (await unread()) < 225], ['Holiday 1.', true])
   })
 
-  await t.test('what was scrolled through is read, and the conversation opens behind it', async () => {
-    for (const text of ['Holiday 20.', 'Holiday 40.', 'Holiday 60.'])
-      await message(bob, text).evaluate(row => row.scrollIntoView({ block: 'end' }))
-    await log(bob).press('Shift')
-    await becomes(async () => [164, 165].includes(await unread()), true)
-    const next = 226 - (await unread())
-    await button(bob, 'Back').click()
-    await openConversation(bob, 'Rovers')
-    await becomes(belowLine, `Holiday ${String(next)}.`)
-    await readAll()
-  })
+  await t.test(
+    'what was scrolled through is read, and the conversation opens behind it, and stays there for a reply',
+    async () => {
+      for (const text of ['Holiday 20.', 'Holiday 40.', 'Holiday 60.'])
+        await message(bob, text).evaluate(row => row.scrollIntoView({ block: 'end' }))
+      await log(bob).press('Shift')
+      await becomes(async () => [164, 165].includes(await unread()), true)
+      const next = 226 - (await unread())
+      await button(bob, 'Back').click()
+      await openConversation(bob, 'Rovers')
+      await becomes(belowLine, `Holiday ${String(next)}.`)
+      await choose(bob, `Holiday ${String(next)}.`, 'Reply')
+      await box(bob).fill('Agreed')
+      await box(bob).press('Enter')
+      await bob.waitForFunction(id => me.conversation(id).info.lastMessage?.text === 'Agreed', chat.id)
+      assert.deepEqual([await belowLine(), (await unread()) > 100], [`Holiday ${String(next)}.`, true])
+      await readAll()
+    },
+  )
 
   await t.test('the view stays when more of a backlog follows what has been read', async () => {
     let resume = () => {}

@@ -8,6 +8,7 @@ import { useRefresh } from '../platform/refresh.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { formatTimer } from '../text/format.js'
+import { countFiles } from '../text/summary.js'
 import { excerpt, plain } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import type { Viewport } from '../timeline/viewport.js'
@@ -46,7 +47,8 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   }, [editing, replyTo?.id, isRecording])
 
   const submit = () => {
-    if (draft.submit(mentions) && !editing) {
+    const isCatchingUp = replyTo !== undefined && viewport.away && chat.info.unread > 0
+    if (draft.submit(mentions) && !editing && !isCatchingUp) {
       viewport.toNewest()
       if (chat.info.unread > 0) chat.markRead().catch(() => undefined) // The client repeats it when it reconnects.
     }
@@ -205,12 +207,14 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   )
 }
 
-/** Says what the user must do for the files to be sent. */
+/** Says what the user must do for the files to be sent, or else how many there are. */
 function noteOn({ files, shownFiles }: Draft): string {
   const isScaling = shownFiles.some(file => file.progress !== undefined)
-  return sentences(
-    files.some(file => file.isLeftOver) && t('Not sent yet: press Send.'),
-    isScaling && t('Keep Catbird open until the video is sent.'),
+  return (
+    sentences(
+      files.some(file => file.isLeftOver) && t('Not sent yet: press Send.'),
+      isScaling && t('Keep Catbird open until the video is sent.'),
+    ) || (files.length > 1 ? countFiles(files.length) : '')
   )
 }
 

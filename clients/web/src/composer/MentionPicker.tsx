@@ -10,7 +10,8 @@ import { isComposing } from './keys.js'
 import { mentionable } from './mentionable.js'
 
 const MAX_SHOWN = 6
-const TYPED = /(?<![a-z\d/@])[@＠]([^\s@＠]{0,64})$/i
+/** A part of a handle or a name, or a first name and the start of a surname. */
+const TYPED = /(?<![a-zA-Z\d/@])[@＠]([^\s@＠]{0,64}|[^\s@＠.]{1,32} \p{Lu}\p{L}{0,32})$/u
 
 /** Offers the members while the cursor follows an @. The focus stays in the field. */
 export function MentionPicker({

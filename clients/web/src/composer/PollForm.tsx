@@ -33,11 +33,12 @@ export function PollForm({ chat, onSent, onClose }: { chat: Conversation; onSent
   const free = options.findIndex(option => !option.trim())
   const addDate = () => {
     const date = wordDate(day, time)
-    if (!options.includes(date)) set({ options: options.with(free, date) })
+    if (!options.includes(date)) set({ options: options.with(free, date), day: '' })
   }
   const toDraft = () => {
     try {
-      return newPoll({ question, options, single: !several })
+      const picked = day && !options.includes(wordDate(day, time)) ? [wordDate(day, time)] : []
+      return newPoll({ question, options: [...options, ...picked], single: !several })
     } catch (cause) {
       throw new Error(t('Enter a question and at least two answers. No two answers may be the same.'), { cause })
     }

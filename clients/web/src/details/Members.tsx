@@ -2,12 +2,14 @@ import type { Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { AddForm } from '../join/AddForm.js'
 import { Face, Who } from '../people/Person.js'
+import { PersonDialog } from '../people/PersonDialog.js'
 import { mayRemove, removeMember } from '../people/removal.js'
 import { SafetyDialog } from '../people/SafetyDialog.js'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { canWrite, isAbandoned, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { countMembers } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
@@ -24,6 +26,7 @@ const INVITEES_MS = 30_000
 
 export function Members({ chat }: { chat: Conversation }) {
   const { me, nameOf, personOf } = useSession()
+  const { show } = useShell()
   const info = useInfo(chat)
   const [shown, setShown] = useState(PAGE)
   const [query, setQuery] = useState('')
@@ -88,8 +91,15 @@ export function Members({ chat }: { chat: Conversation }) {
       <ul class="members">
         {found.slice(0, shown).map(did => (
           <li key={did}>
-            <Face did={did} />
-            <Who did={did} stacked />
+            <div
+              class="member"
+              onClick={() => {
+                if (did !== me.did && !info.direct) show(<PersonDialog chat={chat} did={did} />)
+              }}
+            >
+              <Face did={did} />
+              <Who did={did} stacked />
+            </div>
             {badgesOf(did).map(badge => (
               <small key={badge} class="member-badge">
                 {badge}

@@ -6,7 +6,8 @@ import { confirm } from '../ui/index.js'
 export async function mayEdit(chat: Conversation, { entry, text }: { entry: MessageEntry; text: string }) {
   // If the message is gone, edit() says so.
   const count = text === entry.text ? 0 : (await chat.newcomers(entry.id).catch(() => [])).length
-  if (count === 0) return true
+  // They may all have got a copy since.
+  if (count === 0 || (await chat.joinedWithout(entry.id).catch(() => undefined))?.length === 0) return true
   return confirm({
     title: t('Send this edit to new members too?'),
     text: t(

@@ -1,5 +1,5 @@
 // The three places that offer to send own messages to new members.
-import { mayPost, type Conversation, type MessageEntry } from '@catbird/client'
+import { mayPost, summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { NameList } from '../people/NameList.js'
 import type { Account } from '../session/account.js'
@@ -8,6 +8,7 @@ import { preference, setPreference, usePreference } from '../session/preferences
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { countOthers, formatList } from '../text/format.js'
+import { wordSummary } from '../text/summary.js'
 import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
@@ -18,6 +19,8 @@ import { ownPinsAndPolls, sendToNewcomers } from './catchup.js'
 
 const MAX_ANSWERED = 5000
 const MAX_NAMES = 8
+/** Each opening of a group searches these for polls. */
+const RECENT_ENTRIES = 200
 
 /** The conversations in which people are being added. */
 const adding = new WeakSet<Conversation>()
@@ -39,7 +42,7 @@ export function useCatchUp(chat: Conversation, isNeeded: boolean) {
   const isOffered = isNeeded && mayPost(chat.info, account.did)
   const { pins, lastMessage } = chat.info
   const { value: ids = [] } = useLoaded(
-    async signal => (isOffered ? idsOf(await ownPinsAndPolls(chat, signal)) : []),
+    async () => (isOffered ? idsOf(await ownPinsAndPolls(chat)) : []),
     [isOffered, pins?.join(), lastMessage?.poll && lastMessage.id],
   )
   async function welcome<T>(add: () => Promise<T>): Promise<T> {
@@ -66,7 +69,7 @@ export function useCatchUp(chat: Conversation, isNeeded: boolean) {
           setTicked(!isTicked)
         }}
       />
-      {t('Also send my pinned messages and open polls')}
+      {t('Also send my pinned messages and open polls, with their count')}
     </label>
   )
   return { checkbox, welcome }
@@ -93,26 +96,41 @@ function useSending(chat: Conversation) {
   }
 }
 
-/** For the author of a pinned message, after somebody else has added people. */
+/** For the author of a pinned message or an open poll, after somebody else has added people. */
 export function NewcomersBar({ chat }: { chat: Conversation }) {
   const { account } = useShell()
   const answered = usePreference(account, 'pinsAnswered')
-  const pinned = useEntries(chat, chat.info.pins)
+  const { direct, members, pins } = chat.info
+  const { value: found } = useLoaded(
+    async () => (direct ? [] : idsOf(await ownPinsAndPolls(chat, RECENT_ENTRIES))),
+    [members.length, pins?.join()],
+  )
+  const offered = useEntries(chat, found)
   const send = useSending(chat)
   const { busy, run } = useAction(toast)
   const { value: lacks = [] } = useLoaded(async () => {
-    const own = adding.has(chat) ? [] : idsOf(pinned?.filter(entry => entry.own) ?? [])
+    const own = adding.has(chat) ? [] : idsOf(offered ?? [])
     const all = await Promise.all(own.map(async id => (await chat.joinedWithout(id)).map(did => ({ id, did }))))
     return all.flat().filter(({ id, did }) => !answered.includes(answerKey(id, did)))
-  }, [pinned, answered, chat.info])
+  }, [offered, answered, chat.info])
   const [ids, dids] = [[...new Set(lacks.map(({ id }) => id))], [...new Set(lacks.map(({ did }) => did))]]
   if (ids.length === 0) return null
-  const text = rich(
-    '{names} joined later, and cannot see your pinned {count, plural, one {message} other {messages}}.',
-    { names: <NameList dids={dids} first={3} />, count: ids.length },
+  const text = (
+    <>
+      <p>
+        {rich('{names} joined later, and cannot see this from you:', { names: <NameList dids={dids} first={3} /> })}
+      </p>
+      {offered
+        ?.filter(({ id }) => ids.includes(id))
+        .map(entry => (
+          <p key={entry.key} class="quote" dir="auto">
+            {wordSummary(summarize(entry), 1)}
+          </p>
+        ))}
+    </>
   )
   return (
-    <Bar label={t('New members')} text={<p>{text}</p>}>
+    <Bar label={t('New members')} text={text}>
       <button onClick={() => void noteAnswer(account, chat, ids).catch(toast)}>{t('Dismiss')}</button>
       <button
         class="primary"

@@ -33,7 +33,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   }
   const button = (label: string, did: string | undefined, action: () => Promise<unknown>, admits = true) => (
     <button
-      class={did === undefined || (requests.length === 1 && admits) ? 'primary' : undefined}
+      class={did === undefined || (requests.length === 1 && newcomers.length === 1 && admits) ? 'primary' : undefined}
       aria-label={did && `${label}: ${nameOf(did)}`}
       aria-disabled={busy}
       onClick={() => {

@@ -8,9 +8,11 @@ import { t } from '../text/translate.js'
 const POLL_MS = 14 * 86_400_000
 const MAX_POLLS = 10
 
-export async function ownPinsAndPolls(chat: Conversation, signal?: AbortSignal): Promise<MessageEntry[]> {
+export async function ownPinsAndPolls(chat: Conversation, searched = 2000): Promise<MessageEntry[]> {
   const found = (await entriesOf(chat, chat.info.pins)).filter(({ own }) => own)
-  for await (const entry of chat.search('1️⃣ 2️⃣', { signal })) {
+  const timeline = await chat.timeline({ limit: searched })
+  timeline.close()
+  for (const entry of timeline.entries.filter(entry => entry.kind === 'message').reverse()) {
     if (Date.parse(entry.at) < Date.now() - POLL_MS || found.length >= MAX_POLLS) break
     // Of a poll that was posted anew, the newest counts.
     if (entry.own && readPoll(entry) && !found.some(({ text }) => text === entry.text)) found.push(entry)

@@ -36,6 +36,7 @@ export async function saveAll(chat: Conversation, entry: MessageEntry): Promise<
     save(file, file.name)
     await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
   }
+  if (failed.length === 0) toast(t('The photos are in your downloads.'))
 }
 
 /** An iPhone takes one download at a time. Its share sheet takes all, but only shortly after a tap. */

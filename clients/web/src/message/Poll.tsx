@@ -33,9 +33,10 @@ export function Poll({ chat, entry, poll, query }: Props) {
   const close = async () => {
     const text = t('The count is added to the poll, and voting ends. You cannot undo this.')
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
-    const isKnownToAll = (await chat.joinedWithout(entry.id)).length === 0
-    if (isKnownToAll || (await mayEdit(chat, { entry, text: countVotes(poll) })))
-      await chat.closePoll(entry.id, t('Result:'))
+    if (!(await mayEdit(chat, { entry, text: countVotes(poll) }))) return
+    await chat.closePoll(entry.id, t('Result:'))
+    // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
+    await chat.post({ text: t('The poll is closed. Tap it for the result.'), replyTo: entry.id })
   }
   return (
     <div class="poll" role="group" aria-label={t('Poll: {question}', { question: plain(poll.question) })}>

@@ -7,7 +7,7 @@ import { useShell } from '../session/shell.js'
 import { formatList } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { isTouch } from '../ui/hooks.js'
+import { isTouch, useLoaded } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 
 const MAX_REACTIONS = 24
@@ -35,7 +35,12 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
 export function Reactions({ chat, entry, writable }: Props & { writable: boolean }) {
   const { me, shortNameOf } = useSession()
   const { show } = useShell()
-  const reactions = reactionsTo(entry).slice(0, MAX_REACTIONS)
+  // The votes of a closed poll are reactions. A part of them would contradict its result.
+  const isClosedPoll = entry.edited && entry.custom?.type === 'blue.catbird.poll'
+  const { value: hasAll } = useLoaded(async () => isClosedPoll && chat.hasAllVotes(entry.id), [isClosedPoll])
+  const reactions = reactionsTo(entry)
+    .filter(({ emoji }) => !isClosedPoll || hasAll === true || !/\u20e3|🔟/u.test(emoji))
+    .slice(0, MAX_REACTIONS)
   if (reactions.length === 0) return null
   return (
     <div class="reactions">

@@ -46,7 +46,9 @@ export async function removeMember(
     instead:
       count > 0
         ? [
-            t('Remove, and delete {count, plural, one {# message} other {# messages}} for everybody', { count }),
+            t('Remove, and delete {count, plural, one {their message} other {their last # messages}} for everybody', {
+              count,
+            }),
             () => void Promise.all([remove(), deleteAll(chat, did)]).catch(toast),
           ]
         : undefined,

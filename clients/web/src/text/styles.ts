@@ -42,7 +42,9 @@ export const findStyles = (text: string): Styled[] =>
     0,
   )
 
-/** Returns a text without its marks, for the places that cannot show styles. */
+/** Returns a text without its marks, for the places that cannot show styles. What is struck must not read as valid. */
 export function unstyled(text: string, parts = findStyles(text)): string {
-  return parts.map(part => (part.parts ? unstyled(text, part.parts) : text.slice(part.start, part.end))).join('')
+  return parts
+    .map(part => (part.parts && part.style !== 's' ? unstyled(text, part.parts) : text.slice(part.start, part.end)))
+    .join('')
 }

@@ -99,10 +99,11 @@ export class Scroller {
     this.#onScroll()
   }
 
-  visibleRows(): HTMLElement[] {
+  /** With `least`, it leaves out a last row of which fewer pixels show. */
+  visibleRows(least = 0): HTMLElement[] {
     const { scrollTop, clientHeight } = this.view
     return [...this.view.querySelectorAll<HTMLElement>('[data-key]')].filter(
-      row => bottomOf(row) > scrollTop && row.offsetTop < scrollTop + clientHeight,
+      row => bottomOf(row) > scrollTop && Math.min(row.offsetTop + least, bottomOf(row) - 2) < scrollTop + clientHeight,
     )
   }
 

@@ -10,6 +10,8 @@ const PAGE = 50
 /** The page never has more entries than this, however long the conversation is. */
 const MAX_ENTRIES = 200
 const READ_DELAY_MS = 250
+/** Less of a message may show only its sender. */
+const LEGIBLE_PIXELS = 60
 const HIGHLIGHT_MS = 1800
 
 /** A message, and how many pixels below the top of the view it stood. */
@@ -241,7 +243,7 @@ export class Viewport {
     if (!timeline || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
     const unread = unreadIn(timeline.entries, chat.info)
     if (!this.away && !this.#rowOf(unread?.at(-1)?.key)) return // The next render tries again.
-    const visible = new Set(this.#scroller?.visibleRows().map(row => row.dataset.key))
+    const visible = new Set(this.#scroller?.visibleRows(LEGIBLE_PIXELS).map(row => row.dataset.key))
     const sought = this.#sought
     // At the end, more of a backlog may be about to appear.
     this.#stay(this.#seeksUnread && !this.away)

@@ -1,7 +1,7 @@
 import type { Picture } from '@catbird/client'
 import { useEffect, useState } from 'preact/hooks'
 
-export const HUES = [25, 255, 145, 320, 85, 195, 290, 55, 355, 115]
+export const HUES = [25, 255, 145, 335, 75, 200, 295]
 
 export function hueOf(name: string): number {
   let hash = 0
