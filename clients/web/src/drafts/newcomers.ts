@@ -1,18 +1,20 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { confirm } from '../ui/index.js'
 
 /** Asks the user before an edit goes to members who could not read the message. */
 export async function mayEdit(chat: Conversation, { entry, text }: { entry: MessageEntry; text: string }) {
   // If the message is gone, edit() says so.
   const count = text === entry.text ? 0 : (await chat.newcomers(entry.id).catch(() => [])).length
-  // They may all have got a copy since.
-  if (count === 0 || (await chat.joinedWithout(entry.id).catch(() => undefined))?.length === 0) return true
+  if (count === 0) return true
   return confirm({
     title: t('Send this edit to new members too?'),
-    text: t(
-      '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
-      { count },
+    text: sentences(
+      t(
+        '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
+        { count },
+      ),
+      t('Whoever has got a copy from you sees the edit as usual.'),
     ),
     action: t('Edit anyway'),
   })

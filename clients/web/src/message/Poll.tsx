@@ -33,7 +33,8 @@ export function Poll({ chat, entry, poll, query }: Props) {
   const close = async () => {
     const text = t('The count is added to the poll, and voting ends. You cannot undo this.')
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
-    if (!(await mayEdit(chat, { entry, text: countVotes(poll) }))) return
+    const isKnownToAll = (await chat.joinedWithout(entry.id)).length === 0
+    if (!isKnownToAll && !(await mayEdit(chat, { entry, text: countVotes(poll) }))) return
     await chat.closePoll(entry.id, t('Result:'))
     // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
     await chat.post({ text: t('The poll is closed. Tap it for the result.'), replyTo: entry.id })
