@@ -7,11 +7,17 @@ export interface AtprotoAgent {
   fetchHandler(path: string, init: RequestInit): Promise<Response>
 }
 
-/** Calls a query at the user's PDS, or with `input` a procedure. */
-export function callPds(agent: AtprotoAgent, method: string, params: Record<string, string>, input?: object) {
+/** Calls a query at the user's PDS, or with `input` a procedure. With `type`, the input is bytes of that type. */
+export function callPds(
+  agent: AtprotoAgent,
+  method: string,
+  params: Record<string, string>,
+  input?: object,
+  type = 'application/json',
+) {
   // An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not.
   const { sessionManager = agent } = agent as { sessionManager?: AtprotoAgent }
-  const [type, body] = input instanceof Blob ? [input.type, input] : ['application/json', JSON.stringify(input)]
+  const body = input instanceof Uint8Array ? new Uint8Array(input) : JSON.stringify(input)
   const init = input ? { method: 'POST', headers: { 'content-type': type }, body } : { method: 'GET' }
   const send = (signal: AbortSignal) => sessionManager.fetchHandler(xrpcPath(method, params), { ...init, signal })
   return requestJson(method, send, { mayBeEmpty: input !== undefined })

@@ -28,8 +28,9 @@ export async function setPublicProfile(agent: AtprotoAgent, change: PublicProfil
   if (name?.trim() && !displayName)
     throw new CatbirdError('InvalidRequest', 'a name must be visible, and look like neither a handle nor "You"')
   try {
-    const file = picture && new Blob([new Uint8Array(picture.data)], { type: picture.type })
-    const avatar = file ? (await callPds(agent, 'com.atproto.repo.uploadBlob', {}, file)).blob : undefined
+    const avatar = picture
+      ? (await callPds(agent, 'com.atproto.repo.uploadBlob', {}, picture.data, picture.type)).blob
+      : undefined
     await merge(agent, { ...(name !== undefined && { displayName }), ...(picture !== undefined && { avatar }) })
   } catch (cause) {
     const isRefused = cause instanceof XrpcError && (cause.status === 401 || cause.status === 403)

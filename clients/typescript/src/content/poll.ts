@@ -64,8 +64,8 @@ export function readPoll({ text, custom, edited, kind, reactions = [] }: Shown):
 
 /** Returns a line such as "3 × Friday" for each option, the most chosen first. */
 export const countVotes = ({ options }: Poll): string =>
-  options
-    .toSorted((a, b) => b.voters.length - a.voters.length)
+  [...options]
+    .sort((a, b) => b.voters.length - a.voters.length)
     .map(({ text, voters }) => `${String(voters.length)} × ${text}`)
     .join('\n')
 
