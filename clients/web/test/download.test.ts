@@ -62,7 +62,14 @@ async function startTwice(t: TestContext, locale: string, catalogs: string[]) {
   host.close().closeAllConnections()
   await page.reload()
   await page.getByRole('heading', { name: title }).waitFor()
+  return page
 }
 
-test('the first start downloads each file once, and the next one needs no host', t => startTwice(t, 'en-US', []))
+test('the first start downloads each file once, and the next one needs no host', async t => {
+  const page = await startTwice(t, 'en-US', [])
+  await t.test('a link that is cut inside its secret says so before the sign-in', async () => {
+    await page.goto(`${page.url()}?#/join/did:plc:abc/0123`)
+    await page.getByText('This link is incomplete').waitFor()
+  })
+})
 test('another language adds only its catalog, which is kept too', t => startTwice(t, 'ja-JP', ['texts-ja.json']))
