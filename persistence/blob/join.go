@@ -9,7 +9,7 @@ import (
 // Join stores the objects with these keys, one after the other, as o. It fails unless they have o's size and hash.
 func Join(ctx context.Context, s Store, o Object, keys []string) error {
 	r, w := io.Pipe()
-	defer r.Close() // ends the goroutine
+	defer func() { _ = r.Close() }() // ends the goroutine
 	go func() { _ = w.CloseWithError(copyEach(ctx, s, w, keys)) }()
 	return s.Put(ctx, o, r)
 }

@@ -72,4 +72,6 @@ test('the first start downloads each file once, and the next one needs no host',
     await page.getByText('This link is incomplete').waitFor()
   })
 })
-test('another language adds only its catalog, which is kept too', t => startTwice(t, 'ja-JP', ['texts-ja.json']))
+test('another language adds only its catalog, which is kept too', async t => {
+  await startTwice(t, 'ja-JP', ['texts-ja.json'])
+})

@@ -140,7 +140,7 @@ test('the viewer', async t => {
     assert.equal(await button(message(page, 'Moving'), 'Enlarge Animation').locator('.gif').count(), 4)
     assert.equal(await message(page, 'Moving').locator('.gif').count(), 4)
     await button(message(page, 'Moving'), 'Enlarge Animation').last().click()
-    await button(dialog(page, 'Animation'), 'Download').and(page.locator(':enabled')).waitFor()
+    await button(dialog(page, '4 of 5'), 'Download').and(page.locator(':enabled')).waitFor()
     const frames = new Set<string>()
     for (let i = 0; i < 100 && frames.size < 2; i++) frames.add((await image.screenshot()).toString('base64'))
     assert.equal(frames.size, 2)

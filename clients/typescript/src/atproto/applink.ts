@@ -4,7 +4,7 @@ import { trim } from '../model/input.js'
 const MAX_LENGTH = 4096
 /** The route ends at a space or at parameters for tracking. */
 const ROUTE = /(?:#|%23)(\/|%2F)(join|with)(?:\/|%2F)([^\s?&#]*)/i
-const LAST_PUNCTUATION = /(?<![^\p{L}\p{N}_~-])[^\p{L}\p{N}_~-]+$/u
+const LAST_PUNCTUATION = /(?<!^did|[^\p{L}\p{N}_~-])[^\p{L}\p{N}_~-]+$/u
 
 /** Leaves a broken escape as it is. */
 export function unescapeOnce(text: string): string {

@@ -44,6 +44,8 @@ export class Viewport {
   #line?: string
   /** The start of the unread messages, if all had fitted on the screen. More from before `#shownAt` continue them. */
   #backlog?: string
+  /** The time of the first unread message. Older ones can have any seq, as after a restore of the server. */
+  #unreadSince?: string
 
   constructor(private readonly chat: Conversation) {}
 
@@ -87,6 +89,7 @@ export class Viewport {
     const arrival = this.#arrival
     this.#arrival = undefined
     this.#rendered = this.timeline?.entries ?? []
+    this.#unreadSince ??= unreadIn(this.#rendered, this.chat.info)?.[0]?.at
     const row = this.#rowOf(arrival?.key)
     if (arrival && this.timeline) this.#scroller?.show(this.timeline, row, arrival.offset)
     else this.#scroller?.restore()
@@ -187,7 +190,8 @@ export class Viewport {
   async #open(target?: Place | 'unread'): Promise<void> {
     const opening = ++this.#opening
     try {
-      const around = target === 'unread' ? await findFirstUnread(this.chat) : target
+      const first = target === 'unread' ? await findFirstUnread(this.chat) : undefined
+      const around = target === 'unread' ? first : target
       const limit = Math.min(PAGE + (around ? 0 : this.chat.info.unread), MAX_ENTRIES)
       const timeline = await this.chat.timeline({ limit, max: MAX_ENTRIES, around: around?.id })
       if (opening !== this.#opening) {
@@ -203,7 +207,7 @@ export class Viewport {
         if (place) this.#reopen(place)
         this.#render()
       })
-      if (target === 'unread') this.#line = around?.key
+      if (target === 'unread') [this.#line, this.#unreadSince] = [first?.key, first?.at]
       const offset = typeof target === 'object' ? target.offset : undefined
       this.#arrival = { key: around?.key, offset, highlight: typeof target === 'object' && offset === undefined }
       this.failure = undefined
@@ -248,7 +252,9 @@ export class Viewport {
     // At the end, more of a backlog may be about to appear.
     this.#stay(this.#seeksUnread && !this.away)
     if (visible.has(sought)) this.#backlog = sought
-    const messages = unread ?? timeline.entries.filter(entry => entry.kind === 'message')
+    const since = this.#unreadSince
+    const messages =
+      unread ?? timeline.entries.filter(entry => entry.kind === 'message').filter(({ at }) => since && at >= since)
     const seen = this.away ? messages.slice(0, messages.findLastIndex(({ key }) => visible.has(key)) + 1) : messages
     // Without a seq, the client would also mark what it has stored and the page has yet to show.
     const seqs = seen.flatMap(({ convoId, seq }) => (convoId === chat.id ? (seq ?? []) : []))
