@@ -34,7 +34,10 @@ test('the automatic backup', async t => {
     await banner(alice, 'Keep an encrypted backup').waitFor()
     await screenshots(alice, 'backup-offer')
     await press(alice, 'Set up')
-    await dialog(alice, 'Set up your backup').getByText('Safari deletes them after seven days').waitFor()
+    assert.doesNotMatch(
+      await dialog(alice, 'Set up your backup').getByText('can lose your messages').innerText(),
+      /Safari/,
+    )
     assert.deepEqual(await credentials(alice), ['text username', 'password new-password'])
     code = await alice.locator('.secret').innerText()
     await screenshots(alice, 'backup-set-up')
