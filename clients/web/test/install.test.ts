@@ -95,12 +95,23 @@ test('the installed app', async t => {
     assert.equal(await offer.count(), 0)
   })
 
-  await t.test('updates when it is hidden, but not while a draft has a quote', async () => {
+  const replyWithFullStorage = async () => {
+    await page.evaluate(() => {
+      const setItem = Reflect.get(Storage.prototype, 'setItem')
+      Storage.prototype.setItem = function (key, value) {
+        if (value.includes('replyTo')) throw new DOMException('the disk is full', 'QuotaExceededError')
+        setItem.call(this, key, value)
+      }
+    })
+    await choose(page, 'Buy chalk', 'Reply')
+  }
+
+  await t.test('updates when it is hidden, but not while a draft is not stored', async () => {
     await box(page).fill('Half a thought')
     await page
       .locator('.composer [type=file]')
       .setInputFiles({ name: 'list.txt', mimeType: 'text/plain', buffer: Buffer.from('rope') })
-    await choose(page, 'Buy chalk', 'Reply')
+    await replyWithFullStorage()
     await upload('main.js', 2)
     await setWindow(page, 'focused')
     await offer.waitFor()
@@ -118,7 +129,7 @@ test('the installed app', async t => {
   })
 
   await t.test('updates on request, also over a quote that the user gives up, and keeps one version', async () => {
-    await choose(page, 'Buy chalk', 'Reply')
+    await replyWithFullStorage()
     await upload('main.js', 3)
     await upload('sw.js', 3)
     await setWindow(page, 'focused')

@@ -1,9 +1,9 @@
 // Plays the scenes of the pictures in docs/web.md, and saves them to build/shots/. With UPDATE=1, it replaces those in docs/.
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { openSettings, press, row } from './actions.js'
+import { openSettings, press } from './actions.js'
 import { box, button, dialog, drawPicture, log, message, say } from './chat-support.js'
-import { Demo, openConversation } from './support.js'
+import { Demo } from './support.js'
 
 const FOLDER = process.env.UPDATE ? '../../docs' : 'build/shots'
 
@@ -45,9 +45,7 @@ test('the pictures of the manual', async t => {
   await save(alice, 'requests')
   await press(alice, 'Let all in')
   for (const page of [bob, carol]) {
-    await row(page, 'Invited by').waitFor()
-    await openConversation(page, 'Climbing')
-    await press(page, 'Accept')
+    await page.getByRole('list', { name: 'Chats' }).getByRole('link', { name: 'Climbing' }).click()
     await box(page).waitFor()
   }
 
