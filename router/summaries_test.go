@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"catbird/conversation"
+	"catbird/router/moderation"
 )
 
 func TestARemovalStopsNotificationsAtEveryNode(t *testing.T) {
@@ -24,6 +25,20 @@ func TestARemovalStopsNotificationsAtEveryNode(t *testing.T) {
 		}
 		read().want(t, conversation.ExpiredToken)
 	}
+}
+
+func TestABanStopsNotificationsWithAKeptSession(t *testing.T) {
+	e := newEnv(t, func(c *Config) {
+		c.Gate = moderation.NewGate(c.Store.(moderation.GateStore), moderation.Policy{}, func() {})
+	})
+	e.createConvo(bob)
+	r := newRequest(http.MethodGet, "/xrpc/"+Prefix+"getMessages?withConvo=true&convoId="+group, "")
+	r.Header.Set("Authorization", "Bearer "+e.createSession(bob))
+	e.serve(r).want(t, "")
+	if err := e.rt.config.Gate.Ban(t.Context(), bob, ""); err != nil {
+		t.Fatal(err)
+	}
+	e.serve(r).want(t, conversation.AccountBanned)
 }
 
 func TestInvalidNotificationsAreRefused(t *testing.T) {
