@@ -7,6 +7,8 @@ import (
 	"math"
 	"runtime/debug"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -27,6 +29,7 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 	}
 	on, off := s.onAndOff(layout{nodes: 1})
 	old, oldOff := newCurve(base, baseDir, on.layout), newCurve(base+", actors off", baseDir, off.layout)
+	old.bisected, oldOff.bisected = bisections, bisections // only their peaks matter
 	return s.withCurves(ctx, []*curve{on, off, old, oldOff}, func() ([]result, error) {
 		results, err := s.compareLatency(ctx, on, off, atMost(1), atMost(.3))
 		capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
@@ -62,15 +65,17 @@ func (s *suite) onAndOff(l layout) (on, off *curve) {
 // withCurves starts the sides, measures them in turn at rising rates, calls then, and verifies what they have stored.
 func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]result, error)) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
+	var setup errgroup.Group
 	for _, c := range sides {
 		defer func() { err = errors.Join(err, c.close()) }()
-		if err := c.start(ctx, 0); err != nil {
-			return nil, err
-		}
+		setup.Go(func() error { return c.start(ctx, 0) })
+	}
+	if err := setup.Wait(); err != nil {
+		return nil, err
 	}
 	for range maxSteps {
 		for _, c := range sides {
-			if rate := c.nextRate(s.Rate / 4); rate > 0 {
+			if rate := c.nextRate(s.Rate / 4); rate > 0 && ctx.Err() == nil {
 				c.points = append(c.points, c.measureAt(ctx, rate, s.For))
 			}
 		}
