@@ -39,6 +39,11 @@ func (p *point) completed() float64 {
 	return min(p.Messages, p.Openings*messagesPerOpening()) / p.Seconds
 }
 
+func (p *point) fallsShort() bool {
+	isStrained := p.Failed > 0 || p.Openings == 0 || p.OpeningP95 >= maxOpeningP95
+	return isStrained && p.completed() < saturatedBelow*p.rate
+}
+
 func (p *point) isWithinLimits() bool {
 	return p.Messages > 0 && p.Openings > 0 && p.SendP95 < maxSendP95 && p.OpeningP95 < maxOpeningP95 && float64(p.Failed) < maxErrorShare*p.Operations
 }
@@ -80,9 +85,9 @@ func (c *curve) nextRate(first float64) float64 {
 		return first
 	}
 	last := &c.points[len(c.points)-1]
-	// The number of openings is random, so a shortfall alone proves nothing.
-	isStrained := last.Failed > 0 || last.Openings == 0 || last.OpeningP95 >= maxOpeningP95
-	if c.saturated = c.saturated || isStrained && last.completed() < saturatedBelow*last.rate; !c.saturated {
+	// The number of openings is random, so one shortfall proves nothing.
+	c.saturated = c.saturated || len(c.points) > 1 && last.fallsShort() && c.points[len(c.points)-2].fallsShort()
+	if !c.saturated {
 		return last.rate * rateStep
 	}
 	if c.bisected == bisections {

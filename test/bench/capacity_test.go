@@ -30,6 +30,14 @@ func TestTheSearchFindsCapacityAndPeak(t *testing.T) {
 	}
 }
 
+func TestOneShortfallDoesNotEndTheSearch(t *testing.T) {
+	c := newCurve("", "", layout{})
+	c.points = []point{{35, chatSample{Seconds: 1, Messages: 37, Openings: 9, OpeningP95: 1200}}}
+	if got := c.nextRate(25); got <= 35 {
+		t.Errorf("got the rate %v after 35", got)
+	}
+}
+
 func TestThePlotHasALineForEachSide(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "latency.svg")
 	if err := writePlot(path, simulated("actors on", 300, 400), simulated("actors off", 140, 260)); err != nil {
