@@ -49,6 +49,8 @@ export interface PushContent extends NotifiedMessage {
   requests?: number
   /** The invitation needed no answer, and has no message yet. Then only `convoId` and `name` have a meaning. */
   joined?: true
+  /** The invitation needed no answer, and has later messages. This is the last, so these replace the push's fields. */
+  latest?: Pick<Push, 'seq' | 'unread'>
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
   /** With a pushStore, its name. Anybody can choose any name. */
@@ -136,7 +138,9 @@ async function readContent(
     const settled = found.settled && { settled: true as const }
     // readPush() still has to find the account's handle in the text.
     const listed = found.awaitsMention && preview?.mentions?.includes(options.did) && { passesMute: true as const }
-    return preview && { ...about, invitation: false, sender: found.item.sender, ...preview, ...settled, ...listed }
+    const { item, unread } = found
+    const latest = item.seq > seq && { latest: { seq: item.seq, unread } }
+    return preview && { ...about, invitation: false, sender: item.sender, ...preview, ...settled, ...listed, ...latest }
   })
 }
 

@@ -64,6 +64,26 @@ test('asking is accepting, also for a closed app, and so is a subgroup of that g
   assert.deepEqual([asked, await app.ownJoinRequests({ ended: true })], [[], []])
 })
 
+test('a phone that was offline when it was let in shows the latest message', async t => {
+  const { alice, aliceChat, id: convoId } = await pair(t)
+  const erin = await asking(t, aliceChat)
+  await erin.close()
+  await aliceChat.letIn(erin.did)
+  for (const text of ['welcome', 'cancelled']) await aliceChat.post(text)
+  const { lastSeq: seq } = await cluster.call<{ lastSeq: number }>(alice.did, 'getMessages', { convoId })
+  await aliceChat.setTimer(3600)
+  for (const pushedSeq of [seq - 2, seq - 1]) {
+    const shown = await readPush(erin.options, {
+      kind: 'invitation',
+      did: erin.did,
+      convoId,
+      seq: pushedSeq,
+      unread: 1,
+    })
+    assert.deepEqual([shown?.text, shown?.latest], ['cancelled', { seq, unread: 2 }])
+  }
+})
+
 test('an outage of the inviter’s PDS only delays the acceptance', async t => {
   const { alice, aliceChat, id } = await pair(t)
   const erin = await asking(t, aliceChat)

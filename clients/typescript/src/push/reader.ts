@@ -29,6 +29,7 @@ export interface Found {
   info: ConversationInfo
   item: Item
   later: Item[]
+  unread: number
   /** The account has read or muted the conversation. */
   settled: boolean
   /** The conversation is unread, and muted except for mentions. */
@@ -65,6 +66,9 @@ const ALWAYS_READ = [
   'retiring',
   'keyPackages',
 ]
+
+/** The entries at the end of the log in which the latest message is looked for. */
+const MAX_SEARCHED = 100
 
 /** The view was changed while it was being read. */
 const RETRY = Symbol()
@@ -145,8 +149,8 @@ export class Reader {
     const found = await findItem(actor, onServer.entry)
     // The app may have used the welcome in the meantime. Then the store has the keys.
     if (!found) return (await this.#deservesRetry(view)) ? RETRY : undefined
-    const { muted = false, exceptMentions = false, unreadCount } = onServer.convo
-    return { ...found, settled: muted || unreadCount === 0, awaitsMention: exceptMentions && unreadCount > 0 }
+    const { muted = false, exceptMentions = false, unreadCount: unread } = onServer.convo
+    return { ...found, unread, settled: muted || unread === 0, awaitsMention: exceptMentions && unread > 0 }
   }
 
   async #deservesRetry(view: StoreView): Promise<boolean> {
@@ -202,6 +206,7 @@ export class Reader {
     }
     const accepts = this.options.acceptAsked === true || this.options.acceptSubgroups === true
     if (!convo?.accepted) return convo && (accepts || this.wanted !== 'message') ? { convo } : undefined
+    if (accepts && this.wanted === 'invitation') return { convo, entry: await this.#latestMessage(convo) }
     if (seq === 0) return undefined
     const page = ahead?.messages.some(entry => entry.seq === seq)
       ? ahead
@@ -209,7 +214,16 @@ export class Reader {
           .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
           .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
     const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
-    return entry || (accepts && this.wanted === 'invitation') ? { convo, entry } : undefined
+    return entry && { convo, entry }
+  }
+
+  /** An invitee gets no push after the first message, so that one stands for all until the device has accepted. */
+  async #latestMessage({ id: convoId, lastSeq }: ConvoView): Promise<Entry | undefined> {
+    const sinceSeq = Math.max(this.seq - 1, lastSeq - MAX_SEARCHED, 0)
+    const page = await this.api
+      .call('getMessages', { convoId, sinceSeq, limit: MAX_SEARCHED, markRead: false })
+      .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
+    return page?.messages.findLast(e => e.messageType === 'app' && !e.silent && e.sender !== this.options.did)
   }
 
   /** Usually, the page with which the device would continue has the message, and is the only request. */
@@ -252,7 +266,7 @@ async function invitationIn(context: WorkerContext, actor: Actor, { members, cre
 async function findItem(
   { state, messages }: Actor,
   { seq, createdAt }: Entry,
-): Promise<Omit<Found, 'settled' | 'awaitsMention'> | undefined> {
+): Promise<Pick<Found, 'info' | 'item' | 'later'> | undefined> {
   const later: Item[] = []
   for (let position = state.current.info.messageCount - 1; position >= 0; position--) {
     const item = await messages.read(position)

@@ -26,7 +26,11 @@ const after = (ms: number) => new Promise<undefined>(resolve => setTimeout(resol
 /** Returns the `navigate` of a notification, which only a declarative push has. */
 type Navigate = (url: string) => string | undefined
 
-async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<Alert | undefined> {
+async function decrypt(
+  push: Push,
+  recipient: Recipient,
+  optionsOf: OptionsOf,
+): Promise<(Alert & { seq?: number }) | undefined> {
   const options = {
     ...(await optionsOf(recipient)),
     protection: 'required' as const,
@@ -37,13 +41,13 @@ async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): 
   if (!content) return undefined
   if (content.joined) return { title: plain(content.name) || 'Catbird', body: t('You are now a member.'), once: true }
   const person = await readPerson(options, content.sender)
-  const unread = (content.settled ?? content.passesMute) ? 0 : push.unread
+  const unread = (content.settled ?? content.passesMute) ? 0 : (content.latest ?? push).unread
   const alert = wordAlert(
     { ...content, unread },
     { ...person, handle: content.handle ?? person.handle, displayName: content.displayName ?? person.displayName },
     recipient,
   )
-  return { ...alert, settled: content.settled, passesMute: content.passesMute }
+  return { ...alert, settled: content.settled, passesMute: content.passesMute, seq: content.latest?.seq }
 }
 
 /** The requests to join a group have one notification, beside that of its messages. */
@@ -93,7 +97,7 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
   // A push can be hours old, and an app that is in use counts for itself.
   const isInUse = (await appPages()).some(page => page.focused)
   if (push.badge !== undefined && !alert?.settled && !isInUse) setBadge(push.badge)
-  const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : push.seq
+  const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : (alert?.seq ?? push.seq)
   const shown = alert ?? { title: name || 'Catbird', body: generalText(push) }
   await showAlert(worker.registration, recipient, shown, { convoId: push.convoId, seq, navigate }, 'push')
   if (alert?.settled && isInUse) await closeAlerts(worker.registration, recipient.storeName, push.convoId)

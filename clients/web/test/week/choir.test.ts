@@ -47,10 +47,10 @@ stage.play({
     })
   },
 
-  async 'Tuesday: Carol makes a subgroup, whose first message rings with its text'() {
+  async 'Tuesday: Carol makes a subgroup, whose latest message rings with its text'() {
     await carol.visits(async () => {
       await carol.creates(altos, [bob])
-      await carol.says(altos, 'We start an hour early')
+      await carol.says(altos, 'Hello, altos', 'We start an hour early')
     })
     await bob.checksNotifications()
     await bob.visits(async visit => {
