@@ -52,6 +52,7 @@ test('the screens of a group of 42', async t => {
     for (const [query, shown] of [
       [' @Climber39.example.com ', 'climber39.example.com'],
       ['muller zoe', 'Zoë Müller'],
+      ['admin', 'Admin'],
     ] as const) {
       await members.getByRole('searchbox').fill(query)
       await members.getByText(shown).waitFor()

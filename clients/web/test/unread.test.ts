@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import { box, button, choose, log, message, show } from './chat-support.js'
-import { Demo, openConversation } from './support.js'
+import { Demo, openConversation, screenshots } from './support.js'
 import { becomes, setWindow } from './worker-support.js'
 
 const [ALICE, BOB] = ['did:example:alice', 'did:example:bob']
@@ -154,4 +154,29 @@ test('unread messages', async t => {
     await becomes(async () => (await unread()) < 30, true)
     assert.equal(await belowLine(), 'First 1.')
   })
+
+  await t.test(
+    'a backlog says that it is loading, and a message that is written meanwhile stays in sight',
+    async () => {
+      await readAll()
+      let resume = () => {}
+      const paused = new Promise<void>(resolve => (resume = resolve))
+      await whileClosed(async () => {
+        const middle = (await chat.entry((await post('Early', 65)).at(-1)!))!.seq!
+        await post('Late', 65)
+        const isSecondPage = (url: URL) => Number(url.searchParams.get('sinceSeq')) > middle
+        await bob.route(isSecondPage, route => paused.then(() => route.fallback()))
+      })
+      await bob.getByText('Loading new messages…').waitFor()
+      await message(bob, 'Late 20.').waitFor()
+      await box(bob).fill('Gym closed')
+      await box(bob).press('Enter')
+      await message(bob, 'Gym closed').waitFor()
+      await screenshots(bob, 'unread-loading')
+      resume()
+      await message(bob, 'Late 65.').waitFor()
+      await bob.getByText('Loading new messages…').waitFor({ state: 'detached' })
+      await becomes(async () => [await unread(), await isAtEnd()], [0, true])
+    },
+  )
 })

@@ -351,6 +351,8 @@ export interface ConversationInfo extends Profile {
   messageCount: number
   /** The number of messages that appear once their sender's device can be verified, and its account is a proven member. */
   held: number
+  /** Set while the device reads more than 20 entries that it has missed. */
+  loading?: true
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]
   /** The newest message that is neither deleted nor expired. */
@@ -385,7 +387,7 @@ export interface LastMessage extends MessageSummary {
 
 export type Summary = Pick<
   ConversationInfo,
-  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps'
+  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading'
 >
 
 /** Up to 20 of the account's messages in a group, and who would get them. Show it before `sendAgain()`. */

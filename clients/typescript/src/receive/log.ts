@@ -18,6 +18,8 @@ import { readUpTo, type Entries } from './entries.js'
 import { contradicts, rewind } from './rewind.js'
 
 const MAX_BUFFERED = 100
+/** Nobody waits for this many entries. */
+const SHORT_BACKLOG = 20
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
 const NEW_DEVICE_LOOKBACK = 10
 /** An unknown conversation that is this old was deleted after everybody had left, rather than lost in a restore. */
@@ -180,12 +182,21 @@ export class Log {
 
   /** Applies entries up to `end` while `canApply` holds. It makes at least one request. */
   async #read(canApply: () => boolean, end = Infinity): Promise<void> {
+    try {
+      await this.#readPages(canApply, end)
+    } finally {
+      this.state.summarize({ loading: undefined })
+    }
+  }
+
+  async #readPages(canApply: () => boolean, end: number): Promise<void> {
     const { state } = this
     for (;;) {
       const announced = this.#lastSeq
       const page = await this.#nextPage(canApply() ? undefined : 1)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
+      if (page.messages.length > SHORT_BACKLOG) state.summarize({ loading: true })
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#finish(page, end)

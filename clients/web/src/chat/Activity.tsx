@@ -44,12 +44,13 @@ function useTypists(chat: Conversation): string[] {
 /** The line below the timeline, which says who is typing. It also reads new messages to a screen reader. */
 export function Activity({ chat }: { chat: Conversation }) {
   const { shortNameOf } = useSession()
-  const { held, status, accepted } = useInfo(chat)
+  const { held, status, accepted, loading } = useInfo(chat)
   const typists = useTypists(chat)
   const offline = useOffline()
 
   let text = ''
-  if (typists.length > MAX_NAMES) text = t('Several people are typing…')
+  if (loading && !offline) text = t('Loading new messages…')
+  else if (typists.length > MAX_NAMES) text = t('Several people are typing…')
   else if (typists.length > 0)
     text = t('{names} {count, plural, one {is} other {are}} typing…', {
       names: formatList(typists.map(shortNameOf).map(isolate)),

@@ -1,4 +1,4 @@
-import type { Conversation } from '@catbird/client'
+import type { Catbird, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { AddForm } from '../join/AddForm.js'
 import { Face, Who } from '../people/Person.js'
@@ -14,6 +14,7 @@ import { countMembers } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
+import { useLoaded } from '../ui/hooks.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
@@ -23,6 +24,13 @@ const PAGE = 30
 const SHORT_LIST = 10
 /** No event says that somebody has accepted, so the open list asks this often. */
 const INVITEES_MS = 30_000
+
+/** The client looks people up in the order of the calls, so the last call waits for the others. */
+async function awaitNames(me: Catbird, dids: string[]): Promise<true> {
+  await Promise.allSettled(dids.map(did => me.person(did)))
+  await Promise.allSettled([me.person(me.did, { refresh: true })])
+  return true
+}
 
 export function Members({ chat }: { chat: Conversation }) {
   const { me, nameOf, personOf } = useSession()
@@ -52,9 +60,6 @@ export function Members({ chat }: { chat: Conversation }) {
     (a, b) => rank(a) - rank(b),
   )
   const wanted = query.trim().replace(/^@/, '')
-  const isWanted = (did: string) =>
-    did === wanted || hasWords(`${personOf(did).displayName ?? ''} ${nameOf(did)}`, wanted)
-  const found = wanted ? members.filter(isWanted) : members
   const badgesOf = (did: string) =>
     [
       did === me.did && t('You'),
@@ -64,6 +69,10 @@ export function Members({ chat }: { chat: Conversation }) {
       blocked.includes(did) && t('Blocked'),
       !info.members.includes(did) && t('Left'),
     ].filter(Boolean)
+  const isWanted = (did: string) =>
+    did === wanted || hasWords([personOf(did).displayName, nameOf(did), ...badgesOf(did)].join(' '), wanted)
+  const found = wanted ? members.filter(isWanted) : members
+  const { value: hasNames } = useLoaded(async () => wanted !== '' && awaitNames(me, members), [wanted === ''])
   const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
   return (
     <section class="details-section" aria-label={t('Members')}>
@@ -85,7 +94,7 @@ export function Members({ chat }: { chat: Conversation }) {
       )}
       {wanted && found.length === 0 && (
         <p class="muted" role="status">
-          {members.some(did => nameOf(did) === PENDING) ? t('Searching…') : t('No member was found.')}
+          {!hasNames || members.some(did => nameOf(did) === PENDING) ? t('Searching…') : t('No member was found.')}
         </p>
       )}
       <ul class="members">

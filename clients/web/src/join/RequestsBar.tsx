@@ -49,6 +49,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
         <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
         {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
       </div>
+      {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
       {checkbox}
       <ul class="join-requests">
         {requests.map(({ did, wasMember }) => (
@@ -64,7 +65,6 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
           </li>
         ))}
       </ul>
-      {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
     </>
   )
   return <Bar label={t('Requests to join')} text={text} />

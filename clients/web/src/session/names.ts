@@ -163,7 +163,6 @@ export function useNamedSession(me: Catbird, account: Account): Session {
       nameOf: did => names.name(did),
       shortNameOf: did => names.shortName(did),
       personOf: did => names.get(did),
-      knownPeople: () => names.all,
     }),
     [names, version],
   )

@@ -11,8 +11,6 @@ export interface Session {
   /** Returns the display name, or else `nameOf`. Use it only where the handle is one tap away, and in no question. */
   shortNameOf: (did: string) => string
   personOf: (did: string) => Person
-  /** Returns everybody whom the app has shown, and looks up nobody. */
-  knownPeople: () => Person[]
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined)

@@ -36,6 +36,8 @@ export class Viewport {
   #lastCount = 0
   /** When the conversation last came onto the screen. */
   #shownAt = Date.now()
+  /** When the user has last gone to the end. Older messages that are still loading do not take the view from there. */
+  #skippedAt = 0
   /** Whether the view still goes to the first unread message. That ends when the user moves it, or reads. */
   #seeksUnread = true
   /** The key of the message that it has gone to. More can arrive, and another device may have read them. */
@@ -61,6 +63,7 @@ export class Viewport {
     }
     const onVisibility = () => {
       this.#shownAt = Date.now()
+      this.#skippedAt = 0
       this.#backlog = undefined
       this.#moved()
     }
@@ -98,6 +101,7 @@ export class Viewport {
   }
 
   toNewest(): void {
+    this.#skippedAt = Date.now()
     this.#stay()
     if (!this.timeline || this.timeline.hasNewer) void this.#open()
     else this.#scroller?.pin()
@@ -143,7 +147,7 @@ export class Viewport {
     if (!timeline || !scroller) return
     if (this.#sought === undefined) this.#seeksUnread = scroller.pinned && (this.#seeksUnread || info.unread === 0)
     const unread = this.#seeksUnread && unreadIn(timeline.entries, info)
-    if (!unread) return
+    if (!unread || (unread[0] && Date.parse(unread[0].at) < this.#skippedAt)) return
     if (unread.length < info.unread && timeline.hasOlder) {
       this.#reopen()
       return
