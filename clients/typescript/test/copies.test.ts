@@ -42,6 +42,8 @@ test('a new phone gets what its account has not answered, and nobody gets it twi
   await aliceChat.skipSendAgain([edited])
   await when(timeline, () => marked().length === 0)
   await until(alice, 'change', () => !aliceChat.info.mayLack)
+  await showsMessages(phone, 'cancelled')
+  assert.equal(phone.info.lastMessage?.firstSentAt, (await aliceChat.entry(cancelled))?.at)
 
   await aliceChat.post('end')
   const [copy] = messagesIn(await showsMessages(phone, 'cancelled', 'end'))

@@ -12,10 +12,10 @@ import {
   type Source,
 } from '../content/fold.js'
 import { legacyId } from '../content/legacy.js'
-import { idOf, MAX_EMOJI_LENGTH, meaningOf, sharedIdOf, type Meaning } from '../content/meaning.js'
+import { idOf, MAX_EMOJI_LENGTH, meaningOf, sentAt, sharedIdOf, type Meaning } from '../content/meaning.js'
 import { summarize, SUMMARY_LENGTH } from '../content/summary.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
-import type { MessageContent, MessageSummary } from '../model/types.js'
+import type { LastMessage, MessageContent, MessageSummary } from '../model/types.js'
 import { subjectsOf } from '../state/failed.js'
 import { adminsFor } from '../state/review.js'
 import type { Item } from '../state/snapshot.js'
@@ -52,7 +52,13 @@ export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, Exclude<k
 }
 
 /** It takes much less time than factOf(), which also computes the ids. */
-export const summaryOf = (item: Item): MessageSummary => summarize(meaningOf(item, 4 * SUMMARY_LENGTH))
+export const summaryOf = (
+  item: Item,
+  content = meaningOf(item, 4 * SUMMARY_LENGTH),
+): MessageSummary & Pick<LastMessage, 'firstSentAt'> => ({
+  ...summarize(content),
+  ...(item.firstSent !== undefined && { firstSentAt: new Date(sentAt(item)).toISOString() }),
+})
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
   const { seq, createdAt, sender, deviceId, late, byAdmin, erased, firstSent } = item
@@ -76,7 +82,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     late,
     byAdmin,
     erased,
-    summary: summarize(whole),
+    summary: summaryOf(item, whole),
     ...meaning,
     ...short,
   }

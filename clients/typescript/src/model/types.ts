@@ -383,6 +383,8 @@ export interface LastMessage extends MessageSummary {
   id: string
   sender: string
   at: string
+  /** For a copy, when its sender says that it was first sent. */
+  firstSentAt?: string
 }
 
 export type Summary = Pick<

@@ -1,5 +1,5 @@
 // Tells the author of a group's message that a member's new device may lack it, and sends it again.
-import { mayPost, type Conversation, type CopyOffer, type MessageEntry } from '@catbird/client'
+import { mayPost, type Conversation, type ConversationInfo, type CopyOffer, type MessageEntry } from '@catbird/client'
 import { NameList } from '../people/NameList.js'
 import { useDismissed } from '../session/dismissed.js'
 import { useInfo, useSession } from '../session/session.js'
@@ -10,14 +10,17 @@ import { useAction, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-/** In a larger group, only admins get the bar. */
 const SMALL_GROUP = 12
 const DAY_MS = 86_400_000
+
+/** In a large group, somebody always has a new device, so only admins are reminded of that. */
+export const mindsDelivery = ({ admins, members }: ConversationInfo, did: string): boolean =>
+  admins.includes(did) || members.length <= SMALL_GROUP
 
 const countOf = ({ ids, anew }: CopyOffer) => ids.length + anew.length
 
 /** Returns the offer for one message or for all, what else to know before sending it, and the button. */
-function useOffer(chat: Conversation, entry?: MessageEntry, onSent?: () => Promise<void>) {
+function useOffer(chat: Conversation, entry?: MessageEntry) {
   const { me } = useSession()
   const info = useInfo(chat)
   const { busy, run } = useAction(toast)
@@ -33,13 +36,13 @@ function useOffer(chat: Conversation, entry?: MessageEntry, onSent?: () => Promi
       await chat.postAnew(id)
       await chat.skipSendAgain([id])
     }
-    await onSent?.()
   }
   const note = (
     <>
       {offer.newcomers.length > 0 &&
         rich('{names} joined later, and would get a copy too.', { names: <NameList dids={offer.newcomers} /> })}{' '}
-      {offer.anew.length > 0 && t('What was edited or is too old is posted as a new message.')}
+      {offer.anew.length > 0 && t('What was edited or is too old is posted as a new message.')}{' '}
+      {offer.ids.length > 0 && t('A copy causes no notification.')}
     </>
   )
   const button = (
@@ -70,16 +73,14 @@ export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEnt
 
 export function CopiesBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
-  const { admins, members, mayLack } = useInfo(chat)
+  const info = useInfo(chat)
   const [isDismissed, dismiss] = useDismissed('copies', chat.id, DAY_MS)
-  const isShown = mayLack && !isDismissed && (admins.includes(me.did) || members.length <= SMALL_GROUP)
+  const isShown = info.mayLack && !isDismissed && mindsDelivery(info, me.did)
   return isShown ? <Offer chat={chat} dismiss={dismiss} /> : null
 }
 
 function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
-  const shown = useOffer(chat, undefined, async () => {
-    if (countOf(await chat.offerAgain()) === 0) dismiss()
-  })
+  const shown = useOffer(chat)
   if (!shown) return null
   const { offer, note, button } = shown
   const text = (

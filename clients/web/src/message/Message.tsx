@@ -12,7 +12,7 @@ import { formatList, formatMoment, formatProgress, formatTime, shortTime } from 
 import { t } from '../text/translate.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
-import { MayLack } from './Copies.js'
+import { MayLack, mindsDelivery } from './Copies.js'
 import { Body } from './Body.js'
 import { Forwarded } from './Forward.js'
 import { hueOfSender } from './hues.js'
@@ -164,8 +164,8 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
           })}
         </div>
       )}
-      {entry.partlyMissedBy && !named && (
-        <div class="failure muted">{partlyMissed(entry.partlyMissedBy.map(shortNameOf))}</div>
+      {entry.partlyMissedBy && !entry.mayLack && mindsDelivery(chat.info, me.did) && (
+        <div class="failure muted may-lack">{partlyMissed(entry.partlyMissedBy.map(shortNameOf))}</div>
       )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
@@ -245,7 +245,9 @@ function Meta({ entry }: { entry: MessageEntry }) {
             ? mark(t('Not delivered to everybody'), 'warning')
             : mayLack
               ? mark(t('May not have reached everybody'), 'warning')
-              : mark(partlyMissedBy ? partlyMissed(partlyMissedBy.map(shortNameOf)) : t('Sent'), 'check'))}
+              : partlyMissedBy
+                ? mark(partlyMissed(partlyMissedBy.map(shortNameOf)), 'warning')
+                : mark(t('Sent'), 'check'))}
     </small>
   )
 }
