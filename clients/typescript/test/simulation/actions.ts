@@ -234,7 +234,7 @@ export function replaceGroup(world: World, device: Device, group: Group, chat: C
   world.ledger.causes.push(cause)
   const isRefusal = (code: string) => {
     // The server refuses the plain successor if an upgrade comes first.
-    const isOvertaken = code === 'InvalidRequest' && wasPlain && world.seenProtected.has(chat.id)
+    const isOvertaken = code === 'InvalidRequest' && wasPlain && world.ledger.protectedAt.has(chat.id)
     if (code !== 'NotAuthorized' && !isOvertaken) return code !== 'GroupBroken' && usual(code)
     group.replaced = false
     world.ledger.causes.splice(world.ledger.causes.indexOf(cause), 1)

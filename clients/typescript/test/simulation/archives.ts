@@ -134,9 +134,11 @@ async function duplicates(device: Device, chat: Conversation): Promise<string[]>
     .map(value => `${device.name} has ${value} twice in the timeline of ${chat.id}`)
 }
 
-/** No imported message comes before an older one, unless that was repeated, and so may have arrived late. */
+/** No imported message comes before an older one, unless that was repeated or held, and so may have arrived late. */
 async function misplaced(world: World, device: Device, chat: Conversation): Promise<string[]> {
-  if (world.ledger.causes.some(({ kind }) => ['restore', 'rollback', 'outage'].includes(kind))) return []
+  if (world.ledger.causes.some(({ kind }) => kind === 'restore' || kind === 'rollback')) return []
+  const mayBeHeld = (sent: Sent) =>
+    world.devices.some(d => d.account === device.account && world.ledger.mayBeHeld(sent, d.name))
   const timeline = await device.clock.run(() => chat.timeline({ limit: MAX_ENTRIES }))
   const { entries } = timeline
   timeline.close()
@@ -146,7 +148,9 @@ async function misplaced(world: World, device: Device, chat: Conversation): Prom
     return sent ? [{ sent, at: entry.at }] : []
   })
   return shown.flatMap(({ sent, at }, i) => {
-    const older = hasReceived(device, sent) ? undefined : shown.slice(i + 1).find(later => later.at < at)
+    const older = hasReceived(device, sent)
+      ? undefined
+      : shown.slice(i + 1).find(later => later.at < at && !mayBeHeld(later.sent))
     return older ? [`${device.name} shows the imported ${sent.text} before the older ${older.sent.text}`] : []
   })
 }

@@ -1,8 +1,16 @@
-import { Catbird, CatbirdError, type Conversation, type Message, type MessageEntry, type Store } from '@catbird/client'
+import {
+  Catbird,
+  CatbirdError,
+  type Conversation,
+  type DeviceKey,
+  type Message,
+  type MessageEntry,
+  type Store,
+} from '@catbird/client'
 import { importClient, RELEASES, releasedUrl } from '../support/released.js'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
-import type { Gap, Sent } from './ledger.js'
+import type { Gap, Sent, Span } from './ledger.js'
 import { Link, type Exchange } from './link.js'
 import type { Draft } from './posts.js'
 import type { Browser, Tab } from './tabs.js'
@@ -48,6 +56,8 @@ export class Device {
   readonly #unsent = new Set<Sent>()
   readonly #busy = new Set<Conversation>()
   readonly #gaps = new Map<string, Gap[]>()
+  /** The last one of each key. */
+  readonly #failedLookups = new Map<string, Span>()
   #ended = false
   #impaired = false
   #opening?: Promise<void>
@@ -192,7 +202,7 @@ export class Device {
     const identity = account.identity(world.everybody)
     const verify: typeof identity.verify = (device, store) => {
       world.consent.noteLookup(this, device.did)
-      return identity.verify(device, store)
+      return this.#noteFailure(device, identity.verify(device, store))
     }
     const options = {
       service: await this.#url,
@@ -219,6 +229,24 @@ export class Device {
     }
   }
 
+  async #noteFailure({ did, signatureKey }: DeviceKey, lookup: Promise<boolean>): Promise<boolean> {
+    const { ledger } = this.world
+    const [key, from] = [signatureKey.join(), ledger.now()]
+    const hasFailed = await lookup.then(
+      () => false,
+      () => true,
+    )
+    const failed = this.#failedLookups.get(key)
+    if (failed?.to === Infinity) {
+      if (!hasFailed) failed.to = ledger.now()
+    } else if (hasFailed) {
+      const span = { device: this.name, account: this.#namesOf([did]).join(), from, to: Infinity }
+      this.#failedLookups.set(key, span)
+      ledger.failedLookups.push(span)
+    }
+    return lookup
+  }
+
   #watch(client: Catbird): void {
     const { world, name } = this
     this.client = client
@@ -231,7 +259,8 @@ export class Device {
         world.admins.set(key, world.admins.get(key) ?? 'seen')
         if (this.client === client) this.admins.add(key)
       }
-      if (chat.info.protected) world.seenProtected.add(chat.id)
+      const { protectedAt } = world.ledger
+      if (chat.info.protected) protectedAt.set(chat.id, protectedAt.get(chat.id) ?? world.ledger.now())
       else if (world.kind !== 'protected') world.ledger.breakable.add(chat.id)
       this.traffic.of(chat.id).noteShown(chat.info)
       this.clock.run(() => this.user.look(chat))
@@ -286,7 +315,8 @@ export class Device {
         sent?.seqs.add(message.seq)
         if (sent) Object.assign(sent, { id: message.id, times: new Set(sent.times).add(message.createdAt) })
         if (sent?.draft?.files) sent.files = message.typed?.files
-        if (sent) (sent.readers ??= []).push({ device: this.name, account: this.account.name })
+        if (sent)
+          (sent.readers ??= []).push({ device: this.name, account: this.account.name, at: this.world.ledger.now() })
         if (sent?.device === this.name) sent.missedBy ??= this.#namesOf(message.missedBy ?? [])
         if (shown.push(message) >= chat.info.messageCount) break
       }
@@ -323,7 +353,7 @@ export class Device {
     if (['createConvo', 'addMembers'].includes(method) && mayBeStored) {
       const { groupId, convoId: convo = groupId, initialMembers, didList = initialMembers } = JSON.parse(input)
       const added = this.#namesOf(didList)
-      ledger.grants.push({ device: this.name, convo, added, at: ledger.now() })
+      ledger.grants.push({ device: this.name, account: this.account.name, convo, added, at: ledger.now() })
     }
     if (method === 'leaveConvo' && status === 200) {
       const { convoId, targetDid } = JSON.parse(input)

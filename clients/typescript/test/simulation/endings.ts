@@ -80,7 +80,7 @@ export function* succession(world: World, random: Random): Steps {
 export async function recallCreators(world: World, until: Until): Promise<void> {
   for (const guest of world.wasRestored ? world.guests.values() : []) {
     const { account, chat } = guest
-    if (!chat || !world.seenProtected.has(chat.id) || world.ledger.hasErasedFounder(chat.id)) continue
+    if (!chat || !world.ledger.protectedAt.has(chat.id) || world.ledger.hasErasedFounder(chat.id)) continue
     const isAwaited = async () => {
       type Listed = { conversations: { id: string; protected?: boolean }[] }
       const { conversations } = await world.cluster.call<Listed>(account.did, 'getConvos', {})

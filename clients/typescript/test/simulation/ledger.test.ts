@@ -21,7 +21,7 @@ function check(
   }
   const view = (name: string, texts: string, gaps: Gap[]): View => {
     const messages = [...texts].map(text => ({ text, seq: 'abc'.indexOf(text) + 1 }))
-    return { device: name, account: name, convo, known: true, member: true, messages, gaps }
+    return { device: name, account: name, convo, installedAt: 0, known: true, member: true, messages, gaps }
   }
   const bob = view('bob', texts, gaps)
   edit?.(ledger, bob)
@@ -39,6 +39,60 @@ describe('the ledger of the simulation', () => {
     assert.match(check('acb'), /shows b out of order/)
     assert.match(check('acb', [], [{ kind: 'outage', account: 'alice' }]), /shows b out of order/)
     assert.match(check('abcx'), /shows x, which nobody sent/)
+  })
+
+  test('lets a message be overtaken only while that device could not look up its sender', () => {
+    const failed = (device: string, account: string, from: number, to: number) => (l: Ledger) => {
+      Object.assign(l.sent.get('b') ?? {}, { device: 'laptop', readers: [{ device: 'bob', account: 'bob', at: 40 }] })
+      l.failedLookups.push({ device, account, from, to })
+    }
+    const outage: Cause[] = [{ kind: 'outage', account: 'alice' }]
+    assert.equal(check('acb', [], outage, failed('bob', 'alice', 15, 35)), '')
+    const [early, late] = [failed('bob', 'alice', 5, 15), failed('bob', 'alice', 45, 55)]
+    for (const other of [early, late, failed('carol', 'alice', 15, 35), failed('bob', 'carol', 15, 35)])
+      assert.match(check('acb', [], outage, other), /shows b out of order/)
+    assert.equal(check('acb', [], [{ kind: 'restore', from: 25, to: 35 }], early), '')
+    assert.match(check('acb', [], [{ kind: 'restore', from: 1, to: 5 }], early), /shows b out of order/)
+  })
+
+  test('lets only the own account overtake a message that is read after an upgrade', () => {
+    const upgraded = (at: number, account: string) => (l: Ledger) => {
+      Object.assign(l.sent.get('b') ?? {}, { readers: [{ device: 'bob', account: 'bob', at: 40 }] })
+      Object.assign(l.sent.get('c') ?? {}, { device: 'laptop', account })
+      l.breakable.add('chat')
+      l.protectedAt.set('chat', at)
+    }
+    assert.equal(check('acb', [], [], upgraded(35, 'bob')), '')
+    for (const other of [upgraded(15, 'bob'), upgraded(45, 'bob'), upgraded(35, 'alice')])
+      assert.match(check('acb', [], [], other), /shows b out of order/)
+  })
+
+  test('lets a message stay held only in a documented case, and if the device says so', () => {
+    const left = (from: number, held: number) => (l: Ledger, bob: View) => {
+      l.removals.push({ device: 'alice', convo: 'chat', removed: 'alice', from })
+      l.breakable.add('chat')
+      l.protectedAt.set('chat', 50)
+      bob.held = held
+    }
+    assert.equal(check('a', [], [], left(40, 2)), '')
+    for (const other of [left(40, 1), left(60, 2)]) assert.match(check('a', [], [], other), /lacks c/)
+    const doubts = (name: string) => (_: Ledger, bob: View) => Object.assign(bob, { held: 1, unconfirmed: [name] })
+    const replaced: Cause[] = [{ kind: 'replace', convo: 'chat' }]
+    assert.equal(check('ab', [], replaced, doubts('alice')), '')
+    assert.match(check('ab', [], replaced, doubts('carol')), /lacks c/)
+    assert.match(check('ab', [], [], doubts('alice')), /lacks c/)
+  })
+
+  test('lets a restore explain lost keys only until the device reads a later message', () => {
+    const restore = (to: number): Cause[] => [{ kind: 'restore', from: to - 1, to }]
+    const lost = gap('keysLost', 2, 2)
+    assert.equal(check('ac', lost, restore(15)), '')
+    assert.match(check('ac', lost, restore(5)), /nothing explains the gap/)
+    assert.match(check('ac', lost, restore(35)), /lacks b/)
+    assert.match(
+      check('ac', lost, restore(15), (_, bob) => (bob.installedAt = 16)),
+      /nothing explains the gap/,
+    )
   })
 
   test('lets a gap excuse only the messages that it and its cause cover', () => {

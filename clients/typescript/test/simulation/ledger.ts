@@ -3,6 +3,7 @@
 // Times are logical: they only order the records.
 import type { Attachment } from '@catbird/client'
 import type { Draft } from './posts.js'
+import { mayFollowOwn, mayStayHeld } from './limits.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -30,8 +31,8 @@ export interface Sent extends Span, Holder {
   /** Its id in the timeline, and every createdAt with which a device has shown it. */
   id?: string
   times?: Set<string>
-  /** The devices that have shown it. */
-  readers?: Holder[]
+  /** The devices that have shown it, and when. */
+  readers?: (Holder & { at: number })[]
   /** The accounts that do not get it, according to what its sender was told. */
   missedBy?: string[]
   /** The accounts that had no device while it was sent, and that the server had listed to its sender as such. */
@@ -54,6 +55,8 @@ export interface Period extends Span {
 /** A change with which a device may have granted a membership or a right. */
 export interface Grant {
   device: string
+  /** Set if it has invited somebody. */
+  account?: string
   convo: string
   added: string[]
   at: number
@@ -73,6 +76,7 @@ export type Cause =
 /** What one device has of one conversation at the end. */
 export interface View extends Holder {
   convo: string
+  installedAt: number
   /** Whether the device has the conversation at all. */
   known: boolean
   /** Whether the server lists the account as a member. */
@@ -81,6 +85,10 @@ export interface View extends Holder {
   continued?: boolean
   messages: { text: string; seq: number }[]
   gaps: Gap[]
+  /** How many messages it says that it holds. */
+  held?: number
+  /** The accounts that it has shown as unconfirmed. */
+  unconfirmed?: string[]
   /** The texts that it has only from an archive. */
   imported?: string[]
   /** The texts in the archives that it has imported. An archive closes their gaps. */
@@ -106,8 +114,12 @@ export class Ledger {
   readonly bookmarks: (Holder & { convo: string; at: number })[] = []
   /** The times during which devices have shown something as unconfirmed, or an accepted invitation. */
   readonly doubts: (Span & { device: string; convo: string })[] = []
+  /** The times from a device's failed lookup of one of an account's keys until one of that key has succeeded. */
+  readonly failedLookups: (Span & Holder)[] = []
   /** The conversations that a hostile member can break, because they were plain. */
   readonly breakable = new Set<string>()
+  /** When a device has first shown each conversation as protected. */
+  readonly protectedAt = new Map<string, number>()
   #time = 0
 
   now(): number {
@@ -184,11 +196,9 @@ export class Ledger {
   }
 
   *#checkShown(view: View): Generator<string> {
-    // Repeated and held messages appear late. Without them, all devices show the order of the log.
-    const inLogOrder = this.#causes('restore').length + this.#causes('outage').length === 0 && !this.#hasDoubted(view)
     const seen = new Set<string>()
     const latest = new Map<string, Sent>()
-    let lastSeq = 0
+    const ordered: { m: Sent; seq: number }[] = []
     for (const { text, seq } of view.messages) {
       const m = this.sent.get(text)
       if (m?.convo !== view.convo) yield `shows ${text}, which nobody sent there`
@@ -196,20 +206,29 @@ export class Ledger {
       else {
         const tab = m.inBackground ? `${m.device}, background` : m.device
         const late = m.from < (latest.get(tab)?.from ?? 0)
-        if ((late && !this.#isSecondChance(m, view)) || (inLogOrder && seq <= lastSeq))
+        const isOvertaken = ordered.some(other => other.seq >= seq && !mayFollowOwn(this, m, other.m, view))
+        if ((late && !this.#isSecondChance(m, view)) || (isOvertaken && !this.mayBeHeld(m, view.device)))
           yield `shows ${text} out of order`
         if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
         if (!late) latest.set(tab, m)
+        if (!this.mayBeRenumbered(m)) ordered.push({ m, seq })
       }
       seen.add(text)
-      lastSeq = seq
     }
   }
 
-  /** A device holds the messages of an unconfirmed member until its user approves. */
-  #hasDoubted(view: View): boolean {
-    return this.wasInDoubt({ ...view, from: 0, to: Infinity })
+  /** Reports whether the device had a question, or could not look up the sender or an inviter, before it showed `m`. */
+  mayBeHeld(m: Sent, device: string): boolean {
+    const storeSince = this.#causes('rollback').findLast(c => c.device === device)?.at ?? 0
+    const needed = [m.account, ...this.grants.filter(g => g.convo === m.convo && g.at < m.to).map(g => g.account)]
+    const wait = { from: m.from, to: m.readers?.find(r => r.device === device && r.at > storeSince)?.at ?? Infinity }
+    return (
+      this.wasInDoubt({ ...wait, device, convo: m.convo }) ||
+      this.failedLookups.some(
+        failed => failed.device === device && needed.includes(failed.account) && overlaps(failed, wait),
+      )
+    )
   }
 
   /** The repetition of a lost message also reaches devices that could not read the original. */
@@ -237,6 +256,7 @@ export class Ledger {
   }
 
   *#checkMissing(view: View, views: View[]): Generator<string> {
+    let { held = 0 } = view
     for (const m of this.sent.values()) {
       if (m.withdrawn || (!m.fresh && view.imported?.includes(m.text))) continue
       if (m.convo !== view.convo || m.outcome !== 'resolved' || view.messages.some(s => s.text === m.text)) continue
@@ -245,7 +265,9 @@ export class Ledger {
         : this.#isOwed(m, view) &&
           !this.#isUntraceable(m, view, views) &&
           !view.gaps.some(g => this.#covers(g, m, view))
-      if (missing) yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)}`
+      if (missing && held > 0 && mayStayHeld(this, m, view)) held--
+      else if (missing)
+        yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)}`
     }
   }
 
@@ -296,7 +318,9 @@ export class Ledger {
 
   /** Reports whether the run explains the gap, and if `sender` is given, for a message of that device. */
   #hasCause(gap: Gap, view: View, sender?: Sent): boolean {
-    const restored = this.#causes('restore').length > 0
+    const restored = this.#causes('restore').some(
+      restore => restore.from <= (sender?.to ?? Infinity) && this.#precedesRecovery(gap, view, restore),
+    )
     const outage = (account?: string) => this.#causes('outage').some(c => !account || c.account === account)
     // A hostile member can take a device's keys. Only its own messages can be untrusted.
     const byAttack = ['keysLost', 'undecryptable', ...(sender ? [] : ['untrusted'])].includes(gap.reason)
@@ -321,8 +345,16 @@ export class Ledger {
       case 'withheld':
         return !sender && this.#causes('unfinishedDeletion').some(c => c.convo === view.convo && this.#isUnprovable(c))
       default:
-        return gap.reason === 'restored' && restored
+        return gap.reason === 'restored' && this.#causes('restore').length > 0
     }
+  }
+
+  /** A restore can cost an existing device its keys. It has them again once it reads something that was sent later. */
+  #precedesRecovery(gap: Gap, { installedAt, messages }: View, restore: Span): boolean {
+    const isProof = (m?: Sent) => m !== undefined && m.from > restore.to && !this.#isLost(m)
+    return (
+      installedAt < restore.to && !messages.some(({ text, seq }) => seq < gap.fromSeq && isProof(this.sent.get(text)))
+    )
   }
 
   /** The server deletes a message first. If the device never tells the members, its notice does, with a genuine key. */
@@ -335,9 +367,12 @@ export class Ledger {
     return this.#causes('restore').some(restore => overlaps(restore, m))
   }
 
-  /** Senders repeat lost messages, and later ones for a device that has rejoined after the restore. */
   #mayBeRepeated(m: Sent): boolean {
-    if (m.sentAgain) return true
+    return m.sentAgain === true || this.mayBeRenumbered(m)
+  }
+
+  /** Senders repeat lost messages, and later ones for a device that has rejoined after the restore. */
+  mayBeRenumbered(m: Sent): boolean {
     return this.#isLost(m) || (m.seqs.size > 1 && this.#causes('restore').some(restore => restore.from <= m.to))
   }
 

@@ -276,6 +276,7 @@ async function collectViews(world: World): Promise<View[]> {
       convo,
       device: device.name,
       account: device.account.name,
+      installedAt: device.installedAt,
       known: Boolean(device.chat(convo)),
       member: listed.get(device.account.name)!.some(c => c.id === convo),
       continued: isContinued(listed.get(device.account.name)!, convo),
@@ -287,6 +288,10 @@ async function collectViews(world: World): Promise<View[]> {
           (m.typed?.kind ?? 'message') === 'message',
       ),
       gaps: device.gaps(convo),
+      held: device.chat(convo)?.info.held,
+      unconfirmed: world.accounts
+        .filter(({ did }) => device.traffic.of(convo).doubted.has(did))
+        .map(({ name }) => name),
       imported: imported.get(device),
       archived: archivedTexts(world, device),
     })),

@@ -71,8 +71,11 @@ function mayLeaveCiphertext(world: World, { mayBeLate, refused, by, target }: Am
 
 /** Repeated and held messages appear late, so the devices of one account can disagree on whose change was last. */
 function mayDifferInOrder(world: World, amendments: Amendment[]): boolean {
-  const reordered = world.ledger.causes.some(({ kind }) => ['restore', 'rollback', 'outage'].includes(kind))
+  const { causes, failedLookups } = world.ledger
   const edits = amendments.filter(a => a.kind === 'edit')
+  const reordered =
+    causes.some(({ kind }) => kind === 'restore' || kind === 'rollback') ||
+    edits.some(({ target }) => failedLookups.some(({ account, to }) => account === target.account && to > target.from))
   return reordered && new Set(edits.map(a => a.by)).size > 1
 }
 
@@ -115,9 +118,11 @@ function* checkStores(world: World, sent: Sent, shown: Shown[]): Generator<strin
       ? shown.flatMap(view => (view.entry.deleted ? [view.device] : []))
       : world.remaining
   for (const { name, values } of mustLack) {
-    // A store that was rolled back may not know that the message was sent. If it fails now, the user decides.
+    // After a rollback or an expiry, a device may not know that it has sent the message. Then the user decides.
     const mayHaveFailed =
-      name === sent.device && world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name)
+      name === sent.device &&
+      (world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === name) ||
+        shown.some(({ device, entry }) => device.name === name && entry.error?.code === 'OutcomeUnknown'))
     for (const key of recordsWith(values, sent.text)) {
       if (mayHaveFailed && key.includes('/f.')) continue
       yield `${name} still has ${sent.text} in the record ${key}`

@@ -30,8 +30,11 @@ class Facts {
   /** When the server has stored its external commits. */
   readonly rejoins: number[] = []
   isRejoining = false
+  /** The DIDs that the device has shown as unconfirmed. */
+  readonly doubted = new Set<string>()
 
-  noteShown({ accepted, status }: Pick<ConversationInfo, 'accepted' | 'status'>): void {
+  noteShown({ accepted, status, unconfirmed }: Pick<ConversationInfo, 'accepted' | 'status' | 'unconfirmed'>): void {
+    for (const did of unconfirmed?.members ?? []) this.doubted.add(did)
     this.isInvitee = !accepted || (this.isInvitee && status !== 'active')
     this.hasLeftInvitation ||= accepted && status === 'active'
   }

@@ -42,8 +42,6 @@ export class World {
   /** The account that must have succeeded the only admin, by conversation. */
   readonly heirs = new Map<string, Account>()
   readonly consent = new Consent(this)
-  /** The conversations that a device has reported as protected. */
-  readonly seenProtected = new Set<string>()
   /** The admins that a device has reported, by conversation and DID, and whether a restore has undone the role. */
   readonly admins = new Map<string, 'seen' | 'undone'>()
   /** The number of the current step. It is infinite after the last one. */
@@ -85,7 +83,7 @@ export class World {
   }
 
   mustBeProtected(convo: string): boolean {
-    return this.kind === 'protected' || this.seenProtected.has(convo)
+    return this.kind === 'protected' || this.ledger.protectedAt.has(convo)
   }
 
   /** Returns the account's conversations that are not replaced, according to the server. */
