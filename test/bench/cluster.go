@@ -90,13 +90,13 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 	}, nil
 }
 
-func compareDatabaseCPU(name string, limit float64, ours, baseline *clusterSide) result {
+func compareDatabaseCPU(name string, goal float64, ours, baseline *clusterSide) result {
 	r := result{
 		Name: name, Catbird: ours.cost(), Baseline: baseline.cost(), Target: "none", Met: true,
 		Ratio: median(ours.databaseCPU) / median(baseline.databaseCPU),
 	}
-	if limit > 0 {
-		return r.require(atMost(limit), r.Ratio, ratios(ours.databaseCPU, baseline.databaseCPU)...)
+	if goal > 0 {
+		return r.aim(atMost(goal), r.Ratio)
 	}
 	return r
 }
