@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,6 +27,7 @@ type rollout struct {
 
 // rolloutSteps checks the success criteria of docs/migration.md at each step, from the nodes' own metrics.
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: []string{actorsOff}}, conversations: chatConversations}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
@@ -81,6 +84,9 @@ func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row r
 	integrity, err := r.bed.Admin(nodeNames[0]).Integrity(ctx, "")
 	clients := r.takeSample(0)
 	p95 = got.p95()
+	for labels, count := range got.failed {
+		fmt.Fprintf(os.Stderr, "  %s: %.0f errors with %s\n", step, count, labels)
+	}
 	return result{
 		Name: step + ", P95 in ms", Catbird: fmt.Sprintf("%.1f", p95), Target: fmt.Sprint("< ", maxSendP95),
 		Met: p95 < maxSendP95 && integrity.DuplicateEpochs.Count == 0 && hasActors == (actors > 0) &&

@@ -17,8 +17,11 @@ import (
 // served counts the requests of the client API, as the chart's recording rules do.
 type served struct {
 	requests, errors float64
+	failed           map[string]float64  // errors, by the labels of their series
 	within           map[float64]float64 // the requests that took at most this many seconds
 }
+
+func newServed() served { return served{failed: map[string]float64{}, within: map[float64]float64{}} }
 
 // p95 returns milliseconds, interpolated like histogram_quantile.
 func (s *served) p95() float64 {
@@ -46,7 +49,7 @@ func (m *meter) take(ctx context.Context, nodes []*harness.Node) (increase serve
 			return served{}, err
 		}
 	}
-	increase, m.increase = m.increase, served{within: map[float64]float64{}}
+	increase, m.increase = m.increase, newServed()
 	return increase, nil
 }
 
@@ -56,12 +59,17 @@ func (m *meter) read(ctx context.Context, n *harness.Node) error {
 		return fmt.Errorf("read the metrics of node %s: %w", n.Name, err)
 	}
 	if m.last == nil {
-		m.last, m.increase.within = map[*harness.Node]served{}, map[float64]float64{}
+		m.last, m.increase = map[*harness.Node]served{}, newServed()
 	}
 	before := m.last[n]
 	m.last[n] = now
 	m.increase.requests += now.requests - before.requests
 	m.increase.errors += now.errors - before.errors
+	for labels, count := range now.failed {
+		if count > before.failed[labels] {
+			m.increase.failed[labels] += count - before.failed[labels]
+		}
+	}
 	for bound, count := range now.within {
 		m.increase.within[bound] += count - before.within[bound]
 	}
@@ -69,7 +77,7 @@ func (m *meter) read(ctx context.Context, n *harness.Node) error {
 }
 
 func readServed(ctx context.Context, url string) (served, error) {
-	s := served{within: map[float64]float64{}}
+	s := newServed()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/metrics", http.NoBody)
 	if err != nil {
 		return s, err
@@ -86,6 +94,7 @@ func readServed(ctx context.Context, url string) (served, error) {
 		for _, label := range series.GetLabel() {
 			if label.GetName() == "status" && strings.HasPrefix(label.GetValue(), "5") {
 				s.errors += series.GetCounter().GetValue()
+				s.failed[fmt.Sprint(series.GetLabel())] = series.GetCounter().GetValue()
 			}
 		}
 	}
