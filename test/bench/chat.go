@@ -22,7 +22,7 @@ type chatSample struct {
 
 	Operations, Openings, Pushes    float64 // Operations includes the failed ones
 	SendP95, OpeningP95, RefusalP99 float64
-	Refused                         int // those of Failed that got 503 with Retry-After
+	Refused                         int // those of Failed that got 503 or 429 with Retry-After
 }
 
 // chatCost is an amount of work. CPU times are in microseconds.

@@ -152,13 +152,17 @@ func (c *chatCluster) prepare(ctx context.Context, cfg workload.Config) (err err
 	return nil
 }
 
+func isRefusal(status int) bool {
+	return status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
+}
+
 func (c *chatCluster) observe(o workload.Operation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sample.Operations++
 	var refusal *catbird.Error
 	switch {
-	case errors.As(o.Err, &refusal) && refusal.Status == http.StatusServiceUnavailable && refusal.RetryAfter > 0:
+	case errors.As(o.Err, &refusal) && isRefusal(refusal.Status) && refusal.RetryAfter > 0:
 		c.sample.Failed++
 		c.sample.Refused++
 	case o.Failed():
@@ -175,7 +179,7 @@ func (c *chatCluster) observe(o workload.Operation) {
 }
 
 func (c *chatCluster) observeAttempt(o catbird.Observation) {
-	if o.Status == http.StatusServiceUnavailable {
+	if isRefusal(o.Status) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.refusals = append(c.refusals, millis(o.Duration))

@@ -122,6 +122,7 @@ func (e *everyday) start(ctx context.Context, rate float64) error {
 	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: everydayClients, Attempts: e.attempts}); err != nil {
 		return err
 	}
+	ctxwait.Sleep(ctx, pointWindow+chatTail) // or the first round would answer the notifications of the setup
 	return e.openIdle(ctx, workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn)
 }
 
