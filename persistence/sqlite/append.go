@@ -27,7 +27,10 @@ type appender func(*conn, *conversation.WriteBatch) (persistence.AppendOutcome, 
 
 func (s *Store) appendAll(ctx context.Context, batches []*conversation.WriteBatch, appendOne appender) ([]persistence.AppendOutcome, error) {
 	out := make([]persistence.AppendOutcome, len(batches))
-	err := s.write(ctx, "append", func(c *conn) (err error) {
+	// People wait for an append, so it passes the read marks and sign-ins. Two that did so could keep those out for good.
+	urgent := s.appending.Add(1) == 1
+	defer s.appending.Add(-1)
+	err := s.transact(ctx, "append", urgent, func(c *conn) (err error) {
 		for i, wb := range batches {
 			if out[i], err = appendOne(c, wb); err != nil {
 				return err

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/pressly/goose/v3"
 
@@ -49,6 +50,7 @@ type Store struct {
 	writers         *pool // one connection
 	readers         *pool
 	marks           persistence.MarkBatcher
+	appending       atomic.Int32 // calls of Append
 
 	cleaning sync.Mutex // held by DeleteExpired
 	closing  sync.Once

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"catbird/conversation"
 	"catbird/persistence"
 )
 
@@ -189,6 +192,36 @@ func TestRenewalsTakePrecedence(t *testing.T) {
 		t.Errorf("the %s ran first, want the renewal", first)
 	}
 	<-order
+}
+
+func TestOneAppendAtATimeTakesPrecedence(t *testing.T) {
+	t.Parallel()
+	s := openForTest(t)
+	held := mustAcquire(t, s.writers)
+	var order []string // the one connection guards it
+	var calls sync.WaitGroup
+	for i, name := range []string{"write", "append", "second append"} {
+		note := func(*conn) error { order = append(order, name); return nil }
+		calls.Go(func() {
+			var err error
+			if name == "write" {
+				err = s.write(t.Context(), name, note)
+			} else {
+				_, err = s.appendAll(t.Context(), make([]*conversation.WriteBatch, 1), func(c *conn, _ *conversation.WriteBatch) (persistence.AppendOutcome, error) {
+					return persistence.Appended, note(c)
+				})
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		awaitWaiters(t, s.writers, int64(i+1))
+	}
+	s.writers.release(held)
+	calls.Wait()
+	if want := []string{"append", "write", "second append"}; !slices.Equal(order, want) {
+		t.Errorf("got the order %q, want %q", order, want)
+	}
 }
 
 // awaitWaiters waits until n calls have had to wait.
