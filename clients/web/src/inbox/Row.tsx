@@ -60,7 +60,7 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
 export function Row({ info, route, draft }: { info: ConversationInfo; route: string; draft?: string }) {
   const session = useSession()
   const requests = useRequestsFor(info).length
-  const firstSent = info.lastMessage?.firstSentAt
+  const at = info.lastMessage?.firstSentAt ?? info.activeAt
   const title = info.directWith ? session.shortNameOf(info.directWith) : titleOf(info, session)
   return (
     <li>
@@ -71,9 +71,7 @@ export function Row({ info, route, draft }: { info: ConversationInfo; route: str
             <strong class="ellipsis" dir="auto" title={titleOf(info, session)}>
               {title}
             </strong>
-            <time dateTime={firstSent ?? info.activeAt}>
-              {firstSent ? t('first sent {date}', { date: shortTime(firstSent) }) : shortTime(info.activeAt)}
-            </time>
+            <time dateTime={at}>{shortTime(at)}</time>
           </span>
           <span>
             {requests > 0 ? <Line text={askToJoin(requests)} /> : <Preview info={info} draft={draft} />}
