@@ -93,8 +93,10 @@ stage.play({
         const end = truth.begin({ kind: 'signedIn', device: erin })
         await erin.account.signIn(visit.page)
         await visit.page.getByText('alice.test invited you to “Choir”. This device cannot verify that.').waitFor()
-        await alice.says(choir, 'And a pencil')
         end()
+        const written = truth.begin({ kind: 'cutOff', chat: choir, who: 'erin' }) // She has yet to accept here.
+        await alice.says(choir, 'And a pencil')
+        written()
         await alice.inChat(choir, async own => {
           await own.page.getByText('Sent, but not to a device of Erin Walsh').waitFor()
           await own.photograph()
