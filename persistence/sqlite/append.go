@@ -27,7 +27,7 @@ type appender func(*conn, *conversation.WriteBatch) (persistence.AppendOutcome, 
 
 func (s *Store) appendAll(ctx context.Context, batches []*conversation.WriteBatch, appendOne appender) ([]persistence.AppendOutcome, error) {
 	out := make([]persistence.AppendOutcome, len(batches))
-	// People wait for an append, so it passes the read marks and sign-ins. Two that did so could keep those out for good.
+	// Senders are waiting, so an append goes ahead of other writes. Only one at a time does, or those could starve.
 	urgent := s.appending.Add(1) == 1
 	defer s.appending.Add(-1)
 	err := s.transact(ctx, "append", urgent, func(c *conn) (err error) {

@@ -49,7 +49,7 @@ export interface PushContent extends NotifiedMessage {
   requests?: number
   /** The invitation needed no answer, and has no message yet. Then only `convoId` and `name` have a meaning. */
   joined?: true
-  /** The invitation needed no answer, and has later messages. This is the last, so these replace the push's fields. */
+  /** Set if this message is newer than the one that the push names. Use these values instead of the push's. */
   latest?: Pick<Push, 'seq' | 'unread'>
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string

@@ -67,7 +67,7 @@ const ALWAYS_READ = [
   'keyPackages',
 ]
 
-/** The entries at the end of the log in which the latest message is looked for. */
+/** How far back from the end of the log to look for the latest message. */
 const MAX_SEARCHED = 100
 
 /** The view was changed while it was being read. */

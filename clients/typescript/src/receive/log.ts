@@ -18,7 +18,7 @@ import { readUpTo, type Entries } from './entries.js'
 import { contradicts, rewind } from './rewind.js'
 
 const MAX_BUFFERED = 100
-/** Nobody waits for this many entries. */
+/** Up to this many entries are read too quickly to need a loading indicator. */
 const SHORT_BACKLOG = 20
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
 const NEW_DEVICE_LOOKBACK = 10
