@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"runtime"
 	"testing"
 	"time"
 
@@ -129,6 +131,43 @@ func TestCallsFailFastDuringOutage(t *testing.T) {
 			}
 			execute(t, s, "aa", "did:plc:alice", message("back"))
 		})
+	}
+}
+
+// Once the breaker is open, only the calls that try the database again wait for it.
+func TestOpenBreakerEndsWaits(t *testing.T) {
+	tier.More(t)
+	s, proxy, _ := newProxiedStore(t, func(c *Config) { c.AcquireTimeout, c.ConnectTimeout = time.Hour, time.Hour })
+	s.main.p.Reset()
+	proxy.Stall()
+	defer proxy.Restore()
+	ctx := timeout(t)
+	startRead := func() <-chan error { // returns once the read is opening a connection
+		before, done := s.main.p.Stat().ConstructingConns(), make(chan error, 1)
+		go func() {
+			_, err := readEcho(ctx, s, "x")
+			done <- err
+		}()
+		for s.main.p.Stat().ConstructingConns() == before && ctx.Err() == nil {
+			runtime.Gosched()
+		}
+		return done
+	}
+
+	waiting := startRead()
+	for range breakerFailures {
+		s.main.breaker.failed()
+	}
+	if err := <-waiting; !errors.Is(err, persistence.ErrUnavailable) || ctx.Err() != nil {
+		t.Fatalf("a read that was opening a connection: got %v, want unavailable at once", err)
+	}
+
+	s.reads.hasRoom = func() bool { return false } // as if earlier attempts had filled the pool
+	s.main.breaker.next.Store(0)
+	startRead()
+	s.main.breaker.next.Store(math.MaxInt64)
+	if _, err := readEcho(ctx, s, "x"); !errors.Is(err, errDown) {
+		t.Errorf("a read beside one that tries the database again: got %v, want %v", err, errDown)
 	}
 }
 

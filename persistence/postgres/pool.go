@@ -72,9 +72,11 @@ func (p *pool) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	start, parent := time.Now(), ctx
 	ctx, cancel := context.WithTimeout(ctx, p.wait)
 	defer cancel()
-	if s := p.p.Stat(); s.IdleConns() == 0 && s.TotalConns() == s.MaxConns() {
+	if s := p.p.Stat(); s.IdleConns() == 0 {
 		defer p.breaker.whenOpened(cancel)()
-		p.waits.Add(1)
+		if s.TotalConns() == s.MaxConns() {
+			p.waits.Add(1)
+		}
 	}
 	defer p.waiting.Leave(p.waiting.Enter())
 	if err := p.takeSlot(ctx); err != nil {
@@ -182,8 +184,10 @@ const (
 
 var errDown = fmt.Errorf("%w: it did not respond recently", persistence.ErrUnavailable)
 
+func (b *breaker) isOpen() bool { return b != nil && b.failures.Load() >= breakerFailures }
+
 func (b *breaker) allow() error {
-	if b == nil || b.failures.Load() < breakerFailures {
+	if !b.isOpen() {
 		return nil
 	}
 	now := time.Now().UnixNano()
