@@ -64,6 +64,17 @@ test('asking is accepting, also for a closed app, and so is a subgroup of that g
   assert.deepEqual([asked, await app.ownJoinRequests({ ended: true })], [[], []])
 })
 
+test('a subgroup needs no answer although all its members have joined since the app was open', async t => {
+  const { alice, bobChat, id } = await pair(t, ACCEPTING)
+  await alice.close()
+  const erin = await asking(t, bobChat)
+  await bobChat.letIn(erin.did)
+  await accepts(erin, id)
+  const altos = await erin.create({ name: 'Altos', members: [alice.did] })
+  await altos.post('urgent')
+  assert.equal((await pushed(alice, altos, 'invitation'))?.text, 'urgent')
+})
+
 test('a phone that was offline when it was let in shows the latest message', async t => {
   const { alice, aliceChat, id: convoId } = await pair(t)
   const erin = await asking(t, aliceChat)

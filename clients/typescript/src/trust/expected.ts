@@ -68,16 +68,20 @@ export async function checkExpected(
   return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
 }
 
-/** A stored roster can be out of date either way, and the store can lack the groups in `asked`. */
+/** A stored roster can be out of date either way, even for all of them, and the store can lack the groups in `asked`. */
 async function areFellows({ signer }: WorkerContext, people: string[], groups: Groups, asked: string[]) {
   const others = minus(people, [signer.did])
   const provenIn = (snapshot: Snapshot) => (isGroup(snapshot) ? membersIn(rosterIn(snapshot, signer.did).granted) : [])
-  const overlaps = new Map(asked.map(id => [id, 1]))
+  const candidates = new Map(asked.map(id => [id, { overlap: 1, activeAt: '' }]))
   for await (const snapshot of groups.all()) {
-    const overlap = both(others, provenIn(snapshot)).length
-    if (overlap > 0) overlaps.set(snapshot.info.id, overlap)
+    const { id, activeAt } = snapshot.info
+    const proven = provenIn(snapshot)
+    if (proven.length > 0) candidates.set(id, { overlap: both(others, proven).length, activeAt })
   }
-  for (const [id] of [...overlaps].sort((a, b) => b[1] - a[1]).slice(0, MAX_GROUPS_READ)) {
+  const likeliest = [...candidates].sort(
+    ([, a], [, b]) => b.overlap - a.overlap || b.activeAt.localeCompare(a.activeAt),
+  )
+  for (const [id] of likeliest.slice(0, MAX_GROUPS_READ)) {
     const { view, snapshot } = (await groups.read(id)) ?? {}
     if (!view || !snapshot || !isGroup(snapshot)) continue
     // Leaving needs no commit.
