@@ -2,15 +2,25 @@
 // What notifications keep in the pushStore, so that each reads only what has come since the last one.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Options } from '@catbird/client'
+import { memoryStore, type DeviceKey, type Options } from '@catbird/client'
 import { readGroupName, readNotification, type PushFields } from '@catbird/client/push'
-import { Lifetime } from '../src/base/async.js'
+import { Deferred, Lifetime } from '../src/base/async.js'
 import { importKey } from '../src/base/bytes.js'
 import { Checkpoint } from '../src/push/checkpoint.js'
 import { PushStore } from '../src/push/pushstore.js'
 import { StoreView } from '../src/push/view.js'
 import { pack, Records } from '../src/store/store.js'
-import { assertTexts, cluster, copyableStore, joined, methodOf, open, texts, unreachable } from './support/clients.js'
+import {
+  assertTexts,
+  cluster,
+  copyableStore,
+  joined,
+  methodOf,
+  open,
+  texts,
+  unreachable,
+  until,
+} from './support/clients.js'
 import { storeWith } from './support/crashes.js'
 import { largeGroup } from './support/largegroup.js'
 
@@ -159,4 +169,36 @@ test('of a long log, an interrupted notification keeps its progress, and the app
   writes = 0
   await assertTexts((await open(t, bob.options)).conversation(group.convoId), 'at last')
   assert(writes < 30, `${String(writes)} transactions`)
+})
+
+test('a newcomer looks up the senders of a backlog side by side, and stores its page once', async t => {
+  const senders = 30
+  const identity = { verify: () => Promise.resolve(true) }
+  const [alice, carol] = await Promise.all([open(t, { identity }), open(t, { identity, acceptAsked: true })])
+  const group = await largeGroup(cluster, alice, senders + 1, async chat => {
+    await carol.askToJoin((await chat.link('https://chat.example.org/')).url)
+    await carol.close()
+    return carol.did
+  })
+  await alice.close()
+  for (let i = 0; i < senders; i++) await group.post(String(i), i)
+
+  // The first sender is answered only once another lookup has begun.
+  const { promise: second, resolve } = new Deferred()
+  let lookups = 0
+  const verify = async ({ did }: DeviceKey) => {
+    if (did === alice.did || did === carol.did) return true
+    if (++lookups === 2) resolve()
+    return second.then(() => true)
+  }
+  const app = await open(t, { ...carol.options, identity: { verify } })
+  const counts = new Set<number>()
+  let wasHeld = false
+  await until(app, 'change', () => {
+    const { messageCount = 0, held = 0 } = app.conversations()[0]?.info ?? {}
+    wasHeld ||= held > 0
+    return counts.add(messageCount).has(senders)
+  })
+  assert(!wasHeld)
+  assert(counts.size <= 3, `the app saw these counts of messages: ${[...counts].join()}`)
 })

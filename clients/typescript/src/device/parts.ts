@@ -58,7 +58,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const notices = new Notices(context, state, holds, stamps, task, host.snapshotOf)
   const rejoins = new Rejoins()
   const entries = new Entries(context, state, outbox, trust, holds, guard, rejoins, erasures, notices)
-  const log = new Log(context, state, entries, holds)
+  const log = new Log(context, state, entries, holds, trust)
   const joiner = new Joiner(context, state, log, entries, guard)
 
   const latecomers = new Latecomers(context, roster, task)

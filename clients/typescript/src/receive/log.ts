@@ -14,6 +14,7 @@ import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone, withTombstones } from '../state/tombstones.js'
 import type { Holds } from '../trust/holds.js'
+import type { Trust } from '../trust/trust.js'
 import { readUpTo, type Entries } from './entries.js'
 import { contradicts, rewind } from './rewind.js'
 
@@ -67,6 +68,7 @@ export class Log {
     private readonly state: State,
     private readonly entries: Entries,
     private readonly holds: Holds,
+    private readonly trust: Trust,
   ) {}
 
   /** The end of the log, as far as the device has been told. */
@@ -196,7 +198,10 @@ export class Log {
       const page = await this.#nextPage(canApply() ? undefined : 1)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
-      if (page.messages.length > SHORT_BACKLOG) state.summarize({ loading: true })
+      if (page.messages.length > SHORT_BACKLOG) {
+        state.summarize({ loading: true })
+        this.trust.prefetchSenders(page.messages.map(({ sender }) => sender))
+      }
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return
       if (!canApply() || state.current.seq >= end) return
       if (!page.cursor) return this.#finish(page, end)

@@ -101,6 +101,28 @@ export class Trust implements KeyHolder {
     if (!this.#round || this.#round.validUntil !== undefined) await this.#save() // Otherwise the round saves it.
   }
 
+  /** Starts to look up the senders of a backlog, for which checkSender() would wait one after the other. */
+  prefetchSenders(dids: string[]): void {
+    const { context, state } = this
+    const unknown = state.current.group?.peers.filter(leaf => !this.has(leaf)) ?? []
+    const queue = [...new Set(dids)].flatMap(did => unknown.filter(leaf => leaf.did === did))
+    const lookUp = async () => {
+      for (let leaf; this.mayLookUp && !context.lifetime.reason && (leaf = queue.shift());) {
+        if (this.has(leaf) || (await context.lookups.ofSenderPromptly(leaf)) !== 'current') continue
+        this.#keys.add(fingerprint(leaf))
+      }
+    }
+    if (queue.length === 0) return
+    Promise.all(Array.from({ length: CONCURRENT_LOOKUPS }, lookUp)).then(
+      () => {
+        this.#requestSave()
+      },
+      (error: unknown) => {
+        context.report(error, state.id)
+      },
+    )
+  }
+
   /** Starts to look up the new leaves of an epoch, while their keys are still published. */
   prefetch(peers: Leaf[]): void {
     this.notePeers(peers)
@@ -226,6 +248,6 @@ export class Trust implements KeyHolder {
     if (!group) return
     const trusted = group.peers.map(fingerprint).filter(key => this.#keys.has(key))
     this.#accepted = new Set(trusted)
-    if (trusted.join() !== stored.join()) await this.state.update(patchEvidence({ trusted }))
+    if (trusted.join() !== stored.join()) await this.state.updateSoon(patchEvidence({ trusted }))
   }
 }

@@ -1,7 +1,7 @@
 // A protected group with one real client. The other members share one MLS state, because writing as any of them takes
 // only that member's signature key. The log is the same as if each had its own.
 import assert from 'node:assert/strict'
-import type { Catbird, KeyPackage, Signer } from '@catbird/client'
+import type { Catbird, Conversation, KeyPackage, Signer } from '@catbird/client'
 import { decode } from '@msgpack/msgpack'
 import * as mls from 'patched-ts-mls/index.js'
 import { fromBase64, randomId, toBase64 } from '../../src/base/bytes.js'
@@ -98,8 +98,16 @@ export class Puppets {
   }
 }
 
-/** Lets `creator` start a group of `size` members. The creator must not commit afterwards. */
-export async function largeGroup(cluster: Cluster, creator: Catbird, size: number) {
+/**
+ * Lets `creator` start a group of `size` members, and add the account that `newcomer` returns together with the last
+ * ones. No client must commit while the others write.
+ */
+export async function largeGroup(
+  cluster: Cluster,
+  creator: Catbird,
+  size: number,
+  newcomer?: (chat: Conversation) => Promise<string>,
+) {
   const members = []
   while (members.length < size - 1) members.push(await registerMember(cluster, `did:plc:${randomId().slice(0, 24)}`))
   const signers = members.map(({ signer }) => signer)
@@ -107,7 +115,7 @@ export async function largeGroup(cluster: Cluster, creator: Catbird, size: numbe
   const convoId = chat.id
   for (let i = 0; i < signers.length; i += ADDED_TOGETHER) {
     const dids = signers.slice(i, i + ADDED_TOGETHER).map(({ did }) => did)
-    await chat.add(...dids)
+    await chat.add(...dids, ...(newcomer && i + ADDED_TOGETHER >= signers.length ? [await newcomer(chat)] : []))
     for (const did of dids) await cluster.call(did, 'acceptConvo', { convoId })
   }
   const { signer, keyPackage } = members.at(-1) ?? assert.fail()
