@@ -16,6 +16,7 @@ test('the screens of a group of 42', async t => {
   const lookedUp = await bob.evaluateHandle(users => {
     for (const user of users) handles[user] = `${user}.example.com`
     displayNames.climber9 = 'Zoë Müller'
+    displayNames.climber30 = 'Max Amsel'
     const [dids, handleOf] = [new Set<string>(), me.handleOf.bind(me)]
     me.handleOf = did => {
       dids.add(did)
@@ -58,6 +59,9 @@ test('the screens of a group of 42', async t => {
       await members.getByText(shown).waitFor()
       assert.equal(await members.getByRole('listitem').count(), 1)
     }
+    // Every handle has these letters.
+    await members.getByRole('searchbox').fill('am')
+    await members.getByRole('listitem').first().getByText('Max Amsel').waitFor()
     await screenshots(bob, 'large-members')
   })
 })

@@ -135,6 +135,8 @@ test('an invitation link', async t => {
     await carol.getByText('alice added you to this group.').waitFor()
     await screenshots(carol, 'subgroup')
     await press(carol, 'Leave')
+    await carol.getByText('If you have shared an invitation link, it stops working.').waitFor()
+    await screenshots(carol, 'leave')
     await button(dialog(carol, 'Leave this conversation?'), 'Leave').click()
     await box(carol).waitFor({ state: 'detached' })
     await openSettings(carol)

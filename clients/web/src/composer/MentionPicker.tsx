@@ -5,7 +5,7 @@ import { Face, Who } from '../people/Person.js'
 import { useRefresh } from '../platform/refresh.js'
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
-import { hasWords } from '../text/words.js'
+import { search } from '../text/words.js'
 import { isComposing } from './keys.js'
 import { mentionable } from './mentionable.js'
 
@@ -27,8 +27,8 @@ export function MentionPicker({
   const before = field?.value.slice(0, field.selectionEnd) ?? ''
   const { at, isClosed } = state.before === before ? state : { at: 0, isClosed: false }
   const query = isClosed ? undefined : TYPED.exec(before)?.[1]
-  const found = (query === undefined ? [] : mentionable(chat, session))
-    .filter(({ handle = '', displayName = '' }) => hasWords(`${displayName} ${handle}`, query ?? ''))
+  const people = query === undefined ? [] : mentionable(chat, session)
+  const found = search(people, ({ handle = '', displayName = '' }) => `${displayName} ${handle}`, query ?? '')
     .sort((a, b) => Number(b.handle === query) - Number(a.handle === query))
     .slice(0, MAX_SHOWN)
   const pick = (handle = '') => {

@@ -1,7 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useRequestsFor } from '../join/requests.js'
-import { mayGovern } from '../session/rights.js'
+import { may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { Form } from '../ui/Form.js'
@@ -53,6 +53,9 @@ export function LeaveDialog({
               { count: waiting },
             )}
           </p>
+        )}
+        {waiting === 0 && may(info, me.did, 'add') && (
+          <p>{t('If you have shared an invitation link, it stops working.')}</p>
         )}
         {candidates.length > 0 && (
           <label class="field">

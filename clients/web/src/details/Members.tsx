@@ -13,13 +13,13 @@ import { useShell } from '../session/shell.js'
 import { countMembers } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
-import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
+import { MAX_QUERY_LENGTH, search } from '../text/words.js'
 import { useLoaded } from '../ui/hooks.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
-/** Each name that is shown costs a lookup, and a group can have thousands of members. */
-const PAGE = 30
+/** A longer list starts short, because each name costs a lookup and pushes the group's controls down. */
+const WHOLE_LIST = 30
 /** A longer list can be searched. */
 const SHORT_LIST = 10
 /** No event says that somebody has accepted, so the open list asks this often. */
@@ -36,7 +36,7 @@ export function Members({ chat }: { chat: Conversation }) {
   const { me, nameOf, personOf } = useSession()
   const { show } = useShell()
   const info = useInfo(chat)
-  const [shown, setShown] = useState(PAGE)
+  const [shown, setShown] = useState(info.members.length > WHOLE_LIST ? SHORT_LIST : WHOLE_LIST)
   const [query, setQuery] = useState('')
   const [menu, setMenu] = useState<{ did: string; anchor: Element }>()
   const [compared, setCompared] = useState<string>()
@@ -69,9 +69,8 @@ export function Members({ chat }: { chat: Conversation }) {
       blocked.includes(did) && t('Blocked'),
       !info.members.includes(did) && t('Left'),
     ].filter(Boolean)
-  const isWanted = (did: string) =>
-    did === wanted || hasWords([personOf(did).displayName, nameOf(did), ...badgesOf(did)].join(' '), wanted)
-  const found = wanted ? members.filter(isWanted) : members
+  const titleOf = (did: string) => [personOf(did).displayName, nameOf(did), ...badgesOf(did)].join(' ')
+  const found = members.includes(wanted) ? [wanted] : wanted ? search(members, titleOf, wanted) : members
   const { value: hasNames } = useLoaded(async () => wanted !== '' && awaitNames(me, members), [wanted === ''])
   const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
   return (

@@ -1,6 +1,7 @@
 import type { ConversationInfo } from '@catbird/client'
 import { isBeingSent } from '../drafts/draft.js'
 import { useRequestsFor } from '../join/requests.js'
+import { useReminder } from '../message/Copies.js'
 import { ChatFace } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
 import { isInvitation } from '../session/rights.js'
@@ -60,6 +61,7 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
 export function Row({ info, route, draft }: { info: ConversationInfo; route: string; draft?: string }) {
   const session = useSession()
   const requests = useRequestsFor(info).length
+  const [mayLack] = useReminder(info)
   const at = info.lastMessage?.firstSentAt ?? info.activeAt
   const title = info.directWith ? session.shortNameOf(info.directWith) : titleOf(info, session)
   return (
@@ -75,6 +77,11 @@ export function Row({ info, route, draft }: { info: ConversationInfo; route: str
           </span>
           <span>
             {requests > 0 ? <Line text={askToJoin(requests)} /> : <Preview info={info} draft={draft} />}
+            {mayLack && (
+              <span class="inbox-missed" role="img" aria-label={t('Missed messages')}>
+                <Icon name="warning" />
+              </span>
+            )}
             {info.muted && (
               <span class="inbox-muted" role="img" aria-label={t('Muted')}>
                 <Icon name="muted" />

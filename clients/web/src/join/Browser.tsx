@@ -34,7 +34,7 @@ function CopyAddress() {
   )
 }
 
-export function LeaveApp({ onStay }: { onStay: () => void }) {
+export function LeaveApp({ onStay }: { onStay?: () => void }) {
   const { href, protocol } = location
   const outside = navigator.userAgent.includes('Android')
     ? `intent:${href.slice(protocol.length)}#Intent;scheme=${protocol.slice(0, -1)};end`
@@ -49,7 +49,7 @@ export function LeaveApp({ onStay }: { onStay: () => void }) {
       </a>
       <small>{t('If nothing happens, look for that in this app’s menu, or paste the link into your browser.')}</small>
       <CopyAddress />
-      <button onClick={onStay}>{t('Continue here')}</button>
+      {onStay && <button onClick={onStay}>{t('Continue here')}</button>}
     </>
   )
 }

@@ -69,7 +69,7 @@ export function useCatchUp(chat: Conversation, isNeeded: boolean) {
           setTicked(!isTicked)
         }}
       />
-      {t('Also send my pinned messages and open polls, with their count')}
+      {t('Also send my pinned messages and open polls')}
     </label>
   )
   return { checkbox, welcome }

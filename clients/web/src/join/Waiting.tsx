@@ -14,7 +14,7 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 import { Avatar, Icon } from '../ui/index.js'
 import { Link } from '../ui/Link.js'
 import { rich, richList } from '../ui/rich.js'
-import { PasteLink } from './Browser.js'
+import { isInsideApp, LeaveApp, PasteLink } from './Browser.js'
 import { GroupName } from './Join.js'
 import { useRequests } from './requests.js'
 
@@ -40,7 +40,7 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
         <Request key={request.creator + request.at} {...request} onDismissed={onBack} />
       ))}
       {!own && <p class="muted">{error ?? t('Loading…')}</p>}
-      {!!waiting?.length && <NotifyMe />}
+      {!!waiting?.length && (isInsideApp() ? <LeaveApp /> : <NotifyMe />)}
       {/* Another device has asked. With the link, this one needs no further answer either. */}
       {waiting?.some(({ name }) => !name) && <PasteLink />}
       {own?.length === 0 && (

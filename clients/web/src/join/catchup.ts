@@ -1,6 +1,7 @@
 // Sends the user's own pinned messages and polls to people who have joined after them.
 import { readPoll, type Conversation, type CopyOffer, type MessageEntry } from '@catbird/client'
 import { entriesOf } from '../session/entries.js'
+import { isSmall } from '../session/rights.js'
 import { formatMoment } from '../text/format.js'
 import { t } from '../text/translate.js'
 
@@ -20,8 +21,12 @@ export async function ownPinsAndPolls(chat: Conversation, searched = 2000): Prom
   return found.sort((a, b) => a.at.localeCompare(b.at))
 }
 
-/** It names only the numbers of the options, because it outlasts a deletion of the poll. */
+/**
+ * It names only the numbers of the options, because it outlasts a deletion of the poll. It notifies everybody, so a
+ * large group, which people join all the time, gets none.
+ */
 async function postCount(chat: Conversation, id: string, replyTo: string): Promise<void> {
+  if (!isSmall(chat.info)) return
   const entry = await chat.entry(id)
   const options = entry && readPoll(entry)?.options
   if (!options?.some(({ voters }) => voters.length > 0) || !(await chat.hasAllVotes(id))) return

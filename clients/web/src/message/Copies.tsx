@@ -2,6 +2,7 @@
 import { mayPost, type Conversation, type ConversationInfo, type CopyOffer, type MessageEntry } from '@catbird/client'
 import { NameList } from '../people/NameList.js'
 import { useDismissed } from '../session/dismissed.js'
+import { isSmall } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { codeOf } from '../text/errors.js'
 import { t } from '../text/translate.js'
@@ -10,12 +11,18 @@ import { useAction, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-const SMALL_GROUP = 12
 const DAY_MS = 86_400_000
 
 /** In a large group, somebody always has a new device, so only admins are reminded of that. */
-export const mindsDelivery = ({ admins, members }: ConversationInfo, did: string): boolean =>
-  admins.includes(did) || members.length <= SMALL_GROUP
+export const mindsDelivery = (info: ConversationInfo, did: string): boolean =>
+  info.admins.includes(did) || isSmall(info)
+
+/** Reports whether to remind the user of messages that a member may lack, and returns how to stop that for a day. */
+export function useReminder(info: ConversationInfo): [isDue: boolean, dismiss: () => void] {
+  const { me } = useSession()
+  const [isDismissed, dismiss] = useDismissed('copies', info.id, DAY_MS)
+  return [info.mayLack !== undefined && !isDismissed && mindsDelivery(info, me.did), dismiss]
+}
 
 const countOf = ({ ids, anew }: CopyOffer) => ids.length + anew.length
 
@@ -72,11 +79,8 @@ export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEnt
 }
 
 export function CopiesBar({ chat }: { chat: Conversation }) {
-  const { me } = useSession()
-  const info = useInfo(chat)
-  const [isDismissed, dismiss] = useDismissed('copies', chat.id, DAY_MS)
-  const isShown = info.mayLack && !isDismissed && mindsDelivery(info, me.did)
-  return isShown ? <Offer chat={chat} dismiss={dismiss} /> : null
+  const [isDue, dismiss] = useReminder(useInfo(chat))
+  return isDue ? <Offer chat={chat} dismiss={dismiss} /> : null
 }
 
 function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {

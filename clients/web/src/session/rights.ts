@@ -4,6 +4,10 @@ import type { ConversationInfo, Policy } from '@catbird/client'
 /** The policy of a conversation that is not protected. */
 const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
 
+const SMALL_GROUP = 12
+
+export const isSmall = ({ members }: ConversationInfo): boolean => members.length <= SMALL_GROUP
+
 export const isOpen = ({ accepted, status }: ConversationInfo): boolean =>
   accepted && (status === 'active' || status === 'joining')
 

@@ -81,6 +81,8 @@ stage.play({
       assert.equal(outside, `${link.replace(/^http/, 'intent')}#Intent;scheme=http;end`)
       await visit.photograph()
       await instagram.follows(link, choir, alice)
+      await visit.page.getByRole('link', { name: 'Open in your browser' }).waitFor()
+      await visit.page.screenshot({ path: 'build/shots/week-waiting-in-instagram.png' })
     }, link)
     instagram.isLost()
     await alice.visits(async () => {
@@ -124,6 +126,10 @@ stage.play({
       await carolsNewPhone.reads(choir)
     })
     // He does not bother, but was told.
+    await dave.visits(async visit => {
+      await visit.page.getByRole('img', { name: 'Missed messages' }).waitFor()
+      await visit.photograph()
+    })
     await dave.inChat(choir, visit =>
       visit.until(
         ({ chat }) => !!chat?.entries.some(entry => entry.kind === 'message' && entry.offer?.includes('Carol')),

@@ -96,7 +96,8 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
     const shown = notices.filter(({ route }) => route === chat.route)
     if (!last[0] || shown.some(notice => last.some(said => isAbout(notice, said)))) continue
     const isInvitation = truth.isInvited(chat, device.person)
-    findings.push({ kind: isInvitation ? 'no text for an invitee' : 'missing notification', detail: last[0].text })
+    const detail = `${last[0].text} (shown: ${shown.map(({ body }) => body).join(', ') || 'nothing'})`
+    findings.push({ kind: isInvitation ? 'no text for an invitee' : 'missing notification', detail })
   }
   return findings
 }
