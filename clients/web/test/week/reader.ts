@@ -125,7 +125,9 @@ export class Reader implements Device {
   /** The app must be closed before. */
   async turnsOnNotifications(): Promise<void> {
     this.#pushes = (await this.world.pushService).subscribe()
-    await this.visits(async ({ page }) => {
+    await this.visits(async visit => {
+      const { page } = visit
+      await this.awaitList(visit) // No person is done before the app has joined the group that let them in.
       const end = this.world.truth.begin({ kind: 'subscribed', device: this })
       await openSettings(page)
       const stored = page.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
