@@ -5,21 +5,17 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
-	"catbird/internal/ctxwait"
 )
 
-const (
-	// pushesPerSession is how many pushes the TypeScript client answers with one session.
-	pushesPerSession = 10
-	// maxPushDelay is how long a push service takes to wake a phone.
-	maxPushDelay = time.Second
-)
+// pushesPerSession is how many pushes the TypeScript client answers with one session.
+const pushesPerSession = 10
 
 // worker is the service worker of an account's app. It answers one push at a time.
 type worker struct {
@@ -38,7 +34,7 @@ type worker struct {
 func (e *Engine) Push(did string, n catbird.Notification) {
 	e.pushes.mu.Lock()
 	defer e.pushes.mu.Unlock()
-	if !e.pushes.open || e.chat.accounts[did] == nil {
+	if !e.pushes.open.Load() || e.chat.accounts[did] == nil {
 		return
 	}
 	a := e.chat.accounts[did]
@@ -55,13 +51,13 @@ func (e *Engine) Push(did string, n catbird.Notification) {
 // pushGate limits workers to the time of a load.
 type pushGate struct {
 	mu      sync.Mutex
-	open    bool
+	open    atomic.Bool // changed under mu
 	workers sync.WaitGroup
 }
 
 func (g *pushGate) set(open bool) {
 	g.mu.Lock()
-	g.open = open
+	g.open.Store(open)
 	g.mu.Unlock()
 	if !open {
 		g.workers.Wait()
@@ -72,10 +68,13 @@ func withoutConvo(all []catbird.Notification, id string) []catbird.Notification 
 	return slices.DeleteFunc(all, func(n catbird.Notification) bool { return n.ConvoID == id })
 }
 
-// next takes the oldest waiting push. If there is none, the worker must stop.
-func (w *worker) next() (n catbird.Notification, ok bool) {
+// next takes the oldest waiting push. If there is none, or the load has ended, the worker must stop.
+func (w *worker) next(load *pushGate) (n catbird.Notification, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !load.open.Load() {
+		w.waiting = nil
+	}
 	if w.running = len(w.waiting) > 0; w.running {
 		n, w.waiting = w.waiting[0], w.waiting[1:]
 	}
@@ -83,12 +82,11 @@ func (w *worker) next() (n catbird.Notification, ok bool) {
 }
 
 func (e *Engine) runWorker(ctx context.Context, a *account) {
-	ctxwait.Sleep(ctx, rand.N(maxPushDelay))
 	w, answer := &a.worker, e.answerPush
 	if e.chat.presence.release05 {
 		answer = e.answerPush05
 	}
-	for n, ok := w.next(); ok; n, ok = w.next() {
+	for n, ok := w.next(&e.pushes); ok; n, ok = w.next(&e.pushes) {
 		// The app closes the notifications of what it has read.
 		w.shown = slices.DeleteFunc(withoutConvo(w.shown, n.ConvoID), func(s catbird.Notification) bool { return s.Seq <= a.position(s.ConvoID) })
 		now := time.Now()

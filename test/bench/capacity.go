@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// The search for a capacity multiplies the rate by rateStep until the side is saturated, and then halves the last
+	// The search for a capacity multiplies the rate by rateStep until the side misses the limits, and then halves the last
 	// step this many times.
 	rateStep   = 1.4
 	bisections = 3
@@ -27,9 +27,8 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	on, off := s.onAndOff(layout{nodes: 1})
-	old, oldOff := newCurve(base, baseDir, on.layout), newCurve(base+", actors off", baseDir, off.layout)
-	old.bisected, oldOff.bisected = bisections, bisections // only their peaks matter
+	on, off := s.onAndOff(layout{nodes: 1}, theCapacity|thePeak)
+	old, oldOff := newCurve(base, baseDir, on.layout, thePeak), newCurve(base+", actors off", baseDir, off.layout, thePeak)
 	return s.withCurves(ctx, []*curve{on, off, old, oldOff}, func() ([]result, error) {
 		results, err := s.compareLatency(ctx, on, off, atMost(1), atMost(.3))
 		capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
@@ -48,7 +47,7 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 // capacityOf returns a benchmark that compares actors on and off. The bounds are for the ratio of a send's P95.
 func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on, off := s.onAndOff(l)
+		on, off := s.onAndOff(l, theCapacity)
 		return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) {
 			results, err := s.compareLatency(ctx, on, off, required, goal)
 			return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
@@ -56,10 +55,10 @@ func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([
 	}
 }
 
-func (s *suite) onAndOff(l layout) (on, off *curve) {
-	on = newCurve("actors on", s.dir, l)
+func (s *suite) onAndOff(l layout, seeks sought) (on, off *curve) {
+	on = newCurve("actors on", s.dir, l, seeks)
 	l.settings = []string{actorsOff}
-	return on, newCurve("actors off", s.dir, l)
+	return on, newCurve("actors off", s.dir, l, seeks)
 }
 
 // withCurves starts the sides, measures them in turn at rising rates, calls then, and verifies what they have stored.
@@ -119,8 +118,7 @@ func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result
 
 // overload offers one node twice what it can complete.
 func (s *suite) overload(ctx context.Context) ([]result, error) {
-	c := newCurve("one node", s.dir, layout{nodes: 1})
-	c.bisected = bisections // only the peak matters
+	c := newCurve("one node", s.dir, layout{nodes: 1}, thePeak)
 	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
 		peak := c.peak()
 		p := c.measureAt(ctx, 2*peak, max(s.For, everydayWindow))

@@ -19,8 +19,8 @@ const (
 	maxErrorShare = 1e-4
 	// A side is saturated if it completes less than this share of the load.
 	saturatedBelow = .85
-	// pointWindow is the shortest measurement. It is the time between two notifications of an account.
-	pointWindow = 10 * time.Second
+	// pointWindow is the shortest measurement.
+	pointWindow = pushInterval
 )
 
 // point is the result of the everyday load at rate messages a second.
@@ -52,13 +52,22 @@ func (p *point) isWithinLimits() bool {
 // every refusal shows.
 type curve struct {
 	everyday
-	points    []point
-	saturated bool
-	bisected  int
+	seeks    sought
+	points   []point
+	passed   bool // the rates have risen beyond what is sought
+	bisected int
 }
 
-func newCurve(name, dir string, l layout) *curve {
-	return &curve{everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: chatConversations, attempts: 1}}
+// sought is a set of figures that a search must find.
+type sought int
+
+const (
+	theCapacity sought = 1 << iota
+	thePeak
+)
+
+func newCurve(name, dir string, l layout, seeks sought) *curve {
+	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: chatConversations, attempts: 1}}
 }
 
 // capacity returns the highest rate that was within the limits, or 0.
@@ -79,32 +88,40 @@ func (c *curve) peak() (rate float64) {
 	return rate
 }
 
-// nextRate returns the rate to measure next, or 0 if the peak and the capacity are known.
+// nextRate returns the rate to measure next, or 0 if the search is complete.
 func (c *curve) nextRate(first float64) float64 {
-	if len(c.points) == 0 {
+	n := len(c.points)
+	if n == 0 && c.seeks == thePeak {
+		return first * rateStep * rateStep
+	} else if n == 0 {
 		return first
 	}
-	last := &c.points[len(c.points)-1]
-	// The number of openings is random, so one shortfall proves nothing.
-	c.saturated = c.saturated || len(c.points) > 1 && last.fallsShort() && c.points[len(c.points)-2].fallsShort()
-	if !c.saturated {
-		return last.rate * rateStep
+	// The number of openings is random, so one miss proves nothing.
+	if c.passed = c.passed || n > 1 && c.isBeyond(&c.points[n-1]) && c.isBeyond(&c.points[n-2]); !c.passed {
+		return c.points[n-1].rate * rateStep
 	}
-	if c.bisected == bisections {
+	if c.seeks == thePeak || c.bisected == bisections {
 		return 0
 	}
 	c.bisected++
 	return c.capacity() * math.Pow(rateStep, math.Pow(.5, float64(c.bisected)))
 }
 
+func (c *curve) isBeyond(p *point) bool {
+	if c.seeks&thePeak != 0 {
+		return p.fallsShort()
+	}
+	return !p.isWithinLimits()
+}
+
 // measureAt runs the load, and prints the result. The measurement begins once notifications are under way.
 func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) point {
 	d = max(d, pointWindow)
-	c.engine.Adjust(chatTail+d, operationsFor(rate))
+	c.engine.Adjust(warmUp+d, operationsFor(rate))
 	var load sync.WaitGroup
 	load.Go(func() { c.engine.Load(ctx) })
 	defer load.Wait()
-	ctxwait.Sleep(ctx, chatTail)
+	ctxwait.Sleep(ctx, warmUp)
 	c.takeSample(0)
 	start := time.Now()
 	ctxwait.Sleep(ctx, d)

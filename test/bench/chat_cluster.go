@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -33,6 +34,10 @@ import (
 const (
 	chatConversations = 1000
 	chatMembers       = 10
+	// pushInterval is the time between two notifications of an account.
+	pushInterval = 10 * time.Second
+	// warmUp is how long an everyday load takes until its pushes arrive at their full rate.
+	warmUp = 2 * pushInterval
 )
 
 var nodeNames = []string{"a", "b", "c"}
@@ -60,7 +65,8 @@ type chatCluster struct {
 	delays, sends, openings, refusals []float64
 }
 
-// deliverPushes is the webhook.
+// deliverPushes is the webhook. It spreads the pushes as a real population would: the accounts of the load are so
+// active that the node notifies nearly all of them in the same few seconds of each pushInterval.
 func (c *chatCluster) deliverPushes(w http.ResponseWriter, r *http.Request) {
 	var body struct {
 		Notifications []struct {
@@ -72,7 +78,7 @@ func (c *chatCluster) deliverPushes(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if phones := c.phones.Load(); phones != nil {
 		for _, n := range body.Notifications {
-			phones.Push(n.DID, n.Notification)
+			time.AfterFunc(rand.N(pushInterval), func() { phones.Push(n.DID, n.Notification) })
 		}
 	}
 }

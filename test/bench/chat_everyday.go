@@ -122,7 +122,7 @@ func (e *everyday) start(ctx context.Context, rate float64) error {
 	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: everydayClients, Attempts: e.attempts}); err != nil {
 		return err
 	}
-	ctxwait.Sleep(ctx, pointWindow+chatTail) // or the first round would answer the notifications of the setup
+	ctxwait.Sleep(ctx, warmUp) // or the first round would answer the notifications of the setup
 	return e.openIdle(ctx, workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn)
 }
 
@@ -154,14 +154,13 @@ func operationsFor(messages float64) float64 {
 	return messages * float64(weights) / float64(mix[workload.SendMessage])
 }
 
-// measure adds a round. The load begins chatTail before the measurement, so that the work that follows
-// a message is under way. It prints the most expensive statements.
+// measure adds a round after a warmUp. It prints the most expensive statements.
 func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
-	e.engine.Adjust(chatTail+d+time.Second, operationsFor(rate))
+	e.engine.Adjust(warmUp+d+time.Second, operationsFor(rate))
 	var load sync.WaitGroup
 	load.Go(func() { e.engine.Load(ctx) })
 	defer load.Wait()
-	ctxwait.Sleep(ctx, chatTail)
+	ctxwait.Sleep(ctx, warmUp)
 	if _, err := e.db.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {
 		return fmt.Errorf("reset the statistics: %w", err)
 	}
@@ -169,12 +168,12 @@ func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) e
 	if err != nil {
 		return err
 	}
-	warmUp, start := e.takeSample(0), time.Now()
+	early, start := e.takeSample(0), time.Now()
 	ctxwait.Sleep(ctx, d)
 	sample := e.takeSample(time.Since(start))
 	after, err := e.used(ctx)
 	sample.cost = after.per(before, sample.Messages)
-	sample.Failed, sample.Error = sample.Failed+warmUp.Failed, cmp.Or(warmUp.Error, sample.Error)
+	sample.Failed, sample.Error = sample.Failed+early.Failed, cmp.Or(early.Error, sample.Error)
 	e.samples = append(e.samples, sample)
 	return errors.Join(err, e.printStatements(ctx, sample.Messages))
 }

@@ -36,7 +36,7 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 	if err := r.start(ctx, 0); err != nil {
 		return nil, err
 	}
-	r.engine.Adjust(time.Hour, operationsFor(s.Rate))
+	r.engine.Adjust(time.Hour, operationsFor(s.Rate/2))
 	var load sync.WaitGroup
 	load.Go(func() { r.engine.Load(ctx) })
 	results, err = r.run(ctx, max(s.For, everydayWindow))
@@ -46,7 +46,7 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 }
 
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
-	ctxwait.Sleep(ctx, chatTail)
+	ctxwait.Sleep(ctx, warmUp)
 	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
 		return nil, err
 	}

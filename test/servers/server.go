@@ -75,8 +75,8 @@ func unprivilegedAccount() (*account, error) {
 }
 
 func (a *account) apply(c *exec.Cmd) {
-	// In its own process group, the server does not receive Ctrl-C from the terminal.
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// In its own session, the server does not receive Ctrl-C from the terminal, and has its own share of the CPU.
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if a != nil {
 		c.SysProcAttr.Credential = &syscall.Credential{Uid: a.uid, Gid: a.gid}
 		c.Env = append(os.Environ(), "HOME=/")
