@@ -36,7 +36,7 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 	if err := r.start(ctx, 0); err != nil {
 		return nil, err
 	}
-	r.engine.Adjust(time.Hour, operationsFor(s.Rate/2))
+	r.engine.Adjust(time.Hour, operationsFor(s.Rate/4)) // a restart needs spare CPU, and all three nodes share this machine
 	var load sync.WaitGroup
 	load.Go(func() { r.engine.Load(ctx) })
 	results, err = r.run(ctx, max(s.For, everydayWindow))
