@@ -18,6 +18,9 @@ import (
 	"catbird/test/harness"
 )
 
+// chartPause is the chart's default of both drainDelaySeconds and minReadySeconds, which set the pace of a rolling restart.
+const chartPause = 5 * time.Second
+
 // rollout is three nodes under the everyday load that take the steps of docs/migration.md.
 type rollout struct {
 	everyday
@@ -28,7 +31,8 @@ type rollout struct {
 // rolloutSteps checks the success criteria of docs/migration.md at each step, from the nodes' own metrics.
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
-	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: []string{actorsOff}}, conversations: chatConversations}}
+	settings := []string{actorsOff, "DRAIN_DELAY=" + chartPause.String()}
+	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}, conversations: chatConversations}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
 	r.balanced = &http.Client{Transport: transport}
@@ -59,6 +63,7 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 		for _, n := range r.bed.Nodes() {
 			if step.restart {
 				err = r.restart(ctx, n)
+				ctxwait.Sleep(ctx, chartPause)
 			} else {
 				_, err = r.bed.Admin(n.Name).SetFlags(ctx, new(step.percent > 0), &step.percent)
 			}
