@@ -82,13 +82,15 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 	return append(results, result{Name: "P95 at 100 % / actors off, before and after", Ratio: ratio, Met: true}.require(atMost(1), ratio)), nil
 }
 
-// check applies the criteria to the time since its last call.
+// check applies the criteria to the time since its last call. Its search for duplicate epochs reads all logs, which
+// an operator does once in days. So of the requests during that search, only the errors count.
 func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row result, p95 float64, err error) {
 	got, meterErr := r.meter.take(ctx, r.bed.Nodes())
+	clients, p95 := r.takeSample(0), got.p95()
 	actors, actorsErr := r.sumMetric("actor_registry_active_actors")
 	integrity, err := r.bed.Admin(nodeNames[0]).Integrity(ctx, "")
-	clients := r.takeSample(0)
-	p95 = got.p95()
+	during, duringErr := r.meter.take(ctx, r.bed.Nodes())
+	got.errors, clients.Failed = got.errors+during.errors, clients.Failed+r.takeSample(0).Failed
 	for labels, count := range got.failed {
 		fmt.Fprintf(os.Stderr, "  %s: %.0f errors with %s\n", step, count, labels)
 	}
@@ -98,7 +100,7 @@ func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row r
 			max(got.errors, float64(clients.Failed)) < maxErrorShare*got.requests,
 		Notes: fmt.Sprintf("%d duplicate epochs, %.0f errors in %.0f requests, %.0f actors; clients: P95 of a send %.1f ms, %d errors %s",
 			integrity.DuplicateEpochs.Count, got.errors, got.requests, actors, clients.SendP95, clients.Failed, clients.Error),
-	}, p95, errors.Join(err, meterErr, actorsErr)
+	}, p95, errors.Join(err, meterErr, actorsErr, duringErr)
 }
 
 // restart replaces a node with one that has actors on. It reads the metrics of the old one for as long as that responds.
