@@ -27,8 +27,8 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	on, off := s.onAndOff(layout{nodes: 1}, theCapacity|thePeak)
-	old, oldOff := newCurve(base, baseDir, on.layout, thePeak), newCurve(base+", actors off", baseDir, off.layout, thePeak)
+	on, off := s.onAndOff(layout{nodes: 1}, seekCapacity|seekPeak)
+	old, oldOff := newCurve(base, baseDir, on.layout, seekPeak), newCurve(base+", actors off", baseDir, off.layout, seekPeak)
 	return s.withCurves(ctx, []*curve{on, off, old, oldOff}, func() ([]result, error) {
 		results, err := s.compareLatency(ctx, on, off, atMost(1), atMost(.3))
 		capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
@@ -47,7 +47,7 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 // capacityOf returns a benchmark that compares actors on and off. The bounds are for the ratio of a send's P95.
 func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on, off := s.onAndOff(l, theCapacity)
+		on, off := s.onAndOff(l, seekCapacity)
 		return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) {
 			results, err := s.compareLatency(ctx, on, off, required, goal)
 			return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
@@ -118,7 +118,7 @@ func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result
 
 // overload offers one node twice what it can complete.
 func (s *suite) overload(ctx context.Context) ([]result, error) {
-	c := newCurve("one node", s.dir, layout{nodes: 1}, thePeak)
+	c := newCurve("one node", s.dir, layout{nodes: 1}, seekPeak)
 	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
 		peak := c.peak()
 		p := c.measureAt(ctx, 2*peak, max(s.For, everydayWindow))

@@ -62,8 +62,8 @@ type curve struct {
 type sought int
 
 const (
-	theCapacity sought = 1 << iota
-	thePeak
+	seekCapacity sought = 1 << iota
+	seekPeak
 )
 
 func newCurve(name, dir string, l layout, seeks sought) *curve {
@@ -91,7 +91,7 @@ func (c *curve) peak() (rate float64) {
 // nextRate returns the rate to measure next, or 0 if the search is complete.
 func (c *curve) nextRate(first float64) float64 {
 	n := len(c.points)
-	if n == 0 && c.seeks == thePeak {
+	if n == 0 && c.seeks == seekPeak {
 		return first * rateStep * rateStep
 	} else if n == 0 {
 		return first
@@ -100,7 +100,7 @@ func (c *curve) nextRate(first float64) float64 {
 	if c.passed = c.passed || n > 1 && c.isBeyond(&c.points[n-1]) && c.isBeyond(&c.points[n-2]); !c.passed {
 		return c.points[n-1].rate * rateStep
 	}
-	if c.seeks == thePeak || c.bisected == bisections {
+	if c.seeks == seekPeak || c.bisected == bisections {
 		return 0
 	}
 	c.bisected++
@@ -108,7 +108,7 @@ func (c *curve) nextRate(first float64) float64 {
 }
 
 func (c *curve) isBeyond(p *point) bool {
-	if c.seeks&thePeak != 0 {
+	if c.seeks&seekPeak != 0 {
 		return p.fallsShort()
 	}
 	return !p.isWithinLimits()

@@ -9,7 +9,7 @@ import (
 
 // simulated returns the curve of a server whose sends reach their limit at capacity, and that completes at most peak.
 func simulated(name string, capacity, peak float64) *curve {
-	return search(newCurve(name, "", layout{}, theCapacity|thePeak), capacity, peak)
+	return search(newCurve(name, "", layout{}, seekCapacity|seekPeak), capacity, peak)
 }
 
 func search(c *curve, capacity, peak float64) *curve {
@@ -35,14 +35,14 @@ func TestTheSearchFindsCapacityAndPeak(t *testing.T) {
 
 func TestASearchForOneFigureIsShorter(t *testing.T) {
 	both := simulated("", 137, 600)
-	capacity, peak := search(newCurve("", "", layout{}, theCapacity), 137, 600), search(newCurve("", "", layout{}, thePeak), 137, 600)
+	capacity, peak := search(newCurve("", "", layout{}, seekCapacity), 137, 600), search(newCurve("", "", layout{}, seekPeak), 137, 600)
 	if capacity.capacity() != both.capacity() || peak.peak() != both.peak() || max(len(capacity.points), len(peak.points)) >= len(both.points) {
 		t.Errorf("got the capacity %v in %d steps, and the peak %v in %d", capacity.capacity(), len(capacity.points), peak.peak(), len(peak.points))
 	}
 }
 
 func TestOneShortfallDoesNotEndTheSearch(t *testing.T) {
-	c := newCurve("", "", layout{}, thePeak)
+	c := newCurve("", "", layout{}, seekPeak)
 	c.points = []point{{35, chatSample{Seconds: 1, Messages: 37, Openings: 9, OpeningP95: 1200}}}
 	if got := c.nextRate(25); got <= 35 {
 		t.Errorf("got the rate %v after 35", got)

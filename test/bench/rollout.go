@@ -83,7 +83,7 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 }
 
 // check applies the criteria to the time since its last call. Its search for duplicate epochs reads all logs, which
-// an operator does once in days. So of the requests during that search, only the errors count.
+// an operator does only every few days. So the errors during that search count, but the latencies do not.
 func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row result, p95 float64, err error) {
 	got, meterErr := r.meter.take(ctx, r.bed.Nodes())
 	clients, p95 := r.takeSample(0), got.p95()
