@@ -76,11 +76,11 @@ const identity = { verify: () => Promise.resolve(true) }
 const countsOf = (all: Exchange[]) =>
   JSON.stringify(all.reduce<Record<string, number>>((n, { method }) => ({ ...n, [method]: (n[method] ?? 0) + 1 }), {}))
 
-/** Posts a message, and returns the requests that have ended in the meantime. */
+/** Posts a message, and returns the requests that have started and ended in the meantime. */
 async function during(all: Exchange[], chat: Conversation): Promise<Exchange[]> {
-  const start = all.length
+  const start = performance.now()
   await chat.post('first')
-  return all.slice(start)
+  return all.filter(({ sent }) => sent >= start)
 }
 
 for (const size of SIZES) {
