@@ -11,14 +11,14 @@ import (
 // AddAccessToken stores a token and deletes the oldest ones above the limit.
 func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device string, origin persistence.TokenOrigin, lifetime time.Duration, limit int) (expires time.Time, err error) {
 	account := conversation.Account(did)
-	err = s.write(ctx, "add access token", func(c *conn) error {
+	end := micros(time.Now().Add(lifetime))
+	err = s.writeShared(ctx, "add access token", func(c *conn) error {
 		if _, err := markDeviceSeen(c, did, device); err != nil {
 			return err
 		}
-		expires = fromMicros(micros(time.Now().Add(lifetime)))
 		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms, by_key)
 			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)`,
-			hash, account, did, micros(expires), device, origin.Issued, origin.Earliest, origin.AheadMs, origin.Device != "")
+			hash, account, did, end, device, origin.Issued, origin.Earliest, origin.AheadMs, origin.Device != "")
 		if err != nil {
 			return err
 		}
@@ -27,7 +27,7 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 				ORDER BY expires_at DESC LIMIT -1 OFFSET ?2)`, account, limit, origin.Device != "", device)
 		return err
 	})
-	return expires, err
+	return fromMicros(end), err
 }
 
 // FindAccessTokens returns those of the tokens that are valid.

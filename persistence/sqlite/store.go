@@ -50,6 +50,7 @@ type Store struct {
 	writers         *pool // one connection
 	readers         *pool
 	marks           persistence.MarkBatcher
+	shared          sharedWrites
 	appending       atomic.Int32 // calls of Append
 
 	cleaning sync.Mutex // held by DeleteExpired
