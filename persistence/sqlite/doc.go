@@ -7,6 +7,9 @@
 // stays valid until it commits. This replaces the row locks of package postgres. A
 // commit is synced to disk before the call returns.
 //
+// The appends of actors go ahead of other waiting writes, and interrupt a batch of read marks. Waiting
+// sign-ins share a transaction.
+//
 // Running statements are not interrupted; the size limits on requests keep them short. The store
 // checks the context of a call before it takes a connection, between the steps of long operations,
 // and before a commit.

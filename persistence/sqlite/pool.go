@@ -99,6 +99,12 @@ func (p *pool) wait(ctx context.Context, queue *list.List, elem *list.Element, w
 	return nil, fmt.Errorf("%w: %w: %w", persistence.ErrUnavailable, errNoneFree, ctx.Err())
 }
 
+func (p *pool) hasUrgentWaiter() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.urgent.Len() > 0
+}
+
 // release returns a connection, which goes to the next waiter.
 func (p *pool) release(c *conn) {
 	p.mu.Lock()

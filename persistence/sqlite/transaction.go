@@ -23,6 +23,30 @@ func (s *Store) writeUrgent(ctx context.Context, operation string, f func(*conn)
 	return s.transact(ctx, operation, true, f)
 }
 
+// maxInterruptions limits how often writeEach gives up the connection, so that it keeps up on a busy node.
+const maxInterruptions = 7
+
+// writeEach writes items that are independent of each other. If an urgent write is waiting, it commits early and
+// continues afterwards. After an error, it returns the items whose transaction has failed or not begun.
+func writeEach[T any](ctx context.Context, s *Store, operation string, items []T, f func(*conn, T) error) (rest []T, err error) {
+	for atLeast := 1 + len(items)/(maxInterruptions+1); len(items) > 0; {
+		var n int
+		err := s.write(ctx, operation, func(c *conn) error {
+			for n = 0; n < len(items) && (n < atLeast || !s.writers.hasUrgentWaiter()); n++ {
+				if err := f(c, items[n]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return items, err
+		}
+		items = items[n:]
+	}
+	return nil, nil
+}
+
 func (s *Store) transact(ctx context.Context, operation string, urgent bool, f func(*conn) error) error {
 	c, err := s.writers.acquire(ctx, urgent)
 	if err != nil {

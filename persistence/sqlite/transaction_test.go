@@ -234,3 +234,33 @@ func awaitWaiters(t *testing.T, p *pool, n int64) {
 		}
 	}
 }
+
+func TestWriteEachGivesWayToAnUrgentWrite(t *testing.T) {
+	t.Parallel()
+	s := openForTest(t)
+	var order []string // the one connection guards it
+	var urgent sync.WaitGroup
+	refused := errors.New("refused")
+	rest, err := writeEach(t.Context(), s, "each", []string{"a", "b", "c", "d"}, func(c *conn, id string) error {
+		order = append(order, id)
+		switch id {
+		case "b":
+			urgent.Go(func() {
+				if err := s.writeUrgent(t.Context(), "urgent", func(*conn) error { order = append(order, "urgent"); return nil }); err != nil {
+					t.Error(err)
+				}
+			})
+			awaitWaiters(t, s.writers, 1)
+		case "d":
+			return refused
+		}
+		return startSession(c, id)
+	})
+	urgent.Wait()
+	if want := []string{"a", "b", "urgent", "c", "d"}; !slices.Equal(order, want) {
+		t.Errorf("got the order %v, want %v", order, want)
+	}
+	if n := countSessions(t, s); n != 2 || !errors.Is(err, refused) || !slices.Equal(rest, []string{"c", "d"}) {
+		t.Errorf("%d are stored, and %v have failed with %v; want 2, and c and d", n, rest, err)
+	}
+}

@@ -34,17 +34,8 @@ func othersUpTo(seq, did, own string) string {
 
 // UpdateUnread includes new messages in the unread counts.
 func (s *Store) UpdateUnread(ctx context.Context, convos []string) error {
-	if len(convos) == 0 {
-		return nil
-	}
-	return s.write(ctx, "update unread counts", func(c *conn) error {
-		for _, convo := range convos {
-			if err := updateUnread(c, convo); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	_, err := writeEach(ctx, s, "update unread counts", convos, updateUnread)
+	return err
 }
 
 func updateUnread(c *conn, convo string) error {
@@ -86,26 +77,26 @@ func (s *Store) MarkRead(ctx context.Context, convo, caller string, seq int64) (
 }
 
 func (s *Store) writeMarks(ctx context.Context, marks []*persistence.ReadMark) error {
-	return s.write(ctx, "mark messages as read", func(c *conn) error {
-		for _, m := range marks {
-			var active bool
-			var last, before, after int64
-			found, err := c.row(readPosition, m.Convo, m.Caller, m.Seq).found(&active, &last, &before, &after)
-			if err != nil {
-				return err
-			}
-			if m.Marked, m.Err = 0, membershipError(found, active, nil); m.Err != nil || after <= before {
-				continue
-			}
-			m.Marked = min(m.Seq, last)
-			_, err = c.exec(`UPDATE members SET catbird_read = ?3, catbird_read_count = ?3, catbird_read_seq = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
-				m.Convo, m.Caller, after, m.Marked)
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	failed, err := writeEach(ctx, s, "mark messages as read", marks, writeMark)
+	for _, m := range failed {
+		m.Marked, m.Err = 0, err
+	}
+	return nil
+}
+
+func writeMark(c *conn, m *persistence.ReadMark) error {
+	var active bool
+	var last, before, after int64
+	found, err := c.row(readPosition, m.Convo, m.Caller, m.Seq).found(&active, &last, &before, &after)
+	if err != nil {
+		return err
+	}
+	if m.Marked, m.Err = 0, membershipError(found, active, nil); m.Err == nil && after > before {
+		m.Marked = min(m.Seq, last)
+		_, err = c.exec(`UPDATE members SET catbird_read = ?3, catbird_read_count = ?3, catbird_read_seq = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
+			m.Convo, m.Caller, after, m.Marked)
+	}
+	return err
 }
 
 // unreadMembers counts recent messages once for each sender, not once for each member. Unread
