@@ -29,30 +29,40 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 	}
 	on, off := s.onAndOff(layout{nodes: 1}, seekCapacity|seekPeak)
 	old, oldOff := newCurve(base, baseDir, on.layout, seekPeak), newCurve(base+", actors off", baseDir, off.layout, seekPeak)
-	return s.withCurves(ctx, []*curve{on, off, old, oldOff}, func() ([]result, error) {
-		results, err := s.compareLatency(ctx, on, off, atMost(1), atMost(.3))
-		capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
-		direct := ratioOf("throughput at saturation", off, oldOff, (*curve).peak)
-		if err == nil && s.Plot != "" {
-			err = writePlot(s.Plot, on, off)
-		}
-		return append(results,
-			capacity.require(atLeast(1.2), capacity.Ratio).aim(atLeast(3), capacity.Ratio),
-			peak.require(atLeast(1.4), peak.Ratio).aim(atLeast(3), peak.Ratio),
-			direct.require(atLeast(1), direct.Ratio),
-		), err
-	})
+	results, err := s.searchAndCompare(ctx, atMost(1), atMost(.3), on, off, old, oldOff)
+	capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
+	direct := ratioOf("throughput at saturation", off, oldOff, (*curve).peak)
+	if err == nil && s.Plot != "" {
+		err = writePlot(s.Plot, on, off)
+	}
+	return append(results,
+		capacity.require(atLeast(1.2), capacity.Ratio).aim(atLeast(3), capacity.Ratio),
+		peak.require(atLeast(1.4), peak.Ratio).aim(atLeast(3), peak.Ratio),
+		direct.require(atLeast(1), direct.Ratio),
+	), err
 }
 
 // capacityOf returns a benchmark that compares actors on and off. The bounds are for the ratio of a send's P95.
 func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
 		on, off := s.onAndOff(l, seekCapacity)
-		return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) {
-			results, err := s.compareLatency(ctx, on, off, required, goal)
-			return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
-		})
+		results, err := s.searchAndCompare(ctx, required, goal, on, off)
+		return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
 	}
+}
+
+// searchAndCompare completes the curves, and then compares the latency with actors on and off. That comparison uses
+// new clusters, because the faster side has stored more during its search, which slows its queries.
+func (s *suite) searchAndCompare(ctx context.Context, required, goal bound, on, off *curve, others ...*curve) ([]result, error) {
+	if _, err := s.withCurves(ctx, append([]*curve{on, off}, others...), func() ([]result, error) { return nil, nil }); err != nil {
+		return nil, err
+	}
+	capacity := off.capacity()
+	if capacity == 0 {
+		return nil, errors.New("without actors, even the lowest load misses the limits; use an idle machine or a lower --rate")
+	}
+	on, off = s.onAndOff(on.layout, 0)
+	return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) { return s.compareLatency(ctx, on, off, capacity, required, goal) })
 }
 
 func (s *suite) onAndOff(l layout, seeks sought) (on, off *curve) {
@@ -87,12 +97,9 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 }
 
 // compareLatency compares the P95 of a send at a third, two thirds and all of the capacity without actors.
-func (s *suite) compareLatency(ctx context.Context, on, off *curve, required, goal bound) (results []result, err error) {
-	if off.capacity() == 0 {
-		return nil, errors.New("without actors, even the lowest load misses the limits; use an idle machine or a lower --rate")
-	}
+func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity float64, required, goal bound) (results []result, err error) {
 	for thirds := 1.0; thirds <= 3; thirds++ {
-		rate := off.capacity() * thirds / 3
+		rate := capacity * thirds / 3
 		var ours, theirs []float64
 		failed := 0
 		for range min(s.Rounds, maxClusterRounds) {

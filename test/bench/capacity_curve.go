@@ -91,9 +91,12 @@ func (c *curve) peak() (rate float64) {
 // nextRate returns the rate to measure next, or 0 if the search is complete.
 func (c *curve) nextRate(first float64) float64 {
 	n := len(c.points)
-	if n == 0 && c.seeks == seekPeak {
+	switch {
+	case c.seeks == 0:
+		return 0
+	case n == 0 && c.seeks == seekPeak:
 		return first * rateStep * rateStep
-	} else if n == 0 {
+	case n == 0:
 		return first
 	}
 	// The number of openings is random, so one miss proves nothing.
