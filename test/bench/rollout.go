@@ -49,27 +49,25 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 	return results, errors.Join(err, r.verify(ctx))
 }
 
+type rolloutStep struct {
+	name    string
+	percent int
+	restart bool
+}
+
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
 	ctxwait.Sleep(ctx, warmUp)
 	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
 		return nil, err
 	}
-	var p95 []float64
-	for _, step := range []struct {
-		name    string
-		percent int
-		restart bool
-	}{{"actors off", 0, false}, {"10 %", 10, false}, {"50 %", 50, false}, {"100 %", 100, false}, {"rolling restart", 100, true}, {"rollback", 0, false}} {
-		for _, n := range r.bed.Nodes() {
-			if step.restart {
-				err = r.restart(ctx, n)
-				ctxwait.Sleep(ctx, chartPause)
-			} else {
-				_, err = r.bed.Admin(n.Name).SetFlags(ctx, new(step.percent > 0), &step.percent)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", step.name, err)
-			}
+	steps := []rolloutStep{{"actors off", 0, false}, {"10 %", 10, false}, {"50 %", 50, false}, {"100 %", 100, false}, {"rolling restart", 100, true}, {"rollback", 0, false}}
+	// The first steps are not comparable, because the backlog of the absent accounts grows for some minutes.
+	firstTurn := len(steps)
+	steps = append(steps, slices.Repeat([]rolloutStep{{"100 % again", 100, false}, {"off again", 0, false}}, maxClusterRounds)...)
+	var p95, turns []float64
+	for _, step := range steps {
+		if err := r.take(ctx, step); err != nil {
+			return nil, fmt.Errorf("%s: %w", step.name, err)
 		}
 		ctxwait.Sleep(ctx, window)
 		row, took, err := r.check(ctx, step.name, step.percent > 0)
@@ -78,8 +76,27 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 		}
 		results, p95 = append(results, row), append(p95, took)
 	}
-	ratio := 2 * p95[3] / (p95[0] + p95[5])
-	return append(results, result{Name: "P95 at 100 % / actors off, before and after", Ratio: ratio, Met: true}.require(atMost(1), ratio)), nil
+	for i := firstTurn; i < len(p95); i += 2 {
+		turns = append(turns, 2*p95[i]/(p95[i-1]+p95[i+1]))
+	}
+	ratio := result{Name: "P95 at 100 % / actors off, before and after", Ratio: median(turns), Met: true}
+	return append(results, ratio.require(atMost(1), ratio.Ratio, turns...)), nil
+}
+
+// take applies a step to one node after the other.
+func (r *rollout) take(ctx context.Context, step rolloutStep) (err error) {
+	for _, n := range r.bed.Nodes() {
+		if step.restart {
+			err = r.restart(ctx, n)
+			ctxwait.Sleep(ctx, chartPause)
+		} else {
+			_, err = r.bed.Admin(n.Name).SetFlags(ctx, new(step.percent > 0), &step.percent)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // check applies the criteria to the time since its last call. Its search for duplicate epochs reads all logs, which
