@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -83,7 +84,12 @@ func errorOf[T any](_ T, err error) error { return err }
 
 // connectApp subscribes, and handles events until the app or the engine is closed.
 func (e *Engine) connectApp(ctx context.Context, p *app) (err error) {
-	if p.conn, err = p.as.OpenEventsWithCalls(ctx); err != nil {
+	for range min(len(e.cfg.BaseURLs), cmp.Or(e.cfg.Attempts, catbird.DefaultAttempts)) { // each attempt takes the next node
+		if p.conn, err = p.as.OpenEventsWithCalls(ctx); err == nil {
+			break
+		}
+	}
+	if err != nil {
 		return err
 	}
 	if _, err := p.conn.Next(); err != nil {

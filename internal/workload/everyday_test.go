@@ -1,26 +1,40 @@
 package workload_test
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	catbird "catbird/clients/go"
+	"catbird/conversation"
 	"catbird/internal/workload"
 	"catbird/test/harness"
 )
 
-// A test of the chat app compares testdata/everyday-requests.txt with the requests of the real app.
-func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	cfg := fullMixConfig(n.URL)
+func everydayConfig(urls ...string) workload.Config {
+	cfg := fullMixConfig(urls...)
 	cfg.Conversations, cfg.Members, cfg.Clients = 8, 5, 2
 	cfg.Chat, cfg.DIDs, cfg.Mix = true, workload.EverydayAccounts(3*cfg.Conversations, cfg.Members), workload.EverydayMix()
 	cfg.Mix[workload.SendEphemeral] = cfg.Mix[workload.SendMessage] / 4 // without pauses, more would exceed their limit
-	r, _ := runOperations(t, cfg, 400)
+	return cfg
+}
+
+// A test of the chat app compares testdata/everyday-requests.txt with the requests of the real app.
+func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
+	r, _ := runOperations(t, everydayConfig(n.URL), 400)
 	if !r.OK() || r.Total.Failed != 0 || r.Delivery.Count == 0 {
 		t.Fatalf("verification: %+v, errors: %+v, delivery: %+v", r.Verification, r.Errors, r.Delivery)
+	}
+	var text strings.Builder
+	if err := r.Write(&text); err != nil || !regexp.MustCompile(`p95 of sendMessage [1-9].*, of openApp [1-9]`).MatchString(text.String()) {
+		t.Errorf("the report lacks the figures that define the capacity (%v):\n%s", err, &text)
 	}
 	_, _, metrics := harness.Get(t, n.URL+"/metrics")
 	count := func(series string) (n float64) {
@@ -44,5 +58,52 @@ func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) {
 		if count(`http_subscription_calls_total\{op="`+op+`"\}`) == 0 {
 			t.Errorf("%s never travels over a subscription", op)
 		}
+	}
+}
+
+// refusing returns the URL of a proxy to node that answers one method with an error.
+func refusing(t *testing.T, node, method string, status int, code conversation.Code) string {
+	t.Helper()
+	target, err := url.Parse(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	transport := catbird.NewTransport()
+	t.Cleanup(transport.CloseIdleConnections)
+	proxy := &httputil.ReverseProxy{Transport: transport, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, method) {
+			http.Error(w, `{"error":"`+string(code)+`"}`, status)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestAppSubscribesAtAnotherNodeWhileOneDrains(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
+	cfg := everydayConfig(n.URL, refusing(t, n.URL, "subscribeEvents", http.StatusServiceUnavailable, conversation.Draining))
+	cfg.Conversations, cfg.Mix = 2, workload.Mix{workload.OpenApp: 1}
+	if r, _ := runOperations(t, cfg, 20); r.Total.Failed != 0 {
+		t.Errorf("got the errors %+v", r.Errors)
+	}
+}
+
+func TestChatWithoutAStoreForFilesFailsAtOnce(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
+	cfg := everydayConfig(refusing(t, n.URL, "createUpload", http.StatusBadRequest, conversation.UploadsDisabled))
+	cfg.ObserveAttempt = func(o catbird.Observation) {
+		if o.Endpoint == "createConvo" {
+			t.Error("the load has created a conversation")
+		}
+	}
+	e, err := workload.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Run(t.Context()); catbird.NameOf(err) != conversation.UploadsDisabled {
+		t.Errorf("got %v, want UploadsDisabled", err)
 	}
 }

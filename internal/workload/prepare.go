@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -27,6 +28,9 @@ var ErrStopped = errors.New("stopped before the load started")
 // also subscribes them. [Engine.Run] calls it.
 func (e *Engine) Prepare(ctx context.Context) error {
 	if e.chat != nil {
+		if err := e.step(ctx, e.checkUploads); err != nil {
+			return fmt.Errorf("workload: a chat sends files: %w", err)
+		}
 		if err := e.forEachAccount(ctx, e.register); err != nil {
 			return fmt.Errorf("workload: register devices: %w", err)
 		}
@@ -46,6 +50,15 @@ func (e *Engine) Prepare(ctx context.Context) error {
 	}
 	if err := e.createSessions(ctx); err != nil {
 		return fmt.Errorf("workload: create sessions: %w", err)
+	}
+	return nil
+}
+
+// checkUploads fails if the service has no store for files. Otherwise it refuses the upload, whose conversation does not exist.
+func (e *Engine) checkUploads(ctx context.Context) error {
+	in := catbird.CreateUpload{ConvoID: hex.EncodeToString(e.ledger.run[:]), Size: fileBytes, SHA256: hex.EncodeToString(make([]byte, sha256.Size))}
+	if _, err := e.client.As(e.cfg.DIDs[0]).CreateUpload(ctx, in); catbird.NameOf(err) == conversation.UploadsDisabled {
+		return err
 	}
 	return nil
 }

@@ -119,6 +119,7 @@ type OpReport struct {
 	Mean float64 `json:"meanMs"`
 	P50  float64 `json:"p50Ms"`
 	P90  float64 `json:"p90Ms"`
+	P95  float64 `json:"p95Ms"`
 	P99  float64 `json:"p99Ms"`
 	P999 float64 `json:"p999Ms"`
 	Max  float64 `json:"maxMs"`

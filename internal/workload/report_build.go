@@ -42,7 +42,7 @@ func (e *Engine) report(v Verification) *Report {
 func (m *measurement) report(op Op, seconds float64) OpReport {
 	out := OpReport{
 		Op: op, OK: m.ok, Conflicts: m.conflicts, Failed: m.failed, PerSecond: float64(m.ok) / max(seconds, 1e-9),
-		P50: m.total.quantile(50), P90: m.total.quantile(90), P99: m.total.quantile(99), P999: m.total.quantile(99.9),
+		P50: m.total.quantile(50), P90: m.total.quantile(90), P95: m.total.quantile(95), P99: m.total.quantile(99), P999: m.total.quantile(99.9),
 		Max: m.total.quantile(100), Series: slices.Clone(m.series),
 	}
 	if n := m.ok + m.conflicts + m.failed; n > 0 {

@@ -73,6 +73,13 @@ func (r *Report) writeOperations(t *table) {
 }
 
 func (r *Report) writeRemarks(t *table) {
+	if r.Settings.Mix[OpenApp] > 0 { // these two define the capacity
+		p95 := map[Op]float64{}
+		for _, o := range r.Operations {
+			p95[o.Op] = o.P95
+		}
+		t.line("p95 of sendMessage %s, of openApp %s", FormatLatency(p95[SendMessage]), FormatLatency(p95[OpenApp]))
+	}
 	if d := r.Delivery; d.Count > 0 {
 		t.line("%d deliveries from sender to reader: p50 %s, p99 %s, max %s", d.Count, FormatLatency(d.P50), FormatLatency(d.P99), FormatLatency(d.Max))
 	}
