@@ -16,7 +16,7 @@ func TestStalledCallDoesNotHoldTheQueue(t *testing.T) {
 				}
 				return locked, nil
 			},
-			measure: func(bool) (int, int) { return 1, 0 },
+			measure: func(locked bool) (int, int) { return map[bool]int{true: 2, false: 1}[locked], 0 },
 			maxRows: maxRows, workers: 2, backlog: appendBacklog, stallAfter: time.Second,
 		}
 		go func() { _, _ = b.submit(true) }() // call never fails
@@ -30,4 +30,33 @@ func TestStalledCallDoesNotHoldTheQueue(t *testing.T) {
 		}
 		close(unlock)
 	})
+}
+
+func TestSecondCallStartsWhenEnoughRowsWait(t *testing.T) {
+	for sending, enough := range map[int]int{1: 1, 10: 10, 100: appendBacklog + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			hold, calls := make(chan struct{}), make(chan struct{}, 2)
+			b := batcher[int, int]{
+				call: func(rows []int) ([]int, error) {
+					calls <- struct{}{}
+					<-hold
+					return rows, nil
+				},
+				measure: func(rows int) (int, int) { return rows, 0 },
+				maxRows: maxRows, workers: 2, backlog: appendBacklog,
+			}
+			submit := func(rows int) int {
+				go func() { _, _ = b.submit(rows) }() // call never fails
+				synctest.Wait()
+				return len(calls)
+			}
+			submit(sending)
+			for waiting := 1; waiting <= enough; waiting++ {
+				if n := submit(1); (n == 2) != (waiting == enough) {
+					t.Errorf("%d calls while %d rows wait behind %d, want the second at %d", n, waiting, sending, enough)
+				}
+			}
+			close(hold)
+		})
+	}
 }

@@ -68,3 +68,22 @@ func TestNoSendWaitsBesideAnIdleDatabase(t *testing.T) {
 		})
 	}
 }
+
+func TestASendDoesNotWaitForASingleOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, nil)
+		h.store.SetFaults(new(busyClock).begin)
+		var senders sync.WaitGroup
+		for _, convo := range []string{"0", "1"} {
+			h.store.Seed(convo, alice, bob)
+			senders.Go(func() {
+				start := time.Now()
+				if _, err := h.reg.Execute(t.Context(), request(convo, alice, send(0, "hello"))); err != nil || time.Since(start) != transactionTime {
+					t.Errorf("the send to %s took %v and returned %v, want %v", convo, time.Since(start), err, transactionTime)
+				}
+			})
+			<-time.After(transactionTime / 2)
+		}
+		senders.Wait()
+	})
+}

@@ -197,36 +197,13 @@ func TestManyActorsShareATransaction(t *testing.T) {
 		close(hold)
 		h.checkOK(calls)
 		h.checkStoredOnce(calls)
-		if n := h.store.Calls(fakestore.Append); n != 2 { // the first alone, and then all others
-			t.Errorf("%d transactions for 20 conversations, want 2", n)
+		if n := h.store.Calls(fakestore.Append); n != 3 { // the first two alone, and then all others
+			t.Errorf("%d transactions for 20 conversations, want 3", n)
 		}
 		if n := h.store.Calls(fakestore.Claim); n > 20 {
 			t.Errorf("%d claims, want at most 20", n)
 		}
 	})
-}
-
-// A second transaction runs in parallel only while more than 24 rows wait.
-func TestSecondTransactionStartsWhenManyRowsWait(t *testing.T) {
-	for conversations, want := range map[int]int{25: 1, 26: 2} {
-		synctest.Test(t, func(t *testing.T) {
-			h := newHarness(t, nil)
-			hold := make(chan struct{})
-			h.store.FailAlways(fakestore.Append, fakestore.Fault{Hold: hold})
-			var rs []*conversation.Request
-			for i := range conversations {
-				h.store.Seed(convoID(i), alice)
-				rs = append(rs, request(convoID(i), alice, send(0, "x")))
-			}
-			calls := h.start(rs...)
-			if n := h.store.Calls(fakestore.Append); n != want {
-				t.Errorf("%d parallel transactions with %d conversations, want %d", n, conversations, want)
-			}
-			close(hold)
-			h.checkOK(calls)
-			h.checkStoredOnce(calls)
-		})
-	}
 }
 
 // Conversations that are loaded at the same time are claimed together.
