@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -98,13 +99,20 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 
 // compareLatency compares the P95 of a send at a third, two thirds and all of the capacity without actors.
 func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity float64, required, goal bound) (results []result, err error) {
+	order := []*curve{on, off}
 	for thirds := 1.0; thirds <= 3; thirds++ {
 		rate := capacity * thirds / 3
 		var ours, theirs []float64
 		failed := 0
 		for range min(s.Rounds, maxClusterRounds) {
-			p := on.measureAt(ctx, rate, s.For)
-			ours, theirs, failed = append(ours, p.SendP95), append(theirs, off.measureAt(ctx, rate, s.For).SendP95), failed+p.Failed
+			for _, c := range order {
+				if p := c.measureAt(ctx, rate, s.For); c == on {
+					ours, failed = append(ours, p.SendP95), failed+p.Failed
+				} else {
+					theirs = append(theirs, p.SendP95)
+				}
+			}
+			slices.Reverse(order) // a round takes a minute, so the jobs of each minute would always meet the same side
 		}
 		r := result{
 			Name: fmt.Sprintf("P95 of a send at %.0f/s, actors on / off", rate), Ratio: median(ours) / median(theirs), Met: failed == 0,
