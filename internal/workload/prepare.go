@@ -54,7 +54,8 @@ func (e *Engine) Prepare(ctx context.Context) error {
 	return nil
 }
 
-// checkUploads fails if the service has no store for files. Otherwise it refuses the upload, whose conversation does not exist.
+// checkUploads fails if the service has no store for files. It stores nothing: the conversation does not exist,
+// so every other error is ignored.
 func (e *Engine) checkUploads(ctx context.Context) error {
 	in := catbird.CreateUpload{ConvoID: hex.EncodeToString(e.ledger.run[:]), Size: fileBytes, SHA256: hex.EncodeToString(make([]byte, sha256.Size))}
 	if _, err := e.client.As(e.cfg.DIDs[0]).CreateUpload(ctx, in); catbird.NameOf(err) == conversation.UploadsDisabled {
