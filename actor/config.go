@@ -68,6 +68,9 @@ type Config struct {
 	Registerer prometheus.Registerer
 	// Traced adds events to the spans of requests.
 	Traced bool
+	// OneWriter is set if the store runs one transaction at a time. A second append would only queue there,
+	// behind other writes, and without the requests that arrive meanwhile.
+	OneWriter bool
 	// Lease is nil if there are no other nodes.
 	Lease Lease
 	// UsesActor reports whether a conversation stays in memory when its actor is idle. If nil, all

@@ -87,3 +87,25 @@ func TestASendDoesNotWaitForASingleOther(t *testing.T) {
 		senders.Wait()
 	})
 }
+
+func TestSendsShareTheNextTransactionOfASingleWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHarness(t, func(cfg *Config) { cfg.OneWriter = true })
+		var database busyClock
+		h.store.SetFaults(database.begin)
+		var senders sync.WaitGroup
+		for _, convo := range []string{"0", "1", "2"} {
+			h.store.Seed(convo, alice, bob)
+			senders.Go(func() {
+				if _, err := h.reg.Execute(t.Context(), request(convo, alice, send(0, "hello"))); err != nil {
+					t.Error(err)
+				}
+			})
+			<-time.After(transactionTime / 4)
+		}
+		senders.Wait()
+		if database.transactions != 2 {
+			t.Errorf("%d transactions, want one for the first send, and one for the two that arrive meanwhile", database.transactions)
+		}
+	})
+}

@@ -150,9 +150,12 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 	}
 	s.cluster, err = cluster.New(cluster.Config{
 		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
-		Flags:  dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
-		Actors: actor.Config{MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout, UnreadInterval: unreadInterval},
-		Redis:  s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency, OnExcluded: s.events.Reset,
+		Flags: dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
+		Actors: actor.Config{
+			MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout,
+			UnreadInterval: unreadInterval, OneWriter: s.cfg.Embedded(),
+		},
+		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency, OnExcluded: s.events.Reset,
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
 		},
