@@ -67,6 +67,14 @@ describe('the ledger of the simulation', () => {
       assert.match(check('acb', [], [], other), /shows b out of order/)
   })
 
+  test('lets a deleted message be late only on its own device, and if its send was unfinished', () => {
+    const deleted = (device: string, deletedAt: number) => (l: Ledger) =>
+      Object.assign(l.sent.get('b') ?? {}, { device, deletedAt, to: 40 })
+    assert.equal(check('acb', [], [], deleted('bob', 35)), '')
+    for (const other of [deleted('bob', 45), deleted('laptop', 35)])
+      assert.match(check('acb', [], [], other), /shows b out of order/)
+  })
+
   test('lets a message stay held only in a documented case, and if the device says so', () => {
     const left = (from: number, held: number) => (l: Ledger, bob: View) => {
       l.removals.push({ device: 'alice', convo: 'chat', removed: 'alice', from })

@@ -3,7 +3,7 @@
 // Times are logical: they only order the records.
 import type { Attachment } from '@catbird/client'
 import type { Draft } from './posts.js'
-import { mayFollowOwn, mayStayHeld } from './limits.js'
+import { mayFollowDeletion, mayFollowOwn, mayStayHeld } from './limits.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -28,6 +28,8 @@ export interface Sent extends Span, Holder {
   files?: Attachment[]
   /** It disappears, or somebody has tried to delete it. No device must show it. */
   withdrawn?: boolean
+  /** When somebody has first tried to delete it. */
+  deletedAt?: number
   /** Its id in the timeline, and every createdAt with which a device has shown it. */
   id?: string
   times?: Set<string>
@@ -207,8 +209,8 @@ export class Ledger {
         const tab = m.inBackground ? `${m.device}, background` : m.device
         const late = m.from < (latest.get(tab)?.from ?? 0)
         const isOvertaken = ordered.some(other => other.seq >= seq && !mayFollowOwn(this, m, other.m, view))
-        if ((late && !this.#isSecondChance(m, view)) || (isOvertaken && !this.mayBeHeld(m, view.device)))
-          yield `shows ${text} out of order`
+        const mayWait = this.mayBeHeld(m, view.device) || mayFollowDeletion(m, view)
+        if ((late && !this.#isSecondChance(m, view)) || (isOvertaken && !mayWait)) yield `shows ${text} out of order`
         if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
         if (!late) latest.set(tab, m)

@@ -14,6 +14,11 @@ export function mayFollowOwn(ledger: Ledger, m: Sent, overtaker: Sent, { device,
   return isReadAfter && overtaker.account === account && m.account !== account
 }
 
+/** A device cannot recognize its message in a tombstone. It finds out where that is when it tries to send it again. */
+export function mayFollowDeletion(m: Sent, { device }: View): boolean {
+  return m.device === device && (m.deletedAt ?? Infinity) < m.to
+}
+
 /** Its sender has left before an upgrade, or was unconfirmed in a conversation that is now replaced. */
 export function mayStayHeld(ledger: Ledger, m: Sent, { unconfirmed = [] }: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0

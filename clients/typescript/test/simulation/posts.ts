@@ -50,6 +50,7 @@ export function amend(world: World, target: Target, kind: Amendment['kind'], cal
   world.amendments.push(amendment)
   const usual = refusals(world, device, chat)
   const asMessage = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
+  if (kind === 'delete') sent.deletedAt ??= asMessage.from
   // A clock that is ahead hides the messages under a timer until the server has answered.
   const mayBeHidden = () => device.clock.isAhead && world.withdrawals.settings.length > 0
   const isRefusal = (outcome: string) =>
