@@ -51,7 +51,7 @@ install: ## Build the server with the chat app, and install or upgrade it on thi
 		$(foreach v,$(sort $(SETTINGS)),'$(v)=$(subst ','\'',$(value $(v)))')
 
 # Each test states its own tier: see test/tier and clients/typescript/tiers.js.
-test test-more test-web test-chart lint: export GOGC = 400
+test test-more test-web test-chart lint-go lint-typescript: export GOGC = 400
 test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
 	@$(SERVERS) $(MAKE) -sj2 test-client-core test-packages
 
@@ -242,12 +242,18 @@ vet: cc
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
 	go vet $(GOTESTFLAGS) ./...
 
-lint: vet tools client ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint, the TypeScript compiler, Prettier and ESLint
+lint: lint-go lint-typescript ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint, the TypeScript compiler, Prettier and ESLint
+
+.PHONY: lint-go lint-typescript
+lint-go: vet tools
 	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
 	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
+	GOFLAGS='$(TOOLFLAGS)' LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh golangci
+
+lint-typescript: client
 	@$(NPM) run --silent lint
 	@$(WEB) run --silent lint
-	GOFLAGS='$(TOOLFLAGS)' LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh
+	sh tools/lint/run.sh eslint
 
 fmt: $(TOOLS)/gofumpt ## Format the code
 	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')

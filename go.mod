@@ -2,6 +2,15 @@ module catbird
 
 go 1.26.0
 
+// The go command must not search these folders while their builds replace them.
+ignore (
+	./clients/typescript
+	./clients/web/build
+	./clients/web/dist
+	./tools/site
+	node_modules
+)
+
 require (
 	filippo.io/age v1.3.2
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
