@@ -28,7 +28,7 @@ export interface Sent extends Span, Holder {
   files?: Attachment[]
   /** It disappears, or somebody has tried to delete it. No device must show it. */
   withdrawn?: boolean
-  /** When somebody has first tried to delete it. */
+  /** When somebody first tried to delete it. */
   deletedAt?: number
   /** Its id in the timeline, and every createdAt with which a device has shown it. */
   id?: string

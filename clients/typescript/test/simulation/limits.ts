@@ -14,7 +14,7 @@ export function mayFollowOwn(ledger: Ledger, m: Sent, overtaker: Sent, { device,
   return isReadAfter && overtaker.account === account && m.account !== account
 }
 
-/** A device cannot recognize its message in a tombstone. It finds out where that is when it tries to send it again. */
+/** A device cannot recognize its message in a tombstone. It learns the position when it repeats the send. */
 export function mayFollowDeletion(m: Sent, { device }: View): boolean {
   return m.device === device && (m.deletedAt ?? Infinity) < m.to
 }
