@@ -228,6 +228,47 @@ test('a removal that waits for the network hides nothing that the member has wri
   assert.deepEqual([await storedTexts(chat), chat.info.held], [['last words'], 0])
 })
 
+test('a removal that misses the return of its member holds what that member has written since', async t => {
+  const network = new Network()
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await aliceChat.send('before')
+  await alice.close()
+  await carolChat.leave()
+  await bobChat.add(carol.did)
+  await reaches(carol, id, 'active')
+  await (await joined(carol, id)).send('back')
+  network.cut()
+  const chat = (await open(t, { ...alice.options, fetch: network.fetch })).conversation(id)
+  const removed = chat.remove(carol.did)
+  await network.refused.promise
+  network.mend()
+  await removed
+  await chat.send('after')
+  assert.deepEqual([await storedTexts(chat), chat.info.held], [['before', 'after'], 1])
+  await until(bob, 'change', () => !bobChat.info.members.includes(carol.did))
+  await bobChat.add(carol.did)
+  await assertTexts(chat, 'before', 'after', 'back')
+})
+
+test("the user's own removal ends a question, and the unconfirmed member's messages become a gap", async t => {
+  const { alice, bob, mallory, aliceChat, bobChat, id } = await Liar.start(t)
+  const commit = await enter(mallory, alice.did, id)
+  await store(alice.did, id, commit, mallory.did)
+  await write(mallory.did, commit.group, 'one')
+  await until(bob, 'change', () => bobChat.info.held === 1 && bobChat.info.unconfirmed)
+  await aliceChat.remove(bob.did)
+  await reaches(bob, id, 'removed')
+  assert.deepEqual([bobChat.info.held, bobChat.info.unconfirmed], [1, undefined])
+  await bob.close()
+  shiftClock(t, 31 * 86_400_000)
+  const later = await open(t, bob.options)
+  await holds(later, later.conversation(id), 0)
+  assert.deepEqual(gapsOf(later.conversation(id)), ['unverified'])
+})
+
 test('a second device shows a member who has left before the newest bookmark', async t => {
   const { bob, tablet, id, aliceChat, carolChat } = await invited(t)
   const bobChat = await joined(bob, id)

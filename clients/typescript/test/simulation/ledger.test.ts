@@ -89,6 +89,27 @@ describe('the ledger of the simulation', () => {
     assert.equal(check('ab', [], replaced, doubts('alice')), '')
     assert.match(check('ab', [], replaced, doubts('carol')), /lacks c/)
     assert.match(check('ab', [], [], doubts('alice')), /lacks c/)
+    const removed = (from: number) => (l: Ledger, bob: View) => {
+      l.removals.push({ device: 'alice', convo: 'chat', removed: 'bob', from })
+      doubts('alice')(l, bob)
+    }
+    assert.equal(check('ab', [], [], removed(40)), '')
+    assert.match(check('ab', [], [], removed(25)), /lacks c/)
+  })
+
+  test("lets a message wait only on a device that has removed its sender without reading the sender's return", () => {
+    const returned =
+      ({ leftAt = 12, remover = 'bob', readAt = 50 }) =>
+      (l: Ledger) => {
+        Object.assign(l.sent.get('b') ?? {}, { device: 'laptop' })
+        Object.assign(l.sent.get('c') ?? {}, { readers: [{ device: 'bob', account: 'bob', at: readAt }] })
+        l.grants.push({ device: 'carol', convo: 'chat', added: ['alice'], at: 15 })
+        l.removals.push({ device: 'alice', convo: 'chat', removed: 'alice', from: leftAt })
+        l.removals.push({ device: remover, convo: 'chat', removed: 'alice', from: 40 })
+      }
+    assert.equal(check('acb', [], [], returned({})), '')
+    for (const other of [{ leftAt: 35 }, { remover: 'carol' }, { readAt: 35 }])
+      assert.match(check('acb', [], [], returned(other)), /shows b out of order/)
   })
 
   test('lets a restore explain lost keys only until the device reads a later message', () => {

@@ -3,7 +3,7 @@
 // Times are logical: they only order the records.
 import type { Attachment } from '@catbird/client'
 import type { Draft } from './posts.js'
-import { mayFollowDeletion, mayFollowOwn, mayStayHeld } from './limits.js'
+import { mayFollowDeletion, mayFollowOwn, mayFollowRemoval, mayStayHeld } from './limits.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -209,7 +209,7 @@ export class Ledger {
         const tab = m.inBackground ? `${m.device}, background` : m.device
         const late = m.from < (latest.get(tab)?.from ?? 0)
         const isOvertaken = ordered.some(other => other.seq >= seq && !mayFollowOwn(this, m, other.m, view))
-        const mayWait = this.mayBeHeld(m, view.device) || mayFollowDeletion(m, view)
+        const mayWait = this.mayBeHeld(m, view.device) || mayFollowDeletion(m, view) || mayFollowRemoval(this, m, view)
         if ((late && !this.#isSecondChance(m, view)) || (isOvertaken && !mayWait)) yield `shows ${text} out of order`
         if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`

@@ -19,11 +19,25 @@ export function mayFollowDeletion(m: Sent, { device }: View): boolean {
   return m.device === device && (m.deletedAt ?? Infinity) < m.to
 }
 
-/** Its sender has left before an upgrade, or was unconfirmed in a conversation that is now replaced. */
-export function mayStayHeld(ledger: Ledger, m: Sent, { unconfirmed = [] }: View): boolean {
+/** The device has removed the sender before it had read that the sender had left and returned. */
+export function mayFollowRemoval({ removals, grants, sent }: Ledger, m: Sent, { device }: View): boolean {
+  const back = grants.findLast(g => g.convo === m.convo && g.added.includes(m.account) && g.at < m.to)?.at ?? 0
+  const ends = removals.filter(r => r.convo === m.convo && r.removed === m.account)
+  const removal = ends.find(r => r.device === device && r.from > back)
+  if (!removal || !ends.some(r => r.from < back)) return false
+  const isReadBefore = ({ readers = [] }: Sent) => readers.some(r => r.device === device && r.at < removal.from)
+  return ![...sent.values()].some(other => other.convo === m.convo && other.from > back && isReadBefore(other))
+}
+
+/** Its sender has left before an upgrade, has returned unnoticed, or was unconfirmed when the conversation ended. */
+export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0
+  const later = ledger.removals.filter(r => r.convo === m.convo && m.from < r.from)
+  const hasEnded =
+    later.some(r => r.removed === view.account) || ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
   return (
-    ledger.removals.some(r => r.convo === m.convo && r.removed === m.account && m.from < r.from && r.from < upgrade) ||
-    (unconfirmed.includes(m.account) && ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo))
+    later.some(r => r.removed === m.account && r.from < upgrade) ||
+    mayFollowRemoval(ledger, m, view) ||
+    (hasEnded && view.unconfirmed?.includes(m.account) === true)
   )
 }
