@@ -1,8 +1,17 @@
-// Makes the app's help page from the manual's page for users. It has no script, because the app's origin holds the keys.
+// Makes the app's help page from the manual's page for users and the summary of Security.
+// It has no script, because the app's origin holds the keys.
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
-import { Marked } from 'marked'
+import { lexer, Marked } from 'marked'
 
 const DOCS = '../../docs'
+
+async function readManual() {
+  const [usage, security] = await Promise.all(['web', 'security'].map(name => readFile(`${DOCS}/${name}.md`, 'utf8')))
+  const summary = lexer(security).find(({ type }) => type === 'list').raw
+  return `${usage}\n## Security\n\n${summary}`
+    .replaceAll('(web.md#', '(#')
+    .replaceAll('(security.md#the-server)', '(#security)')
+}
 
 /** Writes the page and its pictures. Returns the files that the app keeps offline, which the pictures are too large for. */
 export async function buildHelp(outdir) {
@@ -24,7 +33,7 @@ export async function buildHelp(outdir) {
       return false
     },
   }
-  const content = new Marked({ renderer }).parse(await readFile(`${DOCS}/web.md`, 'utf8'))
+  const content = new Marked({ renderer }).parse(await readManual())
   const page = await readFile('public/help.html', 'utf8')
   await writeFile(`${outdir}/help.html`, page.split('CONTENT').join(content))
   await copyFile('public/help.css', `${outdir}/help.css`)

@@ -24,6 +24,9 @@ test('the manual', async t => {
     const widths = await help.locator('img').evaluateAll((all: HTMLImageElement[]) => all.map(img => img.naturalWidth))
     assert.ok(widths.length > 0 && !widths.includes(0), 'a picture is missing')
     await screenshots(help, 'help')
+    await help.getByRole('link', { name: 'does not tamper with the app' }).click()
+    assert.equal(await help.locator(':target').innerText(), 'Security')
+    assert.equal(await help.locator(':target + ul > li').count(), 10)
   })
 
   await t.test('the site can be read and searched in a folder', async () => {
