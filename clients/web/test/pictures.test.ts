@@ -21,6 +21,11 @@ async function prepare(page: Page): Promise<void> {
   })
 }
 
+const onAndroid = (page: Page) =>
+  page.addInitScript(() =>
+    Object.defineProperty(navigator, 'userAgent', { value: 'Mozilla/5.0 (Linux; Android 10) Chrome/156.0 Mobile' }),
+  )
+
 test('the pictures of the manual', async t => {
   const demo = await Demo.start({ HISTORY_QUOTA_BYTES: '1000000' })
   t.after(() => demo.close())
@@ -76,7 +81,7 @@ test('the pictures of the manual', async t => {
   await save(alice, 'backup')
   await alice.keyboard.press('Escape')
 
-  await demo.open('alice', { device: 'phone' })
+  await demo.open('alice', { device: 'phone', tour: true, prepare: onAndroid })
   await press(alice, 'Yes')
   await press(alice, /^Remove/)
   await alice.getByText('Lost or broken').waitFor()
