@@ -107,6 +107,8 @@ func (fakeStore) Append(context.Context, []*conversation.WriteBatch) ([]persiste
 	return []persistence.AppendOutcome{persistence.Appended}, nil
 }
 
+func (fakeStore) Backlog() time.Duration { return 0 }
+
 func (fakeStore) Memberships(_ context.Context, users, _ []string) (out []persistence.Membership, _ error) {
 	for _, user := range users {
 		out = append(out, persistence.Membership{DID: user, Convo: convoOf(user)})
