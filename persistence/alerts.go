@@ -31,6 +31,7 @@ type Alerts interface {
 	Settled(ctx context.Context, recipients []Recipient) ([]Recipient, error)
 	// Mentioned returns those of mentions that pass a mute, with Unread set. The member has [MutedExceptMentions], has
 	// accepted the conversation, and has neither read the message nor blocked its sender. The message still exists.
+	// While the member's read position is unknown, as beside the legacy server, any unread message lets it pass.
 	Mentioned(ctx context.Context, mentions []Mention) ([]Mention, error)
 }
 

@@ -37,7 +37,13 @@ func mentionsPassAMute(_ *testing.T, f *fixture) {
 	f.block(blocks, alice)
 	f.executeDirect(convo, leaves, conversation.Leave{})
 	f.expectMuted(convo, bob, true)
-	expect(1, persistence.Mention{DID: bob, Convo: convo, Seq: 1, Unread: 2})
+	passing := []persistence.Mention{{DID: bob, Convo: convo, Seq: 1, Unread: 2}}
+	if f.LegacyServer { // it keeps no read positions
+		passing = append(passing, persistence.Mention{DID: reads, Convo: convo, Seq: 1, Unread: 1})
+	}
+	expect(1, passing...)
+	f.resetUnread(convo, reads, 2)
+	expect(1, passing[0])
 	f.deleteMessages(convo, alice, 1)
 	expect(1)
 
