@@ -31,8 +31,12 @@ help:
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
 	@echo 'docs/testing.md has the other tests and checks.'
 
-run: build ## Run a cluster in one process and show what clients notice when nodes fail
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo && exec $(BIN)/demo
+run: build demo ## Run a cluster in one process and show what clients notice when nodes fail
+	@exec $(BIN)/demo
+
+.PHONY: demo
+demo:
+	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 
 build: ## Build catbird-server, catbirdctl and catbird-load into bin/
 	@mkdir -p $(BIN)
@@ -148,11 +152,11 @@ test-pds: pds-network
 	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:pds
 
-test-week: pds-network
+test-week: pds-network demo
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:week
 
 .PHONY: test-browsers
-test-browsers: pds-network
+test-browsers: pds-network demo
 	@NEED_CHROMIUM=1 $(WEB) run --silent test:browsers
 
 .PHONY: test-host test-systemd this-release
@@ -172,8 +176,7 @@ test-systemd: this-release
 mlscheck:
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/mlscheck ./test/mlscheck
 
-chat: web ## Run three nodes and an encrypted web chat on 127.0.0.1
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+chat: web demo ## Run three nodes and an encrypted web chat on 127.0.0.1
 	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
 
 # Test the TypeScript client against three nodes.
@@ -203,23 +206,20 @@ test-runtimes: client-js demo-race
 	@sh clients/typescript/test/phones/install.sh runtimes
 	@$(WITH_DEMO) $(NPM) run --silent test:runtimes
 
-test-simulation: client
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+test-simulation: client demo
 	@$(NPM) run --silent simulate
 
 test-dishonest: client-js
 	@MANY_SEEDS=1 $(NPM) run --silent test:dishonest
 
 # Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline catchup disk page search list scan live": only those).
-bench-client: web mlscheck
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+bench-client: web mlscheck demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 	go run ./test/bench --base=21f0b9e list-pages
 
 # make bench runs this as client-catchup.
 .PHONY: bench-catchup
-bench-catchup: client-js
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
+bench-catchup: client-js demo
 	@FIGURES=catchup $(NPM) run --silent bench
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
