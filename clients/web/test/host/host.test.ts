@@ -281,11 +281,21 @@ test('a restart and a new machine keep the certificate, the accounts and Web Pus
 
   const worker = await observeWorker(bob.context(), HOME)
   await bob.goto('about:blank')
-  const sent = alice.waitForResponse(
-    response => response.url().endsWith('sendMessage') && response.ok() && !response.request().postDataJSON().silent,
-  )
+  // The client reads responses as streams, whose bodies Chromium does not always keep for the test.
+  const sent = await alice.evaluateHandle(() => {
+    const original = fetch
+    const seq = new Promise<number>(resolve => {
+      window.fetch = async (url, init) => {
+        const response = await original(url, init)
+        if (String(url).endsWith('sendMessage') && response.ok && !JSON.parse(String(init?.body)).silent)
+          resolve((await response.clone().json()).seq)
+        return response
+      }
+    })
+    return { seq }
+  })
   await say(alice, 'Are you there?')
-  const { seq } = await (await sent).json()
+  const seq = await sent.evaluate(({ seq }) => seq)
   await worker.stop()
   await worker.deliver(await pushes.textFor(seq))
   await worker.showsText('alice.test: Are you there?')
