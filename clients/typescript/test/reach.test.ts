@@ -2,9 +2,22 @@
 // A message reaches the members whose apps stay closed: those who have asked, and those who have lost their leaves.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { memoryStore, type Conversation, type Options } from '@catbird/client'
 import { readPush } from '@catbird/client/push'
-import { cluster, joined, methodOf, open, pair, reaches, unreachable, until, type Client } from './support/clients.js'
+import { Deferred } from '../src/base/async.js'
+import {
+  cluster,
+  copyableStore,
+  joined,
+  methodOf,
+  open,
+  pair,
+  reaches,
+  unreachable,
+  until,
+  type Client,
+} from './support/clients.js'
 import { recordLookups } from './support/lookups.js'
 import { Network } from './support/network.js'
 import { importClient, releasedUrl, RELEASES } from './support/released.js'
@@ -63,6 +76,38 @@ test('asking is accepting, also for a closed app, and so is a subgroup of that g
   )
   assert.deepEqual([asked, await app.ownJoinRequests({ ended: true })], [[], []])
 })
+
+for (const last of ['getWelcome', 'acceptConvo'])
+  test(`an app that is closed after its first ${last} asks nothing when it opens again`, async t => {
+    const { aliceChat, id } = await pair(t)
+    const store = copyableStore()
+    const erin = await asking(t, aliceChat, { ...ACCEPTING, store })
+    await erin.close()
+    await aliceChat.letIn(erin.did)
+    const closed = new Deferred<typeof store>()
+    const glance = await open(t, {
+      ...erin.options,
+      async fetch(url, init) {
+        const response = await fetch(url, init)
+        if (methodOf(url) !== last) return response
+        closed.resolve(store.copy())
+        throw new TypeError('closed')
+      },
+    })
+    const stored = await closed.promise
+    await glance.close()
+
+    const app = await open(t, {
+      ...erin.options,
+      store: stored,
+      // The list is slow, so that any other request overtakes it.
+      fetch: (url, init) => delay(methodOf(url) === 'getConvos' ? 300 : 0).then(() => fetch(url, init)),
+    })
+    const asked: string[] = []
+    app.on('change', ({ info }) => info.accepted || asked.push(info.status))
+    await accepts(app, id)
+    assert.deepEqual(asked, [])
+  })
 
 test('a subgroup needs no answer although all its members have joined since the app was open', async t => {
   const { alice, bobChat, id } = await pair(t, ACCEPTING)

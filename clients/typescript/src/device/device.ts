@@ -147,7 +147,8 @@ export class Device implements Backend {
     registration.withdrawals.task.wake()
     registration.expiry.wake()
     this.#timelines.follower.review()
-    for (const actor of this.#actors.all()) actor.wake()
+    // The others wait for the listing, which decides whether their invitation needs an answer.
+    for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wake()
     this.#keeper.start()
 
     const ended = new Deferred()
