@@ -208,7 +208,10 @@ for (const protection of ['preferred', 'off'] as const) {
     async t => {
       const { clients, chats, id } = await group(t, 2, { protection })
       const [[, bob], [aliceChat]] = [clients as [Client, Client], chats as [Conversation]]
-      const carol = await open(t, { protection })
+      // The event overtakes the response, so Carol fetches the members before she uses her welcome.
+      const slow: typeof fetch = async (url, init) =>
+        setTimeout(methodOf(url) === 'acceptConvo' ? 300 : 0, await fetch(url, init))
+      const carol = await open(t, { protection, fetch: slow })
       await aliceChat.add(carol.did)
       await goAway(bob, 366)
       await aliceChat.leave()

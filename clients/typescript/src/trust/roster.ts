@@ -5,7 +5,7 @@ import { CatbirdError, ignore } from '../base/errors.js'
 import type { Group, Leaf } from '../mls/engine.js'
 import { charterOf } from '../protection/extension.js'
 import * as membership from '../state/membership.js'
-import { patchEvidence } from '../state/patch.js'
+import { patchEvidence, type Patch } from '../state/patch.js'
 import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -113,8 +113,14 @@ export class Roster {
         members.map(({ did }) => did),
         this.context.signer.did,
       ),
+      this.#noteUnlisted(), // The list may have come before the welcome.
     )
     this.#notedFor = members
+  }
+
+  #noteUnlisted(): Patch {
+    const { current } = this.state
+    return membership.unlisted(current, current.group?.peers.map(nameOf).filter(name => !this.#listed.has(name)) ?? [])
   }
 
   /** Fetches the server's list, and returns its epoch. */
@@ -160,7 +166,7 @@ export class Roster {
     const { knownMembers: known } = current
     await this.state.ensure(
       membership.listed(current, dids),
-      membership.unlisted(current, current.group?.peers.map(nameOf).filter(name => !listed.has(name)) ?? []),
+      this.#noteUnlisted(),
       cursor !== undefined &&
         (members !== known?.members || (tag !== undefined && tag !== known.tag)) &&
         patchEvidence({ knownMembers: { members, cursor, tag } }),
