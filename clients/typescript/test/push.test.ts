@@ -240,6 +240,22 @@ test('push: the app may write between any two reads', long, async t => {
   }
 })
 
+test('push: a part of the state that the app replaces is missing for a moment', async t => {
+  const store = memoryStore()
+  const { bob, chat, send, shown } = await start(t, { store })
+  await chat.add(...(await Promise.all(Array.from({ length: 8 }, async () => (await open(t)).did))))
+  await send('large')
+  await texts(bob.conversation(chat.id), 'large')
+  await bob.close()
+  const [reader, fields] = [await store.openReadOnly!(), await send('hello')]
+  let parts = 0
+  const get = async (key: string) =>
+    key.startsWith('part/conversation/') && parts++ === 0 ? undefined : reader.get(key)
+  const racing: Store = { ...store, openReadOnly: () => Promise.resolve({ ...reader, get }) }
+  assert.deepEqual(await readNotification({ ...bob.options, store: racing }, fields), shown('hello'))
+  assert.ok(parts > 0)
+})
+
 test('push: a slow lookup is awaited, and a removed device shows nothing', long, async t => {
   const { alice, bob, chat, shown } = await start(t)
   await bob.close()

@@ -80,7 +80,7 @@ const RETRY = Symbol()
  */
 export class Reader {
   #hasAccepted = false
-  #onServer?: Promise<{ convo: ConvoView; entry?: Entry } | undefined>
+  #onServer?: { convo: ConvoView; entry?: Entry }
   #checkpoint?: Checkpoint
   /** Cleared if the checkpoint has not led to the message, as after a restore of the server. */
   #resumes = true
@@ -124,7 +124,7 @@ export class Reader {
     this.#checkpoint =
       pushStore && (await Checkpoint.open({ pushStore, view, records, storeKey }, this.convoId, this.seq))
     if (this.#resumes) await this.#checkpoint?.restore()
-    const onServer = await (this.#onServer ??= this.#askServer(actors))
+    const onServer = (this.#onServer ??= await this.#askServer(actors))
     if (!onServer) return undefined
 
     const actor = await actors.load(this.convoId)
