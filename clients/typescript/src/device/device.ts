@@ -147,7 +147,7 @@ export class Device implements Backend {
     registration.withdrawals.task.wake()
     registration.expiry.wake()
     this.#timelines.follower.review()
-    // The others wait for the listing, which decides whether their invitation needs an answer.
+    // An unlisted conversation waits for getConvos, which shows whether its invitation needs an answer.
     for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wake()
     this.#keeper.start()
 
