@@ -95,6 +95,14 @@ describe('the ledger of the simulation', () => {
     }
     assert.equal(check('ab', [], [], removed(40)), '')
     assert.match(check('ab', [], [], removed(25)), /lacks c/)
+    const leftUnconfirmed = (answeredAt: number, name: string) => (l: Ledger, bob: View) => {
+      l.removals.push({ device: 'carol', convo: 'chat', removed: 'alice', from: 40 })
+      l.doubts.push({ device: 'bob', convo: 'chat', from: 25, to: answeredAt })
+      doubts(name)(l, bob)
+    }
+    assert.equal(check('ab', [], [], leftUnconfirmed(45, 'alice')), '')
+    for (const other of [leftUnconfirmed(35, 'alice'), leftUnconfirmed(45, 'carol')])
+      assert.match(check('ab', [], [], other), /lacks c/)
   })
 
   test("lets a message wait only on a device that has removed its sender without reading the sender's return", () => {

@@ -269,7 +269,7 @@ export class Ledger {
           !view.gaps.some(g => this.#covers(g, m, view))
       if (missing && held > 0 && mayStayHeld(this, m, view)) held--
       else if (missing)
-        yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)}`
+        yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)} and ${view.held ?? 0} held`
     }
   }
 

@@ -29,12 +29,14 @@ export function mayFollowRemoval({ removals, grants, sent }: Ledger, m: Sent, { 
   return ![...sent.values()].some(other => other.convo === m.convo && other.from > back && isReadBefore(other))
 }
 
-/** Its sender has left before an upgrade, has returned unnoticed, or was unconfirmed when the conversation ended. */
+/** Its sender has left before an upgrade, has returned unnoticed, or was unconfirmed when the question ended. */
 export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0
   const later = ledger.removals.filter(r => r.convo === m.convo && m.from < r.from)
+  const isAskedAfter = (from: number) => ledger.wasInDoubt({ device: view.device, convo: m.convo, from, to: Infinity })
   const hasEnded =
-    later.some(r => r.removed === view.account) || ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
+    later.some(r => r.removed === view.account || (r.removed === m.account && isAskedAfter(r.from))) ||
+    ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
   return (
     later.some(r => r.removed === m.account && r.from < upgrade) ||
     mayFollowRemoval(ledger, m, view) ||
