@@ -56,8 +56,12 @@ async function usage(clients: Clients, count: number, work: () => Promise<unknow
 /** Adds both clients to a group. Returns the cost of joining, and a function that measures receiving. */
 async function enter(cluster: Cluster, clients: Clients, leaves: number, senders: number) {
   const group = await prepareGroup(cluster, leaves, didsOf(clients), senders)
-  const joining = await usage(clients, 1, () => group.add().then(() => each(clients, call => call('joined', 1))))
-  await each(clients, call => call('accept', group.id))
+  const joining = await usage(clients, 1, async () => {
+    await group.add()
+    await each(clients, call => call('joined', 1))
+    await each(clients, call => call('accept', group.id))
+    await each(clients, call => call('joined', 1)) // A client verifies the members' devices once it has accepted.
+  })
   let received = 0
   const receive = (senders: number) =>
     usage(clients, MESSAGES, async () => {

@@ -10,6 +10,7 @@ import type { Cluster } from './support/cluster.js'
 import { testDriver } from './support/sqlite.js'
 
 const MESSAGES = Number(process.env.MESSAGES ?? 1000)
+const BLOCK_BYTES = 4096
 const TEXT = 'Climbing on Thursday? I can bring the longer rope.'
 
 /** Returns the allocated bytes, as du does. */
@@ -46,9 +47,9 @@ export async function disk(cluster: Cluster): Promise<void> {
     console.log(`receiving ${MESSAGES} messages of ${TEXT.length} characters, one at a time`)
     for (const [name, { bytes, ms }] of Object.entries(costs))
       console.log(`  ${name}: ${(bytes / 1024).toFixed(2)} KiB of disk and ${ms.toFixed(1)} ms for each`)
-    const ratio = costs.sqliteStore.bytes / costs.fileStore.bytes
-    console.log(`  ${ratio.toFixed(2)} × the disk, at most half: ${ratio <= 0.5 ? 'holds' : 'DOES NOT HOLD'}`)
-    if (ratio > 0.5) process.exitCode = 1
+    const holds = Object.values(costs).every(({ bytes }) => bytes <= BLOCK_BYTES / 2)
+    console.log(`  at most half of the block that a file for each would take: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
+    if (!holds) process.exitCode = 1
   } finally {
     rmSync(root, { recursive: true, force: true })
   }

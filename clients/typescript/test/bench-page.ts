@@ -50,8 +50,12 @@ export async function page(): Promise<void> {
     await alice.evaluate(`addEventListener('keydown', () => (window.pressed = Date.now()))`)
     await measure('Enter to the DOM of the other window', 300, async () => {
       shown = new Deferred()
+      await bob.keyboard.press('Shift') // Without input, the window stops following new messages.
       await send(alice, `Climbing on day ${sent++}?`)
-      return (await shown.promise) - (await alice.evaluate<number>('pressed'))
+      const timer = setTimeout(() => shown.reject(new Error('the other window does not show the message')), 60_000)
+      const shownAt = await shown.promise
+      clearTimeout(timer)
+      return shownAt - (await alice.evaluate<number>('pressed'))
     })
     await measure('load to ready, new device', 9, async () =>
       readyTime(await openChat(await browser.newContext(), bobUrl)),
