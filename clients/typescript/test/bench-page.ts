@@ -1,10 +1,13 @@
 // Measures the size of the chat app, the time to load it, and the time from Enter to the message in the other window.
 import { readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
 import { Deferred } from '../src/base/async.js'
 import { launch, openChat, send } from './support/browser.js'
 import { Cluster } from './support/cluster.js'
+
+const PAUSE_MS = 500
 
 async function measure(name: string, count: number, sample: () => Promise<number>) {
   const samples: number[] = []
@@ -48,9 +51,11 @@ export async function page(): Promise<void> {
     })
     let sent = 0
     await alice.evaluate(`addEventListener('keydown', () => (window.pressed = Date.now()))`)
-    await measure('Enter to the DOM of the other window', 300, async () => {
+    await measure('Enter to the DOM of the other window', 100, async () => {
       shown = new Deferred()
-      await bob.keyboard.press('Shift') // Without input, the window stops following new messages.
+      // The window follows new messages only while somebody is at it, and has the time to read them.
+      await bob.keyboard.press('Shift')
+      await sleep(PAUSE_MS)
       await send(alice, `Climbing on day ${sent++}?`)
       const timer = setTimeout(() => shown.reject(new Error('the other window does not show the message')), 60_000)
       const shownAt = await shown.promise
