@@ -281,6 +281,21 @@ test('a second device shows a member who has left before the newest bookmark', a
   await assertTexts(await reaches(await open(t, tablet.options), id, 'active'), 'goodbye', 'she has left')
 })
 
+test('a second device holds the messages of an inviter who has left before the newest bookmark', async t => {
+  const { bob, tablet, id, aliceChat, carolChat } = await invited(t)
+  const bobChat = await joined(bob, id)
+  await aliceChat.send('goodbye')
+  await aliceChat.leave()
+  await carolChat.send('she has left')
+  await assertTexts(bobChat, 'goodbye', 'she has left')
+  await bob.signOut() // This stores the bookmark.
+  const again = await open(t, tablet.options)
+  const chat = await reaches(again, id, 'active')
+  await assertTexts(chat, 'she has left')
+  await until(again, 'change', () => !chat.info.unconfirmed)
+  assert.equal(chat.info.held, 1)
+})
+
 test('a device that has missed a whole membership shows it once its user accepts', async t => {
   const { bob, tablet, id, aliceChat, carolChat } = await invited(t)
   await joined(bob, id)

@@ -1,4 +1,5 @@
 // The rare combinations of docs/typescript.md in which a message appears late, or stays held.
+// The limits of the proof of membership are in docs/security.md.
 import type { Ledger, Sent, View } from './ledger.js'
 
 /** Returns when the conversation became protected, if it was plain when the message was sent. */
@@ -19,17 +20,33 @@ export function mayFollowDeletion(m: Sent, { device }: View): boolean {
   return m.device === device && (m.deletedAt ?? Infinity) < m.to
 }
 
-/** The device has removed the sender before it had read that the sender had left and returned. */
-export function mayFollowRemoval({ removals, grants, sent }: Ledger, m: Sent, { device }: View): boolean {
-  const back = grants.findLast(g => g.convo === m.convo && g.added.includes(m.account) && g.at < m.to)?.at ?? 0
-  const ends = removals.filter(r => r.convo === m.convo && r.removed === m.account)
-  const removal = ends.find(r => r.device === device && r.from > back)
-  if (!removal || !ends.some(r => r.from < back)) return false
-  const isReadBefore = ({ readers = [] }: Sent) => readers.some(r => r.device === device && r.at < removal.from)
-  return ![...sent.values()].some(other => other.convo === m.convo && other.from > back && isReadBefore(other))
+/** Reports whether the device has read, before the time `to`, something that was sent after the time `from`. */
+function hasReadBetween({ sent }: Ledger, { convo, device }: View, from: number, to: number): boolean {
+  const isRead = ({ readers = [] }: Sent) => readers.some(r => r.device === device && r.at < to)
+  return [...sent.values()].some(m => m.convo === convo && m.from > from && isRead(m))
 }
 
-/** Its sender has left before an upgrade, has returned unnoticed, or was unconfirmed when the question ended. */
+/** The device has removed the sender before it had read that the sender had left and returned. */
+export function mayFollowRemoval(ledger: Ledger, m: Sent, view: View): boolean {
+  const { removals, grants } = ledger
+  const back = grants.findLast(g => g.convo === m.convo && g.added.includes(m.account) && g.at < m.to)?.at ?? 0
+  const ends = removals.filter(r => r.convo === m.convo && r.removed === m.account)
+  const removal = ends.find(r => r.device === view.device && r.from > back)
+  if (!removal || !ends.some(r => r.from < back)) return false
+  return !hasReadBetween(ledger, view, back, removal.from)
+}
+
+/** The account's inviter has left before its second device has read anything. Only the inviter proves who else was there. */
+function hasMissedInviter(ledger: Ledger, m: Sent, view: View): boolean {
+  const invitation = ledger.grants.findLast(g => g.convo === m.convo && g.added.includes(view.account) && g.at < m.to)
+  if (!invitation?.account || !m.readers?.some(r => r.account === view.account && r.device !== view.device))
+    return false
+  const { account, at } = invitation
+  const end = ledger.removals.find(r => r.convo === m.convo && r.removed === account && r.from > at)
+  return end !== undefined && !hasReadBetween(ledger, view, at, end.from)
+}
+
+/** Its sender has left before an upgrade or without proof, has returned unnoticed, or was unconfirmed when the question ended. */
 export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0
   const later = ledger.removals.filter(r => r.convo === m.convo && m.from < r.from)
@@ -38,7 +55,7 @@ export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
     later.some(r => r.removed === view.account || (r.removed === m.account && isAskedAfter(r.from))) ||
     ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
   return (
-    later.some(r => r.removed === m.account && r.from < upgrade) ||
+    later.some(r => r.removed === m.account && (r.from < upgrade || hasMissedInviter(ledger, m, view))) ||
     mayFollowRemoval(ledger, m, view) ||
     (hasEnded && view.unconfirmed?.includes(m.account) === true)
   )
