@@ -15,6 +15,7 @@ export const message = (page: Page, text: string | RegExp) =>
 /** Sends a message, and waits until the server has it. */
 export async function say(page: Page, text: string): Promise<void> {
   const last = '.message:last-child.own'
+  await page.locator('dialog:modal').first().waitFor({ state: 'detached' }) // `fill` would type into it.
   await box(page).fill(text)
   const [before = ''] = await log(page)
     .locator(last)
