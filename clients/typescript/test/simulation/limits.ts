@@ -46,7 +46,7 @@ function hasMissedInviter(ledger: Ledger, m: Sent, view: View): boolean {
   return end !== undefined && !hasReadBetween(ledger, view, at, end.from)
 }
 
-/** Its sender has left before an upgrade or without proof, has returned unnoticed, or was unconfirmed when the question ended. */
+/** Whether a documented limit keeps the device from confirming that the sender was a member. */
 export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0
   const later = ledger.removals.filter(r => r.convo === m.convo && m.from < r.from)
@@ -54,9 +54,9 @@ export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const hasEnded =
     later.some(r => r.removed === view.account || (r.removed === m.account && isAskedAfter(r.from))) ||
     ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
-  return (
-    later.some(r => r.removed === m.account && (r.from < upgrade || hasMissedInviter(ledger, m, view))) ||
-    mayFollowRemoval(ledger, m, view) ||
-    (hasEnded && view.unconfirmed?.includes(m.account) === true)
+  const hasLeftUnproven = later.some(
+    r => r.removed === m.account && (r.from < upgrade || hasMissedInviter(ledger, m, view)),
   )
+  const hasEndedUnconfirmed = hasEnded && view.unconfirmed?.includes(m.account) === true
+  return hasLeftUnproven || hasEndedUnconfirmed || mayFollowRemoval(ledger, m, view)
 }
