@@ -111,7 +111,7 @@ test-release: cc
 test-chaos: cc
 	$(SERVERS) $(LONG_TEST) ./test/chaos
 	go run ./test/chaos --seconds=900
-	go run ./test/chaos --seconds=0 --beside=a819d140
+	go run ./test/chaos --seconds=0 --beside=eee38e57
 
 test-chaos-planned:
 	go run ./test/chaos --planned

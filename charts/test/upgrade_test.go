@@ -14,7 +14,7 @@ import (
 )
 
 // releases are the commits whose charts can be installed.
-var releases = []string{"21f0b9e", "7100726", "0905592b", "a819d140"}
+var releases = []string{"21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"}
 
 func parseDefaults(t *testing.T, text string) (v chart.Values) {
 	t.Helper()

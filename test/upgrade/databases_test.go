@@ -29,6 +29,9 @@ func TestReleasedDatabases(t *testing.T) {
 		if hasLinks(release) {
 			stores = append(stores, "nightly")
 		}
+		if hasMentions(release) {
+			stores = append(stores, "shared", "shared-copy")
+		}
 		for _, store := range stores {
 			for _, actors := range []bool{true, false} {
 				if !actors && testing.Short() {

@@ -4,7 +4,8 @@
 // reads everything, retries every request that has an idempotency key, and continues to write. It
 // moves the stored times to the present first, so that nothing has expired. From release 0.3 on,
 // a recording also has stored files, a backup, and an erasure that the node must finish. From
-// release 0.4 on, the files are restored from that backup alone. Release 0.5 adds a nightly backup.
+// release 0.4 on, the files are restored from that backup alone. Release 0.5 adds a nightly backup,
+// and release 0.6 one that shares its files, both on the disk and as it is downloaded from a bucket.
 //
 // TestRollingUpgrade, which -short skips, builds the releases from 0.2 on from git. It upgrades
 // a cluster of each under load one node at a time, and rolls it back.

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -46,16 +45,20 @@ var (
 	secondsPattern   = regexp.MustCompile(`, \d{10}\b`) // the times of tokens, in Unix seconds
 )
 
-// openFixture restores a recording. store is "sqlite", "postgres", or "backup" or "nightly" for a backup of the first.
+// openFixture restores a recording. store is "sqlite", "postgres", or a backup of the first: "backup", "nightly",
+// "shared" or "shared-copy".
 func openFixture(t *testing.T, release, store string) *fixture {
 	t.Helper()
 	f := &fixture{dir: t.TempDir(), today: conversation.KeyedID("", "", "", time.Now())[:13]}
-	requests := fixturePath(release, strings.NewReplacer("backup", "sqlite", "nightly", "sqlite").Replace(store), ".json")
+	requests := fixturePath(release, "sqlite", ".json")
+	if store == "postgres" {
+		requests = fixturePath(release, store, ".json")
+	}
 	if err := json.Unmarshal(f.moveIDs(must(os.ReadFile(requests))), &f.recording); err != nil {
 		t.Fatal(err)
 	}
 	f.shift = (time.Since(f.At) - time.Minute).Truncate(time.Second)
-	data := readRecorded(release, store)
+	data, shared := readRecorded(t, release, store)
 	switch store {
 	case "postgres":
 		f.restorePostgres(t, data)
@@ -63,11 +66,11 @@ func openFixture(t *testing.T, release, store string) *fixture {
 	case "sqlite":
 		writeFile(t, filepath.Join(f.dir, "catbird.db"), data)
 		f.moveSQLite(t, filepath.Join(f.dir, "catbird.db"))
-	case "backup", "nightly":
+	default:
 		backup := filepath.Join(t.TempDir(), "backup.db")
 		writeFile(t, backup, data)
 		f.moveSQLite(t, backup) // first, because a restore leaves out the files that have expired
-		if err := sqlite.Restore(t.Context(), backup, f.dir, func(r *sqlite.Reader) error { return f.restoreFiles(t, r) }); err != nil {
+		if err := sqlite.Restore(t.Context(), backup, f.dir, func(r *sqlite.Reader) error { return f.restoreFiles(t, r, shared) }); err != nil {
 			t.Fatal(err)
 		}
 		if hasSettings(release) {
@@ -83,17 +86,21 @@ func openFixture(t *testing.T, release, store string) *fixture {
 	return f
 }
 
-func readRecorded(release, store string) []byte {
-	if store == "nightly" {
-		return readNightly(release)
+// readRecorded returns a database or a backup, and the files that the backup shares with others.
+func readRecorded(t *testing.T, release, store string) ([]byte, []filecopy.Source) {
+	switch store {
+	case "nightly":
+		return readNightly(release), nil
+	case "shared", "shared-copy":
+		return readShared(t, release, store == "shared-copy")
 	}
-	return must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(fixturePath(release, store, ".gz"))))))))
+	return must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(must(os.ReadFile(fixturePath(release, store, ".gz")))))))), nil
 }
 
-func (f *fixture) restoreFiles(t *testing.T, backup *sqlite.Reader) error {
+func (f *fixture) restoreFiles(t *testing.T, backup *sqlite.Reader, shared []filecopy.Source) error {
 	to, err := blob.OpenDir(server.FilesDir(f.dir))
 	if err == nil {
-		_, err = filecopy.Copy(t.Context(), filecopy.Job{Listed: backup, To: to, From: []filecopy.Source{backup}})
+		_, err = filecopy.Copy(t.Context(), filecopy.Job{Listed: backup, To: to, From: append(shared, backup)})
 	}
 	return err
 }

@@ -85,6 +85,9 @@ func recordRelease(t *testing.T, release string) {
 		if hasLinks(release) {
 			recordNightly(t, release, program, dir)
 		}
+		if hasMentions(release) {
+			recordShared(t, release, program, dir)
+		}
 	})
 
 	postgres := recorder{t: t, release: release, program: program, dir: t.TempDir(), driver: "pgx", source: url, env: []string{"DATABASE_URL=" + url}}
@@ -102,6 +105,9 @@ func hasSettings(release string) bool { return slices.Index(releases, release) >
 
 // hasLinks reports whether a release has what [features.recordLinks] uses, and nightly backups.
 func hasLinks(release string) bool { return slices.Index(releases, release) >= 4 }
+
+// hasMentions reports whether a release has what [features.recordMentions] uses, and backups that share their files.
+func hasMentions(release string) bool { return slices.Index(releases, release) >= 5 }
 
 func run(t *testing.T, program string, args ...string) []byte {
 	cmd := exec.CommandContext(t.Context(), program, args...)
@@ -144,6 +150,9 @@ func (c recorder) record(store string, save func()) {
 	}
 	if hasLinks(c.release) {
 		features{t, n.url, n.operator, &r}.recordLinks()
+	}
+	if hasMentions(c.release) {
+		features{t, n.url, n.operator, &r}.recordMentions()
 	}
 	for _, e := range r.Reads { // some mark messages as read
 		e.call(t, n.url)

@@ -18,7 +18,7 @@ import (
 )
 
 // releases lists the released commits, oldest first.
-var releases = []string{"471b7d8", "21f0b9e", "7100726", "0905592b", "a819d140"}
+var releases = []string{"471b7d8", "21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"}
 
 const (
 	alice, bob, carol, dave, erin = "did:plc:alice", "did:plc:bob", "did:plc:carol", "did:plc:dave", "did:plc:erin"

@@ -46,7 +46,7 @@ func TestInstallAndUpgrade(t *testing.T) {
 		n.helm("upgrade", current, values, "--set=image.tag=next")
 		n.want(n.run("kubectl", "get", "pod/catbird-0", "--output=yaml"), "catbird:next", true)
 	})
-	for _, release := range []string{"21f0b9e", "7100726", "0905592b", "a819d140"} {
+	for _, release := range []string{"21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"} {
 		old := checkOutChart(t, release)
 		scenario("defaults-"+release, func(n *namespace) { n.upgradeFrom(old, serviceDID) })
 		scenario("production-"+release, func(n *namespace) {

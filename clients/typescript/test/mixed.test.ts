@@ -154,7 +154,7 @@ describe('clients of release 0.2 and current ones', long, () => {
   })
 })
 
-for (const release of ['0.3', '0.4', '0.5'] as const)
+for (const release of ['0.3', '0.4', '0.5', '0.6'] as const)
   describe(`clients of release ${release} and current ones`, long, () => {
     for (const kind of ['protected', 'plain']) {
       for (const creator of ['released', 'current']) {

@@ -1,12 +1,13 @@
 // tier: more
-// Opens what releases 0.3 to 0.5 have stored. test/stores/record-timelines.js shows what the recordings contain.
+// Opens what releases 0.3 to 0.6 have stored. test/stores/record-timelines.js shows what the recordings contain.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { memoryStore, type Conversation } from '@catbird/client'
+import { memoryStore, readPoll, type Conversation } from '@catbird/client'
 import { importHistory } from '@catbird/client/archive'
 import { backUp, listBackups, restoreBackups } from '@catbird/client/backup'
-import { open, shiftClock, until } from './support/clients.js'
+import { readNotification } from '@catbird/client/push'
+import { cluster, methodOf, open, shiftClock, until } from './support/clients.js'
 import { recorded, RECORDINGS, replay, type Recording } from './support/recording.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
 
@@ -112,7 +113,7 @@ function testRecording(recording: Recording) {
 for (const [release, recording] of Object.entries(RECORDINGS))
   describe(`what release ${release} has stored`, () => testRecording(recording))
 
-for (const release of ['0.4', '0.5'] as const)
+for (const release of ['0.4', '0.5', '0.6'] as const)
   test(`a store of release ${release} keeps its files, custom content, timer and settings without a network`, async t => {
     shiftClock(t, 3 * YEAR_MS)
     const { convos } = RECORDINGS[release]
@@ -128,37 +129,99 @@ for (const release of ['0.4', '0.5'] as const)
     assert.deepEqual([name, timer, muted, archived], ['Climbing club', 86_400, true, true])
   })
 
-test('an automatic backup of release 0.5 is restored, and its device continues it', async t => {
-  const recording = RECORDINGS['0.5']
-  const { archive, convos } = recording
-  const options = { ...(await recorded(t, recording, 'alice')), fetch: await replay(recording) }
-  async function restore(deviceId: string) {
-    const me = await open(t, { ...options, deviceId, store: memoryStore() })
-    assert.equal((await restoreBackups(me, archive.code)).missing, 0)
-    const timeline = await me.conversation(convos.protected).timeline()
-    assert.deepEqual(messagesIn(timeline).map(describeEntry).slice(0, 3), TALK.slice(0, 3))
-    await me.close()
-  }
-  await restore('second')
-  const alice = await open(t, options)
-  const ownId = async () => (await listBackups(alice)).backups.find(({ own }) => own)!.id
-  const before = await ownId()
-  assert.deepEqual([await backUp(alice), await ownId()], [true, before])
-  await restore('third')
-})
+for (const release of ['0.5', '0.6'] as const)
+  test(`an automatic backup of release ${release} is restored, and its device continues it`, async t => {
+    const recording = RECORDINGS[release]
+    const { archive, convos } = recording
+    const options = { ...(await recorded(t, recording, 'alice')), fetch: await replay(recording) }
+    async function restore(deviceId: string) {
+      const me = await open(t, { ...options, deviceId, store: memoryStore() })
+      assert.equal((await restoreBackups(me, archive.code)).missing, 0)
+      const timeline = await me.conversation(convos.protected).timeline()
+      assert.deepEqual(messagesIn(timeline).map(describeEntry).slice(0, 3), TALK.slice(0, 3))
+      await me.close()
+    }
+    await restore('second')
+    const alice = await open(t, options)
+    const ownId = async () => (await listBackups(alice)).backups.find(({ own }) => own)!.id
+    const before = await ownId()
+    assert.deepEqual([await backUp(alice), await ownId()], [true, before])
+    await restore('third')
+  })
 
-test('an invitation link of release 0.5 keeps its request, and takes new ones', async t => {
-  const recording = RECORDINGS['0.5']
-  const { convos, link, prefix } = recording
-  const fetch = await replay(recording)
-  const visitor = await open(t)
-  await visitor.askToJoin(link.url)
-  shiftClock(t, Date.parse(link.expiresAt) - 30 * 86_400_000 - Date.now())
-  const alice = await open(t, { ...(await recorded(t, recording, 'alice')), fetch })
-  const chat = alice.conversation(convos.club)
-  assert.deepEqual(await chat.link('https://chat.example/'), link)
-  assert.deepEqual(
-    (await chat.requests()).map(({ did }) => did),
-    [`${prefix}grace`, visitor.did],
-  )
+for (const release of ['0.5', '0.6'] as const)
+  test(`an invitation link of release ${release} keeps its request, and takes new ones`, async t => {
+    const recording = RECORDINGS[release]
+    const { convos, link, prefix } = recording
+    const fetch = await replay(recording)
+    const visitor = await open(t)
+    await visitor.askToJoin(link.url)
+    shiftClock(t, Date.parse(link.expiresAt) - 30 * 86_400_000 - Date.now())
+    const alice = await open(t, { ...(await recorded(t, recording, 'alice')), fetch })
+    const chat = alice.conversation(convos.club)
+    assert.deepEqual(await chat.link('https://chat.example/'), link)
+    assert.deepEqual(
+      (await chat.requests()).map(({ did }) => did),
+      [`${prefix}grace`, visitor.did],
+    )
+  })
+
+describe('the polls, pins and copies of release 0.6', () => {
+  const recording = RECORDINGS['0.6']
+  const { archive, choir, convos, prefix } = recording
+  const [ALICE, BOB] = [`${prefix}alice`, `${prefix}bob`]
+  const offline = { fetch: () => Promise.reject(new Error('offline')) }
+  const voters = async (chat: Conversation) =>
+    readPoll((await chat.entry(choir.poll))!)?.options.map(option => option.voters)
+
+  async function assertChoir(chat: Conversation) {
+    assert.deepEqual(await voters(chat), [[ALICE], [BOB]])
+    const closed = (await chat.entry(choir.closed))!
+    assert.equal(readPoll(closed), undefined)
+    assert.match(closed.text, /Result\n2 × Saturday\n1 × Friday$/)
+    assert.equal((await chat.entry(choir.anew))?.text, 'New Street')
+    assert.deepEqual((await chat.entry(choir.mention))?.mentions, [BOB])
+  }
+
+  for (const name of ['alice', 'bob'] as const)
+    test(`are in the store of ${name}, years later`, async t => {
+      shiftClock(t, 3 * YEAR_MS)
+      const me = await open(t, { ...(await recorded(t, recording, name)), ...offline })
+      const chat = me.conversation(convos.choir)
+      await assertChoir(chat)
+      assert.deepEqual(chat.info.pins, [choir.poll, choir.anew])
+      if (name === 'bob')
+        assert.deepEqual([chat.info.exceptMentions, chat.info.unreadMentions], [true, [choir.mention]])
+    })
+
+  test('are in an archive', async t => {
+    const me = await open(t, { did: ALICE, deviceId: 'desktop', identity: { verify: async () => true } })
+    await importHistory(me, Buffer.from(archive.content, 'base64'), archive.code)
+    await assertChoir(me.conversation(convos.choir))
+  })
+
+  test('stay with a late joiner, whose notifications continue from their checkpoint', async t => {
+    const replayed = await replay(recording)
+    const pushStore = (await recorded(t, recording, 'heidisPushes')).store
+    const heidi = await open(t, { ...(await recorded(t, recording, 'heidi')), pushStore, fetch: replayed })
+    const chat = heidi.conversation(convos.choir)
+    await showsMessages(chat, (await chat.entry(choir.poll))!.text, 'New Street', 'push 1', 'push 2', 'push 3')
+    assert.deepEqual(chat.info.pins, [choir.poll, choir.anew])
+    assert.ok((await chat.entry(choir.poll))?.firstSentAt)
+    await heidi.close()
+
+    const since: number[] = []
+    const spy: typeof fetch = (url, init) => {
+      if (methodOf(url) === 'getMessages') since.push(Number(new URL(url as string).searchParams.get('sinceSeq')))
+      return replayed((url as string | URL).toString().replace(choir.service, cluster.url), init)
+    }
+    const closedApp = {
+      ...heidi.options,
+      ...(await recorded(t, recording, 'heidi')),
+      service: choir.service,
+      fetch: spy,
+    }
+    const notified = await readNotification(closedApp, { convoId: convos.choir, seq: choir.pushed[2] })
+    assert.deepEqual([notified?.text, Math.min(...since)], ['push 3', choir.pushed[1] - 2])
+  })
 })

@@ -19,7 +19,7 @@ export function* oldRelease(world: World, random: Random): Steps {
   const veteran = (world.veteran = new Device(world, account, 'erin1'))
   // Release 0.2 has no protected conversations.
   veteran.release = random.pick<keyof typeof RELEASES>(
-    world.kind === 'protected' ? ['0.3', '0.4', '0.5'] : ['0.2', '0.3', '0.4', '0.5'],
+    world.kind === 'protected' ? ['0.3', '0.4', '0.5', '0.6'] : ['0.2', '0.3', '0.4', '0.5', '0.6'],
   )
   world.note(`${veteran.name} is installed with release ${veteran.release}`)
   world.everybody.push(account)

@@ -24,10 +24,11 @@ for (const [name, source] of sources)
 writeFileSync(join(root, 'package.json'), '{ "type": "module" }')
 symlinkSync(resolve(client, 'node_modules'), join(root, 'node_modules'))
 
-const { Catbird, indexedDBStore, sqliteStore } = await import(join(root, 'index.js'))
+const { Catbird, indexedDBStore, newPoll, readPoll, sqliteStore } = await import(join(root, 'index.js'))
 const { fileStore, nodeSqlite } = await import(join(root, 'node.js'))
 const { exportHistory, newRecoveryCode } = await import(join(root, 'archive.js'))
 const { backUp, startBackup } = await import(join(root, 'backup.js'))
+const { readNotification } = await import(join(root, 'push.js'))
 
 // The tests replay all recordings on one server, so each has its own accounts.
 const prefix = `did:plc:v${JSON.parse(readFileSync(join(client, 'package.json'), 'utf8')).version.replaceAll('.', '')}`
@@ -42,7 +43,8 @@ function write(did, method, url, init) {
     const body = init.method === 'PUT' ? new Uint8Array(await new Response(init.body).arrayBuffer()) : init.body
     const response = await fetch(url, { ...init, body, signal: undefined })
     if (!response.ok || method === 'createSession') return response
-    if (init.method === 'PUT') requests.at(-1).upload.content = await base64(body)
+    const isUploaded = ({ upload }) => upload && url.pathname.includes(upload.id)
+    if (init.method === 'PUT') requests.find(isUploaded).upload.content = await base64(body)
     else requests.push({ did, method, body })
     if (method === 'createUpload') requests.at(-1).upload = { id: (await response.clone().json()).id }
     return response
@@ -84,7 +86,7 @@ async function open(name, options = {}) {
     if (device.deviceId === 'phone' && device.did !== did) throw new Error('the PDS is down')
     return true
   }
-  const me = await Catbird.open({
+  own.options = {
     service,
     did,
     deviceId,
@@ -93,8 +95,8 @@ async function open(name, options = {}) {
     store: storeOf(name, own.directory, own.keys),
     fetch: record,
     ...options,
-  })
-  return Object.assign(me, { own })
+  }
+  return Object.assign(await Catbird.open(own.options), { own })
 }
 
 const until = (me, id, condition) =>
@@ -219,6 +221,54 @@ bob = await openBob()
 const holds = me => [...me.own.keys].some(key => key.startsWith('held') && key.includes(invitation.id))
 while (!holds(alice) || !holds(bob)) await setTimeout(100)
 
+// What release 0.6 has added. Heidi joins late, and gets copies of the open poll and of the pinned address.
+const choir = await alice.create({ name: 'Choir', members: [bob.did] })
+convos.choir = choir.id
+const bobsChoir = await joined(bob, choir.id)
+async function eventually(condition) {
+  while (!(await condition())) await setTimeout(100)
+}
+async function pollWithVotes(question, single, votes) {
+  const id = await choir.post(newPoll({ question, options: ['Friday', 'Saturday'], single }))
+  await eventually(() => bobsChoir.entry(id))
+  for (const [chat, option] of votes) await chat.vote(id, option)
+  const bobsLast = votes.at(-1)[1]
+  await eventually(async () => readPoll(await choir.entry(id)).options[bobsLast].voters.includes(bob.did))
+  return id
+}
+const closed = await pollWithVotes('Rehearsal?', false, [
+  [choir, 0],
+  [choir, 1],
+  [bobsChoir, 1],
+])
+await choir.closePoll(closed, 'Result')
+const poll = await pollWithVotes('Concert?', true, [
+  [choir, 0],
+  [bobsChoir, 0],
+  [bobsChoir, 1],
+])
+const address = await choir.post('Old Street')
+await choir.edit(address, 'New Street')
+for (const id of [poll, address]) await choir.pin(id)
+const mention = await choir.post({ text: 'hello @bob.test', mentions: [bob.did] })
+const pushDirectory = join(root, 'heidi-push')
+const heidi = await open('heidi', { pushStore: fileStore(pushDirectory) })
+await choir.add(heidi.did)
+const heidisChoir = await joined(heidi, choir.id)
+await choir.sendAgain(await choir.offerAgain([poll]))
+const anew = await choir.postAnew(address)
+await bobsChoir.mute({ exceptMentions: true })
+for (const me of [heidi, bob]) await until(me, choir.id, info => info.pins?.includes(anew))
+await eventually(() => heidisChoir.entry(poll))
+await heidi.close()
+
+// Heidi's notifications read the first two of three messages, and leave a checkpoint.
+const pushed = []
+for (const text of ['push 1', 'push 2', 'push 3']) pushed.push((await choir.entry(await choir.post(text))).seq)
+await readNotification(heidi.own.options, { convoId: choir.id, seq: pushed[1] })
+await until(bob, choir.id, info => info.lastMessage?.text === 'push 3')
+const marks = { closed, poll, anew, mention, pushed, service }
+
 const code = newRecoveryCode()
 const archive = { code, content: await base64(exportHistory(alice, code)) }
 
@@ -259,6 +309,8 @@ const stores = {
   alice: dumpFiles(alice.own.directory),
   bob: await dumpIndexedDB('bob'),
   carol: dumpFiles(carol.own.directory),
+  heidi: dumpFiles(heidi.own.directory),
+  heidisPushes: dumpFiles(pushDirectory),
 }
-console.log(JSON.stringify({ prefix, convos, stores, archive, link, times, requests }, null, 2))
+console.log(JSON.stringify({ prefix, convos, stores, archive, link, choir: marks, times, requests }, null, 2))
 rmSync(root, { recursive: true })

@@ -13,12 +13,14 @@ import { testDriver } from './sqlite.js'
 export interface Recording {
   /** The start of its DIDs. */
   prefix: string
-  /** Release 0.3 has no club, and no store of Carol. */
-  convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club', string>
-  stores: Record<'alice' | 'bob' | 'carol', Files | Database>
+  /** Release 0.3 has no club, and no store of Carol. The choir and Heidi's stores begin with release 0.6. */
+  convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club' | 'choir', string>
+  stores: Record<'alice' | 'bob' | 'carol' | 'heidi' | 'heidisPushes', Files | Database>
   archive: { code: string; content: string }
   /** Since release 0.5, where Alice also has an automatic backup under the archive's code. */
   link: SharedLink
+  /** The ids of the choir's messages, the seqs of those that Heidi's app has not read, and her checkpoint's server. */
+  choir: Record<'closed' | 'poll' | 'anew' | 'mention', string> & { pushed: [number, number, number]; service: string }
   /** The createdAt of each entry, by conversation and seq. */
   times: Record<string, Record<number, string>>
   requests: { did: string; method: string; body: string; upload?: { id: string; content: string } }[]
@@ -29,7 +31,12 @@ const read = (commit: string): Recording => ({
   ...JSON.parse(readFileSync(`test/stores/${commit}.json`, 'utf8')),
 })
 
-export const RECORDINGS = { '0.3': read(RELEASES['0.3']), '0.4': read(RELEASES['0.4']), '0.5': read(RELEASES['0.5']) }
+export const RECORDINGS = {
+  '0.3': read(RELEASES['0.3']),
+  '0.4': read(RELEASES['0.4']),
+  '0.5': read(RELEASES['0.5']),
+  '0.6': read(RELEASES['0.6']),
+}
 
 async function restore(t: TestContext, dump: Files | Database): Promise<Store> {
   const directory = newDirectory()
