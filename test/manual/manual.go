@@ -11,7 +11,6 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -81,15 +80,4 @@ func Commands(t *testing.T, grammar any) string {
 		table += Row("`"+usage+"`", Text(command.Help))
 	}
 	return table
-}
-
-// generated matches the parts that Check writes, the chart's values, and the tables of tools/apigen.
-var generated = regexp.MustCompile(`(?s)<!-- generated: .*?` + end + `|<!-- values: .*?<!-- end of values -->|<!--apigen:\w+-->\n(?:\|[^\n]*\n)*`)
-
-// word matches what stands between white space, unless it is only punctuation, such as the bars of a table.
-var word = regexp.MustCompile(`\S*[\pL\pN]\S*`)
-
-// Words counts the words of a page that are not generated, including those in code.
-func Words(page string) int {
-	return len(word.FindAllString(generated.ReplaceAllString(page, ""), -1))
 }
