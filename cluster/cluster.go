@@ -63,6 +63,9 @@ type Config struct {
 	// OnExcluded is called when this node stops serving because the cluster uses another database.
 	// It must not block, and may be nil.
 	OnExcluded func()
+	// RecheckDatabase is called while members use another database, to have its identity read again.
+	// It must not block, and may be nil.
+	RecheckDatabase func()
 
 	// RequestContext returns the request id and the W3C traceparent to send along
 	// when a request continues on another node.
@@ -167,7 +170,8 @@ func (c *Cluster) dropSession(s *session.Session) {
 func (c *Cluster) connect() (err error) {
 	cfg := &c.cfg
 	c.guard, err = admission.New(admission.Config{
-		Members: c.Members, Sessions: c.Session, OnChange: c.setAdmitted, Logger: cfg.Logger, Registerer: cfg.Registerer,
+		Members: c.Members, Sessions: c.Session, OnChange: c.setAdmitted, Recheck: c.recheckDatabase,
+		Logger: cfg.Logger, Registerer: cfg.Registerer,
 	})
 	if err != nil {
 		return fmt.Errorf("configuring admission: %w", err)

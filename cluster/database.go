@@ -61,6 +61,12 @@ func (c *Cluster) setAdmitted(admitted bool) {
 	}
 }
 
+func (c *Cluster) recheckDatabase() {
+	if c.cfg.RecheckDatabase != nil {
+		c.cfg.RecheckDatabase()
+	}
+}
+
 // peers returns the members that use this node's database, this node included.
 func (c *Cluster) peers() *membership.View {
 	if c.guard == nil {

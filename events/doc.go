@@ -13,8 +13,8 @@
 //     notifications in this order. If one is missing, it reads the revision and the members
 //     again and sends [Changed].
 //   - A Hub compares all its subscriptions with the database when its connection to Redis
-//     was interrupted, when the session of a node ends, when a node reports a loss, and
-//     every few minutes.
+//     was interrupted, when the session of a node ends, when a node reports a loss or
+//     has reconnected to Redis, and every few minutes.
 //   - If a client reads slowly, [Changed] replaces the messages that do not fit its queue.
 //
 // Revisions count only within one database. When it is replaced, [Hub.SetDatabase] ends all

@@ -155,7 +155,8 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 			MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout,
 			UnreadInterval: unreadInterval, OneWriter: s.cfg.Embedded(),
 		},
-		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency, OnExcluded: s.events.Reset,
+		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
+		OnExcluded: s.events.Reset, RecheckDatabase: s.recheckDatabase,
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
 		},

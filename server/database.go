@@ -12,6 +12,7 @@ import (
 // replaceableStore is a store whose database can be replaced while the node runs.
 type replaceableStore interface {
 	WatchIdentity(f func(id uint64)) (stop func())
+	RecheckIdentity()
 	Schema() string
 }
 
@@ -40,6 +41,13 @@ func (s *Server) watchDatabase() {
 		stop()
 		return nil
 	})
+}
+
+// recheckDatabase has the identity of the database read again. watchDatabase receives the result.
+func (s *Server) recheckDatabase() {
+	if db, ok := s.store.(replaceableStore); ok {
+		db.RecheckIdentity()
+	}
 }
 
 // checkDatabase returns an error for operators if the cluster uses another database than this node.

@@ -69,11 +69,11 @@ func (n *watchedNode) expectReport(t *testing.T, check, metric, cause, problem s
 
 func startOwnRedis(t *testing.T) (admin *redis.Client) {
 	t.Helper()
-	s, err := servers.StartRedis()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.Close)
+	return connectRedis(t, own(t)(servers.StartRedis()))
+}
+
+func connectRedis(t *testing.T, s *servers.Server) (admin *redis.Client) {
+	t.Helper()
 	options, err := redis.ParseURL(s.URL())
 	if err != nil {
 		t.Fatal(err)

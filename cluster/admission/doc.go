@@ -10,7 +10,7 @@
 // The ranking prefers established nodes: those that have served beside another node, or alone for
 // five minutes. A node with a wrong DATABASE_URL has just started, so no number of such nodes
 // displaces the others. In a failover, established nodes move to the new database, and the ranking
-// follows them.
+// follows them. While nodes disagree, each reads the identity of its database again.
 //
 // A node that keeps losing is refused. It serves again only together with a node that is not, so a
 // restart of the other nodes or an outage of their database never sends clients to a copy.

@@ -48,7 +48,10 @@ type Config struct {
 	Members  Members
 	Sessions Sessions
 	// OnChange is called when this node is admitted, and when it no longer is. It must not block.
-	OnChange   func(admitted bool)
+	OnChange func(admitted bool)
+	// Recheck is called when members use another database. It must not block. It should read the
+	// identity of the database again, and call SetDatabase if that has changed.
+	Recheck    func()
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
@@ -73,6 +76,8 @@ type Guard struct {
 	since     time.Time // when this node was last admitted, or began to lose
 	others    string    // the members with another database
 	changedAt time.Time // when others or problem last changed; zero once that is logged
+	disputed  []uint64  // the other databases that members announce
+	rechecked time.Time // when Recheck was last called
 }
 
 // database is the database that this node uses.
@@ -145,7 +150,9 @@ func (g *Guard) update() {
 	defer g.mu.Unlock()
 	own := membership.Database{ID: g.database.Load().id, Standing: g.standing, Connected: g.cfg.Sessions.Trusted()}
 	if g.running {
-		g.decide(g.survey(own), own)
+		s := g.survey(own)
+		g.recheck(s, own)
+		g.decide(s, own)
 		own.Standing = g.standing
 	}
 	if g.cfg.Members.View().Self().Database != own {
@@ -206,7 +213,7 @@ func (g *Guard) decide(s survey, own membership.Database) {
 		problem = g.Problem()
 	case best != mine:
 		problem = mismatch(best.names)
-	case !g.served && s.pending:
+	case !g.served && s.pending, g.awaitsOthers(s, own):
 	case !g.served && mine.serving == 0 && len(s.absent) > 0:
 		problem = mismatch(s.absent)
 	default:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,6 +39,7 @@ type node struct {
 	guard        *Guard
 	stop         func()
 	disconnected bool
+	rechecks     atomic.Int64
 }
 
 func (n *node) View() *membership.View {
@@ -85,7 +87,7 @@ func (w *world) start(database uint64, names ...string) {
 			m.State, m.Database.ID, m.Started = membership.Joining, database, time.Unix(-time.Now().Unix(), 0)
 		})
 		var err error
-		n.guard, err = New(Config{Members: n, Sessions: n, Logger: slog.New(slog.DiscardHandler), OnChange: func(admitted bool) {
+		n.guard, err = New(Config{Members: n, Sessions: n, Recheck: func() { n.rechecks.Add(1) }, Logger: slog.New(slog.DiscardHandler), OnChange: func(admitted bool) {
 			w.change(name, func(m *membership.Member) {
 				m.State = map[bool]membership.State{false: membership.Joining, true: membership.Ready}[admitted]
 			})
@@ -200,6 +202,36 @@ func TestAdmission(t *testing.T) {
 			w.remove("a")
 			w.connect(other, "b", "c")
 			w.wantAdmitted("b c")
+		},
+		"nodes read the identity again while they disagree": func(w *world) {
+			w.start(original, "a", "b")
+			rechecks := &w.nodes["a"].rechecks
+			expect := func(after time.Duration, want int64) {
+				w.t.Helper()
+				if w.wait(after); rechecks.Load() != want {
+					w.t.Fatalf("%d checks, want %d", rechecks.Load(), want)
+				}
+			}
+			expect(time.Minute, 0)
+			w.connect(other, "b")
+			expect(0, 1)
+			expect(5*recheckInterval+time.Second, 6)
+			w.connect(other, "a")
+			expect(time.Minute, 6)
+		},
+		"a node with the new primary waits for nodes that read from a standby": func(w *world) {
+			w.start(original, "a", "b")
+			w.connect(0, "b")
+			w.wait(checkInterval)
+			w.nodes["b"].stop() // gossip has not reached it
+			w.wait(0)
+			w.connect(other, "a")
+			if w.wait(settleTime / 2); w.nodes["a"].guard.Admitted() {
+				w.t.Error("node a is admitted while node b serves")
+			}
+			if w.wait(settleTime); !w.nodes["a"].guard.Admitted() {
+				w.t.Error("node a keeps waiting for node b")
+			}
 		},
 		"a node that starts during a failover follows the others": func(w *world) {
 			w.start(original, "a", "b")

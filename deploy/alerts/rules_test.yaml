@@ -738,6 +738,24 @@ tests:
   - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[10m]))
     eval_time: 10m
     exp_samples: []
+- name: 'the addresses of PostgreSQL and Redis move five minutes after a failover'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'db_rejections_total{job="catbird",instance="a",cause="read_only"}'
+    values: '0+120x10 1200x30'
+  - series: 'redis_rejections_total{job="catbird",instance="a",cause="subscription"}'
+    values: '0+7x10 70x30'
+  promql_expr_test:
+  - expr: count by (alertname, cause) (ALERTS{alertstate="firing"})
+    eval_time: 5m
+    exp_samples:
+    - {labels: '{alertname="CatbirdDatabaseRejects",cause="read_only"}', value: 1}
+    - {labels: '{alertname="CatbirdRedisRejects",cause="subscription"}', value: 1}
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples: []
 - name: 'events and push notifications fail'
   interval: 30s
   input_series:

@@ -17,7 +17,7 @@
 //
 // There are three connection pools: one connection for sessions, which must be renewed
 // however busy the others are; a few for appends and claims; the rest for reads and
-// direct writes.
+// direct writes. After a failover, they follow the database's address to the new primary.
 //
 // The log may contain rows of the legacy server: without a seq, with a duplicate seq, or
 // with several commits per epoch. Rows that Catbird writes are marked (catbird_v).

@@ -14,43 +14,67 @@ import (
 const identitySQL = `
 SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text FROM pg_database WHERE datname = current_database()`
 
-// identityKey is the key of a connection's identity in its custom data.
+// identityKey is the key of a connection's endpoint in its custom data.
 const identityKey = "catbird identity"
 
 // identity tracks which database the pools are connected to. The newest connection decides.
 type identity struct {
 	current atomic.Uint64          // 0 before the first connection
 	schema  atomic.Pointer[string] // nil before the first connection
+	// writable is true if the newest connection could write.
+	writable atomic.Bool
 
 	mu       sync.Mutex // held while watchers run, so that no new connection is used before they return
 	watchers map[*func(uint64)]bool
 }
 
-// read reads the identity of a new connection, and calls the watchers if it is another one.
-func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
-	var text, schema string
-	if err := conn.QueryRow(ctx, `SELECT (`+identitySQL+`), coalesce(current_schema(), '')`, pgx.QueryExecModeExec).Scan(&text, &schema); err != nil {
-		return fmt.Errorf("identify the database: %w", err)
+// endpoint is what a connection led to when it was opened.
+type endpoint struct {
+	id       uint64
+	schema   string
+	readOnly bool
+}
+
+func identify(ctx context.Context, conn *pgx.Conn) (e endpoint, err error) {
+	const sql = `SELECT (` + identitySQL + `), coalesce(current_schema(), ''), current_setting('transaction_read_only')::boolean`
+	var text string
+	if err := conn.QueryRow(ctx, sql, pgx.QueryExecModeExec).Scan(&text, &e.schema, &e.readOnly); err != nil {
+		return e, fmt.Errorf("identify the database: %w", err)
 	}
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(text)) // never fails
-	id := max(1, hash.Sum64())
-	conn.PgConn().CustomData()[identityKey] = id
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.schema.Store(&schema)
-	if i.current.Swap(id) != id {
-		for f := range i.watchers {
-			(*f)(id)
-		}
+	e.id = max(1, hash.Sum64())
+	return e, nil
+}
+
+// read reads the identity of a new connection, and adopts it.
+func (i *identity) read(ctx context.Context, conn *pgx.Conn) error {
+	e, err := identify(ctx, conn)
+	if err != nil {
+		return err
 	}
+	conn.PgConn().CustomData()[identityKey] = e
+	i.adopt(e)
 	return nil
 }
 
-// matches reports whether conn leads to the current database.
+// adopt makes e the current database, and calls the watchers if it is another one.
+func (i *identity) adopt(e endpoint) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.schema.Store(&e.schema)
+	i.writable.Store(!e.readOnly)
+	if i.current.Swap(e.id) != e.id {
+		for f := range i.watchers {
+			(*f)(e.id)
+		}
+	}
+}
+
+// matches reports whether conn leads to the current database, and can write if a new connection can.
 func (i *identity) matches(conn *pgx.Conn) bool {
-	id, _ := conn.PgConn().CustomData()[identityKey].(uint64)
-	return id == i.current.Load()
+	e, _ := conn.PgConn().CustomData()[identityKey].(endpoint)
+	return e.id == i.current.Load() && (!e.readOnly || !i.writable.Load())
 }
 
 // Schema returns the schema of Catbird's tables, or "" before the identity is known. One database

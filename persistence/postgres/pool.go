@@ -119,8 +119,26 @@ func (p *pool) release(conn *pgxpool.Conn, err error) {
 	} else if errors.As(err, &cause) && cause.Timeout() {
 		p.breaker.failed()
 	}
-	conn.Release()
+	if conn.Conn().IsClosed() {
+		go releaseClosed(conn) // the pool's Close waits for it
+	} else {
+		conn.Release()
+	}
 	p.freeSlot()
+}
+
+// closeTimeout is how long a closed connection keeps its place in the pool.
+const closeTimeout = 500 * time.Millisecond
+
+// releaseClosed frees the place of a closed connection. pgx waits up to 15 s for the server to close its
+// end, and a server that has vanished in a failover must not keep the pool from reconnecting.
+func releaseClosed(conn *pgxpool.Conn) {
+	select {
+	case <-conn.Conn().PgConn().CleanupDone():
+		conn.Release()
+	case <-time.After(closeTimeout):
+		conn.Hijack()
+	}
 }
 
 // limit lowers the number of connections that can be in use. pgxpool cannot change its size.

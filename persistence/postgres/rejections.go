@@ -13,7 +13,7 @@ import (
 
 var (
 	rejectedReadOnly = rejection.Cause{Name: "read_only", Problem: "PostgreSQL is read-only: " +
-		"point DATABASE_URL at the primary, or turn default_transaction_read_only off"}
+		"unless a failover is in progress, point DATABASE_URL at the primary, or turn default_transaction_read_only off"}
 	rejectedPrivilege = rejection.Cause{Name: "privilege", Problem: "the PostgreSQL role lacks a privilege: grant the one that the log names"}
 	rejectedLogin     = rejection.Cause{Name: "login", Problem: "PostgreSQL rejects new connections: check the role, its password and pg_hba.conf"}
 	rejectedDiskFull  = rejection.Cause{Name: "disk_full", Problem: "the disk of PostgreSQL is full: free or add space"}
@@ -72,6 +72,7 @@ func (rejectionTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.T
 
 // TraceQueryEnd implements pgx.QueryTracer.
 func (t rejectionTracer) TraceQueryEnd(_ context.Context, _ *pgx.Conn, data pgx.TraceQueryEndData) {
+	t.store.rechecker.recordResult(data.Err)
 	t.record(data.Err)
 }
 
@@ -85,6 +86,7 @@ func (rejectionTracer) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatc
 
 // TraceBatchEnd implements pgx.BatchTracer.
 func (t rejectionTracer) TraceBatchEnd(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchEndData) {
+	t.store.rechecker.recordResult(data.Err)
 	t.record(data.Err)
 }
 

@@ -52,7 +52,7 @@ var (
 		Cause:   rejection.Cause{Name: "memory", Problem: "Redis is out of memory: raise maxmemory"},
 		replies: []string{"OOM "},
 	}, {
-		Cause:   rejection.Cause{Name: "read_only", Problem: "the Redis server is a replica: point REDIS_URL at the master or its Sentinels"},
+		Cause:   rejection.Cause{Name: "read_only", Problem: "the Redis server is a replica: unless a failover is in progress, point REDIS_URL at the master or its Sentinels"},
 		replies: []string{"READONLY", "MASTERDOWN"},
 		outage:  true,
 	}, {
@@ -90,11 +90,15 @@ var (
 		Cause: rejection.Cause{Name: "eviction", Problem: "Redis evicts keys, so used tokens can be used again: " +
 			"raise maxmemory, and set maxmemory-policy to noeviction"},
 	}
+	causeSubscription = cause{
+		Cause: rejection.Cause{Name: "subscription", Problem: "this node misses live events, because its subscription to Redis does not receive them: " +
+			"unless a failover is in progress, make sure that REDIS_URL leads to one master"},
+	}
 	causeOther = cause{Cause: rejection.Cause{Name: "other", Problem: "Redis rejects commands: see the error in the log"}}
 )
 
 func allCauses() (all []rejection.Cause) {
-	for _, c := range slices.Concat(causes, []cause{causeSentinelLogin, causeUnknownMaster, causeHandshake, causeEviction, causeOther}) {
+	for _, c := range slices.Concat(causes, []cause{causeSentinelLogin, causeUnknownMaster, causeHandshake, causeEviction, causeSubscription, causeOther}) {
 		all = append(all, c.Cause)
 	}
 	return all

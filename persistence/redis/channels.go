@@ -2,22 +2,22 @@ package redis
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
 const (
-	// pingInterval is how long a subscriber connection may be idle before it is pinged. It is also
-	// the timeout of the ping.
-	pingInterval = 2 * time.Second
+	// joinTimeout limits the wait until Redis confirms new channels.
+	joinTimeout = 2 * time.Second
 	// subscribeBatch is the number of channels in one command.
 	subscribeBatch = 1000
 )
@@ -29,6 +29,8 @@ const (
 type Channels struct {
 	client *Client
 	prefix string
+	echo   string      // the channel that only this receiver joins
+	heard  atomic.Bool // a message has arrived since the last echo was published
 
 	mu      sync.Mutex
 	joined  map[string]struct{}
@@ -40,7 +42,10 @@ type Channels struct {
 // NewChannels returns channels whose names begin with label, which separates clusters that
 // share one Redis.
 func NewChannels(client *Client, label string) *Channels {
-	return &Channels{client: client, prefix: channelPrefix(label), joined: map[string]struct{}{}, waiting: map[string]chan struct{}{}}
+	return &Channels{
+		client: client, prefix: channelPrefix(label), echo: "echo:" + rand.Text(),
+		joined: map[string]struct{}{}, waiting: map[string]chan struct{}{},
+	}
 }
 
 func channelPrefix(label string) string { return label + ":events:" }
@@ -104,7 +109,7 @@ func (c *Channels) Join(ctx context.Context, channels []string) error {
 	c.waiting[payload] = ping
 	c.mu.Unlock()
 
-	ctx, cancel := context.WithTimeout(ctx, pingInterval)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	err := c.subscribe(ctx, conn, channels)
 	if err == nil {
@@ -151,8 +156,11 @@ func (c *Channels) Leave(ctx context.Context, channels []string) {
 }
 
 // Run passes each message to receive until ctx is done. It calls connected after each new
-// connection: earlier messages may have been lost.
+// connection: earlier messages may have been lost, also those that Publish has sent without an error.
 func (c *Channels) Run(ctx context.Context, receive func(message []byte), connected func()) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { c.watchEchoes(ctx) })
 	for wait := minProbeWait; ctx.Err() == nil; wait = min(2*wait, maxProbeWait) {
 		began := time.Now()
 		err := c.receive(ctx, receive, connected)
@@ -173,13 +181,15 @@ func (c *Channels) Run(ctx context.Context, receive func(message []byte), connec
 
 // receive serves one connection.
 func (c *Channels) receive(ctx context.Context, receive func([]byte), connected func()) error {
-	conn := c.client.client.Subscribe(ctx) // connects with the first command
+	current := c.client.connections.Load()
+	conn := current.client.Subscribe(ctx) // connects with the first command
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	defer context.AfterFunc(current.inUse, func() { _ = conn.Close() })()
 
 	c.mu.Lock()
 	c.conn = conn
-	channels := slices.Collect(maps.Keys(c.joined))
+	channels := slices.AppendSeq([]string{c.echo}, maps.Keys(c.joined))
 	c.mu.Unlock()
 	defer c.handleDisconnect()
 	if err := c.subscribe(ctx, conn, channels); err != nil {
@@ -189,21 +199,17 @@ func (c *Channels) receive(ctx context.Context, receive func([]byte), connected 
 	if err := conn.Ping(ctx, first); err != nil {
 		return err
 	}
-	for pinged := true; ; {
-		message, err := conn.ReceiveTimeout(ctx, pingInterval)
-		var timeout net.Error
-		if errors.As(err, &timeout) && timeout.Timeout() && !pinged {
-			pinged = true
-			err = conn.Ping(ctx, "")
-		} else {
-			pinged = false
-		}
+	for {
+		message, err := conn.Receive(ctx) // watchEchoes ends a silent connection
 		if err != nil {
 			return err
 		}
 		switch m := message.(type) {
 		case *redis.Message:
-			receive([]byte(m.Payload))
+			c.heard.Store(true) // any message counts, because the echo may wait behind many
+			if m.Channel != c.prefix+c.echo {
+				receive([]byte(m.Payload))
+			}
 		case *redis.Pong:
 			if m.Payload == first {
 				connected()

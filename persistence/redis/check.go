@@ -52,16 +52,18 @@ func replyOf(err error) error {
 // check tries the commands of a node in one round trip, except for subscribing, which
 // [Channels.Run] keeps trying. Without a label, it only pings.
 func (r *Client) check(ctx context.Context) error {
+	return r.try(ctx, "check", r.checkCommands)
+}
+
+func (r *Client) checkCommands(ctx context.Context, c redis.UniversalClient) error {
 	if r.label == "" {
-		return r.Ping(ctx)
+		return c.Ping(ctx).Err()
 	}
-	return r.try(ctx, "check", func(ctx context.Context, c redis.UniversalClient) error {
-		_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
-			r.queueCheck(ctx, p)
-			return nil
-		})
-		return err
+	_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
+		r.queueCheck(ctx, p)
+		return nil
 	})
+	return err
 }
 
 func (r *Client) queueCheck(ctx context.Context, p redis.Pipeliner) {

@@ -74,13 +74,17 @@ func (discardLogger) Printf(context.Context, string, ...any) {}
 //
 // All methods are safe for concurrent use.
 type Client struct {
-	client     redis.UniversalClient
+	options    *redis.UniversalOptions
 	timeout    time.Duration
 	log        *slog.Logger
 	metrics    *clientMetrics
 	label      string
 	rejections *rejection.Tracker
 	handshakes handshakes
+
+	connections atomic.Pointer[connections]
+	stale       atomic.Bool // the connections must be replaced
+	replaced    time.Time   // when they last were; only the probe uses it
 
 	down   atomic.Bool
 	ctx    context.Context // of the background work
@@ -108,7 +112,8 @@ func New(cfg Config) (*Client, error) {
 	setLimits(o, r.timeout)
 	o.Dialer = cfg.dial
 	r.handshakes.watch(o)
-	r.client = redis.NewUniversalClient(o)
+	r.options = o
+	r.connections.Store(r.newConnections())
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if r.label != "" {
 		r.wg.Go(r.watchEvictions)
@@ -138,7 +143,7 @@ func (r *Client) Up() bool { return !r.down.Load() }
 func (r *Client) Problems() []string { return r.rejections.Problems() }
 
 func (r *Client) isCluster() bool {
-	_, cluster := r.client.(*redis.ClusterClient)
+	_, cluster := r.connections.Load().client.(*redis.ClusterClient)
 	return cluster
 }
 
@@ -160,7 +165,7 @@ func (r *Client) Close() error {
 	}
 	r.cancel()
 	r.wg.Wait()
-	if err := r.client.Close(); err != nil {
+	if err := r.connections.Load().client.Close(); err != nil {
 		return fmt.Errorf("close redis: %w", err)
 	}
 	return nil
@@ -180,7 +185,7 @@ func (r *Client) try(ctx context.Context, op string, f func(context.Context, red
 	callCtx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	start := time.Now()
-	err := f(callCtx, r.client)
+	err := f(callCtx, r.connections.Load().client)
 	r.metrics.seconds.WithLabelValues(op).Observe(time.Since(start).Seconds())
 	if err == nil {
 		r.recordResponse()
@@ -218,6 +223,9 @@ func (r *Client) recordError(op string, err error) {
 	r.rejections.Record(c.Cause, fmt.Errorf("redis %s: %w", op, err))
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if c.outage {
+		r.stale.Store(true)
+	}
 	r.startProbe()
 }
 
@@ -258,19 +266,25 @@ func (r *Client) startProbe() {
 }
 
 // probe checks Redis until it is reachable and rejects nothing. This keeps a problem visible on a
-// node without traffic, and finds those of a server that was down when the node started.
+// node without traffic, and finds those of a server that was down when the node started. It
+// replaces connections that have failed as soon as new ones work.
 func (r *Client) probe() {
 	for wait := minProbeWait; ctxwait.Sleep(r.ctx, wait); wait = min(2*wait, maxProbeWait) {
-		if r.check(r.ctx) == nil && r.endProbe() {
+		failed := r.check(r.ctx) != nil
+		if failed || r.stale.Load() {
+			r.replaceConnections()
+		}
+		if !failed && r.endProbe() {
 			return
 		}
 	}
 }
 
-// endProbe reports whether the probe may end. It may not if Redis was lost again after its check.
+// endProbe reports whether the probe may end. It may not if Redis was lost again after its check,
+// or the connections are still to be replaced.
 func (r *Client) endProbe() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.probing = r.down.Load()
+	r.probing = r.down.Load() || r.stale.Load()
 	return !r.probing
 }

@@ -8,4 +8,7 @@
 //
 // Redis may also respond and reject commands. [Client.Verify] finds a wrong setup before a node
 // starts, and [Client.Problems] lists the causes of recent rejections.
+//
+// If connections fail a check, or a subscription misses its own messages, the client replaces all
+// its connections as soon as new ones work. That is how it follows an address that has moved.
 package redis

@@ -55,8 +55,9 @@ func (r *Client) checkEvictions(ctx context.Context, counts map[string]int64) er
 }
 
 func (r *Client) forEachMaster(ctx context.Context, f func(context.Context, *redis.Client) error) error {
-	if cluster, ok := r.client.(*redis.ClusterClient); ok {
+	client := r.connections.Load().client
+	if cluster, ok := client.(*redis.ClusterClient); ok {
 		return cluster.ForEachMaster(ctx, f)
 	}
-	return f(ctx, r.client.(*redis.Client))
+	return f(ctx, client.(*redis.Client))
 }

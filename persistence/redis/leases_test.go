@@ -50,7 +50,7 @@ var leasesFixtures = map[string]func(t *testing.T) func(t *testing.T) leasesFixt
 func serverFixture(t *testing.T, c *Client) leasesFixture {
 	l := NewLeases(LeasesConfig{Redis: c, Label: "test-" + uuid.NewString()})
 	keys := map[string]bool{}
-	c.client.AddHook(commandHook(func(cmd redis.Cmder) {
+	c.connections.Load().client.AddHook(commandHook(func(cmd redis.Cmder) {
 		for _, arg := range cmd.Args()[1:] {
 			if key, ok := arg.(string); ok && strings.HasPrefix(key, l.label) {
 				keys[key] = true
@@ -59,10 +59,10 @@ func serverFixture(t *testing.T, c *Client) leasesFixture {
 	}))
 	return leasesFixture{l, func(d time.Duration) {
 		for _, key := range slices.Collect(maps.Keys(keys)) { // the loop adds to keys
-			if left := c.client.PTTL(timeout(t), key).Val(); left > d {
-				c.client.PExpire(timeout(t), key, left-d)
+			if left := c.connections.Load().client.PTTL(timeout(t), key).Val(); left > d {
+				c.connections.Load().client.PExpire(timeout(t), key, left-d)
 			} else if left > 0 {
-				c.client.Del(timeout(t), key)
+				c.connections.Load().client.Del(timeout(t), key)
 			}
 		}
 	}}
@@ -292,7 +292,7 @@ func testInvalidValues(t *testing.T, f leasesFixture) {
 	for i, value := range []string{"", "x", "7", "7 s n", "-7 s n h:1", "7 s n h:1 more", "7  n h:1", "x s n h:1", "{}"} {
 		convo := fmt.Sprint("invalid-", i)
 		set := func() {
-			if err := l.redis.client.Set(timeout(t), l.convoKey(convo), value, 0).Err(); err != nil {
+			if err := l.redis.connections.Load().client.Set(timeout(t), l.convoKey(convo), value, 0).Err(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -328,7 +328,7 @@ func TestCommandsUseOneKey(t *testing.T) {
 	c := newClient(t, "redis://"+server.Addr())
 	l := NewLeases(LeasesConfig{Redis: c, Label: "l"})
 	sent := 0
-	c.client.AddHook(commandHook(func(cmd redis.Cmder) {
+	c.connections.Load().client.AddHook(commandHook(func(cmd redis.Cmder) {
 		keys := 0
 		for _, arg := range cmd.Args()[1:] {
 			if key, ok := arg.(string); ok && strings.HasPrefix(key, "l:") {

@@ -48,7 +48,7 @@ func newClientMetrics(reg prometheus.Registerer) *clientMetrics {
 
 func newRejections(reg prometheus.Registerer, log *slog.Logger) *rejection.Tracker {
 	t := rejection.NewTracker(prometheus.CounterOpts{
-		Name: "redis_rejections_total", Help: "Calls that Redis answered with an error, and checks that found evicted keys, by cause.",
+		Name: "redis_rejections_total", Help: "Calls that Redis answered with an error, and checks that found evicted keys or a silent subscription, by cause.",
 	}, log, allCauses()...)
 	if reg != nil {
 		reg.MustRegister(t)

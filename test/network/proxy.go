@@ -13,11 +13,11 @@ import (
 // Proxy is a TCP proxy whose connections can be delayed, blocked and broken. At first it
 // forwards everything. Its methods are safe for concurrent use.
 type Proxy struct {
-	target string
-	l      net.Listener
-	wg     sync.WaitGroup
+	l  net.Listener
+	wg sync.WaitGroup
 
 	mu            sync.Mutex
+	target        string
 	links         map[*link]bool
 	cut           bool
 	requestDelay  time.Duration
@@ -112,6 +112,14 @@ func ProxyURL(t testing.TB, rawURL string) (*Proxy, string) {
 
 // Addr returns the address that the proxy listens on.
 func (p *Proxy) Addr() string { return p.l.Addr().String() }
+
+// MoveTo sends new connections to target, host:port, like the address of a managed service after a
+// failover. Open connections keep their server.
+func (p *Proxy) MoveTo(target string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = target
+}
 
 // Cut breaks all connections and refuses new ones, until Restore.
 func (p *Proxy) Cut() {
@@ -224,7 +232,10 @@ func (p *Proxy) accept() {
 func (p *Proxy) serve(client net.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	server, err := (&net.Dialer{}).DialContext(ctx, "tcp", p.target)
+	p.mu.Lock()
+	target := p.target
+	p.mu.Unlock()
+	server, err := (&net.Dialer{}).DialContext(ctx, "tcp", target)
 	if err != nil {
 		client.Close()
 		return

@@ -162,7 +162,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: PostgreSQL rejects statements of Catbird
-      description: 'PostgreSQL responds, but has rejected statements of {{ $labels.job }} with the cause {{ $labels.cause }}. The log names the fix.'
+      description: 'PostgreSQL responds, but has rejected statements of {{ $labels.job }} with the cause {{ $labels.cause }}. The log names the fix. A failover causes read_only until the address moves.'
       runbook_url: docs/runbooks.md#catbirddatabaserejects
   - alert: CatbirdDiskFull
     expr: storage_full{job=~".*catbird.*", limit="database"} == 1
@@ -407,7 +407,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Redis rejects commands of Catbird
-      description: 'Redis responds, but keeps rejecting commands of {{ $labels.job }} with the cause {{ $labels.cause }}. Service tokens or live events may not work. /health names the fix.'
+      description: 'Redis responds, but keeps rejecting commands of {{ $labels.job }} with the cause {{ $labels.cause }}. Service tokens or live events may not work. /health names the fix. A failover that does not finish causes read_only or subscription.'
       runbook_url: docs/runbooks.md#catbirdredisrejects
   - alert: CatbirdEventsLost
     expr: rate(events_lost_notifications_total{job=~".*catbird.*"}[2m]) > 0

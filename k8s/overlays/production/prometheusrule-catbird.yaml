@@ -201,7 +201,8 @@ spec:
     - alert: CatbirdDatabaseRejects
       annotations:
         description: PostgreSQL responds, but has rejected statements of {{ $labels.job
-          }} with the cause {{ $labels.cause }}. The log names the fix.
+          }} with the cause {{ $labels.cause }}. The log names the fix. A failover
+          causes read_only until the address moves.
         runbook_url: docs/runbooks.md#catbirddatabaserejects
         summary: PostgreSQL rejects statements of Catbird
       expr: sum by (namespace, job, cause) (increase(db_rejections_total{job=~".*catbird.*"}[5m]))
@@ -518,7 +519,8 @@ spec:
       annotations:
         description: Redis responds, but keeps rejecting commands of {{ $labels.job
           }} with the cause {{ $labels.cause }}. Service tokens or live events may
-          not work. /health names the fix.
+          not work. /health names the fix. A failover that does not finish causes
+          read_only or subscription.
         runbook_url: docs/runbooks.md#catbirdredisrejects
         summary: Redis rejects commands of Catbird
       expr: sum by (namespace, job, cause) (rate(redis_rejections_total{job=~".*catbird.*"}[2m]))

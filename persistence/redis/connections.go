@@ -1,0 +1,70 @@
+package redis
+
+import (
+	"context"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"catbird/internal/ctxwait"
+)
+
+// minReplaceInterval limits how often connections are replaced. Each replacement makes the nodes
+// compare their subscriptions with the database.
+const minReplaceInterval = 2 * time.Second
+
+// connections are all connections of a Client, for commands and for Pub/Sub. They are replaced
+// together: the address of a managed Redis moves in a failover, and a connection to the former master
+// stays open. Only writes fail there, while its messages and subscriptions silently reach nobody.
+type connections struct {
+	client redis.UniversalClient
+	// inUse is canceled when the connections have been replaced.
+	inUse  context.Context
+	retire context.CancelFunc
+}
+
+// newConnections returns connections that are opened on first use.
+func (r *Client) newConnections() *connections {
+	inUse, retire := context.WithCancel(context.Background())
+	return &connections{r.open(), inUse, retire}
+}
+
+// open returns a new client of go-redis. The caller must close it.
+func (r *Client) open() redis.UniversalClient {
+	o := *r.options
+	return redis.NewUniversalClient(&o)
+}
+
+// distrust makes the probe replace the connections, even if they pass its check.
+func (r *Client) distrust() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stale.Store(true)
+	r.startProbe()
+}
+
+// replaceConnections replaces all connections if new ones pass the check. Otherwise it keeps them,
+// because they may still serve some calls. Only the probe calls it.
+func (r *Client) replaceConnections() {
+	if time.Since(r.replaced) < minReplaceInterval {
+		return
+	}
+	next := r.newConnections()
+	ctx, cancel := context.WithTimeout(r.ctx, r.timeout)
+	defer cancel()
+	if err := r.checkCommands(ctx, next.client); err != nil {
+		next.retire()
+		_ = next.client.Close() // nothing uses it
+		return
+	}
+	old := r.connections.Swap(next)
+	r.replaced = time.Now()
+	r.stale.Store(false)
+	r.recordResponse()
+	r.log.Info("replaced the connections to redis")
+	old.retire()
+	r.wg.Go(func() {
+		ctxwait.Sleep(r.ctx, r.timeout) // lets running calls finish
+		_ = old.client.Close()          // nothing uses it
+	})
+}

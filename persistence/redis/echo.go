@@ -1,0 +1,67 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"catbird/internal/ctxwait"
+)
+
+// A subscription at the wrong server responds to pings. So each receiver regularly publishes an empty
+// message, an echo, to a channel of its own.
+const (
+	echoInterval = 2 * time.Second
+	// maxMissedEchoes allows for one echo that is published while the receiver reconnects.
+	maxMissedEchoes = 2
+	// Every addressEchoes-th echo uses a new connection. That finds a moved address even if the former
+	// master still accepts writes.
+	addressEchoes = 5
+)
+
+var errNoEcho = errors.New("redis subscribe: the subscription misses what this node publishes")
+
+// watchEchoes reports a subscription that misses messages, and has the connections replaced. It runs
+// until ctx is done.
+func (c *Channels) watchEchoes(ctx context.Context) {
+	ctxwait.Sleep(ctx, echoInterval)
+	for received, missed := 1, 0; ctx.Err() == nil; {
+		c.heard.Store(false)
+		counted, err := c.publishEcho(ctx, received%addressEchoes == 0)
+		switch {
+		case !ctxwait.Sleep(ctx, echoInterval):
+		case err != nil, counted && c.heard.Load(): // the client handles failed calls
+			received, missed = received+1, 0
+		default:
+			if missed++; missed >= maxMissedEchoes {
+				missed = 0
+				c.client.rejections.Record(causeSubscription.Cause, errNoEcho)
+				c.client.distrust()
+			}
+		}
+	}
+}
+
+// publishEcho publishes an echo, and reports whether the server has the subscription. Its arrival does
+// not show that: a replica passes its master's messages on, but [Channels.NoReceivers] does not count
+// its receivers.
+func (c *Channels) publishEcho(ctx context.Context, newConnection bool) (counted bool, err error) {
+	cluster := c.client.isCluster() // each server counts only its own receivers, and no address moves
+	publish := func(ctx context.Context, client redis.UniversalClient) error {
+		receivers, err := client.Publish(ctx, c.prefix+c.echo, "").Result()
+		counted = receivers > 0 || cluster
+		return err
+	}
+	if !newConnection || cluster {
+		err = c.client.call(ctx, "check", publish)
+		return counted, err
+	}
+	client := c.client.open()
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, c.client.timeout)
+	defer cancel()
+	err = publish(ctx, client)
+	return counted, err
+}
