@@ -103,7 +103,7 @@ test-server-long: cc
 	$(SERVERS) $(LONG_TEST) $(filter-out $(LONG_TESTS:test-%=./test/%),$(PACKAGES))
 
 test-upgrade: cc
-	$(SERVERS) $(LONG_TEST) -v $(if $(FROM),-run 'TestRollingUpgrade/$(FROM)') ./test/upgrade
+	$(SERVERS) $(LONG_TEST) -v ./test/upgrade
 
 test-release: cc
 	$(SERVERS) $(LONG_TEST) ./test/release

@@ -40,14 +40,3 @@ func DigestOf(v any) []byte {
 
 // unnamedField is the tag of GroupInfo, which release 21f0b9e hashes without a name.
 const unnamedField = "omitempty"
-
-// SetsAddedField reports whether a request sets a field that has a digest tag; see [DigestOf].
-func SetsAddedField(v any) bool {
-	fields := reflect.ValueOf(v)
-	for i := range fields.NumField() {
-		if fields.Type().Field(i).Tag.Get("digest") != "" && !fields.Field(i).IsZero() {
-			return true
-		}
-	}
-	return false
-}

@@ -21,15 +21,12 @@ func TestAddedFieldsKeepTheDigest(t *testing.T) {
 		t.Error("fields that are not set change the digest")
 	}
 	seen := map[string]bool{}
-	for i, v := range []after{{x, nil, nil}, {x, x, nil}, {x, nil, x}, {x, x, x}} {
+	for _, v := range []after{{x, nil, nil}, {x, x, nil}, {x, nil, x}, {x, x, x}} {
 		digest := string(conversation.DigestOf(v))
 		if seen[digest] {
 			t.Errorf("%+v has the digest of another request", v)
 		}
 		seen[digest] = true
-		if got := conversation.SetsAddedField(v); got != (i > 0) {
-			t.Errorf("SetsAddedField(%+v) = %v", v, got)
-		}
 	}
 }
 

@@ -19,7 +19,7 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		return conversation.Result{}, err
 	}
 	if err := command.Validate(); err != nil {
-		return rt.replayOversized(r, convo, key, command, err)
+		return conversation.Result{}, err
 	}
 	var change *conversation.Request
 	if key != "" && command.Op() == conversation.OpSend && rt.config.Policy.RetentionCoversIdempotency() {
@@ -41,10 +41,6 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		}
 	}
 	result, err := rt.executeWithinQuota(r, change)
-	if conversation.CodeOf(err) == conversation.IdempotencyConflict {
-		prior, err := rt.replayFirstRelease(r, change, command.Op(), command, err)
-		return prior.Result, err
-	}
 	var apiError *conversation.Error
 	if errors.As(err, &apiError) && apiError.Code == conversation.EpochMismatch {
 		r.missed = rt.missedCommits(r, convo, apiError)

@@ -51,12 +51,7 @@ func (rt *Router) createConvo(r *request, in *createConvoInput) (json.RawMessage
 	if err != nil {
 		return nil, err
 	}
-	response, err := rt.create(r, change, creation)
-	if err != nil {
-		prior, err := rt.replayFirstRelease(r, change, conversation.OpCreate, creation, err)
-		return prior.Response, err
-	}
-	return response, nil
+	return rt.create(r, change, creation)
 }
 
 // create stores a valid conversation and returns the response.

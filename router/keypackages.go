@@ -103,7 +103,6 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 		}
 		if !expires.After(now) { // a retry may arrive after the expiration
 			_, err := rt.priorResult(r, change, conversation.OpPublishKeyPackage, conversation.NewError(conversation.InvalidRequest, "expires: must be in the future"))
-			_, err = rt.replayFirstRelease(r, change, conversation.OpPublishKeyPackage, body, err)
 			return err
 		}
 		if err := conversation.CheckKeyPackage(k.KeyPackage, k.CipherSuite, r.caller, in.DeviceID, now); err != nil {
@@ -118,7 +117,6 @@ func (rt *Router) publish(r *request, in *publishKeyPackagesInput, body any) err
 		})
 	}
 	_, err = rt.config.Store.PublishKeyPackages(r.ctx, p)
-	_, err = rt.replayFirstRelease(r, change, conversation.OpPublishKeyPackage, body, err)
 	return err
 }
 

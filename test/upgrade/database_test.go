@@ -10,25 +10,21 @@ import (
 	"catbird/test/tier"
 )
 
-// A node with another database is kept out, also by the releases whose nodes announce none.
+// A node with another database is kept out by the nodes of the last release.
 func TestOtherDatabaseAmongNodesOfARelease(t *testing.T) {
 	tier.Long(t, "builds a release from git")
-	for _, commit := range releases[1:] {
-		t.Run(commit, func(t *testing.T) {
-			c := startCluster(t, buildRelease(t, commit))
-			client := c.Client(t, "a")
-			groups := harness.NewGroups(t, client, 12, 2)
-			odd := harness.StartUnready(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true),
-				harness.InCluster("x", servers.Redis(t), c.Nodes()[0].GossipAddr()))
-			harness.Await(t, "the node to name the cause", func() bool {
-				_, _, body := harness.Get(t, odd.URL+"/health")
-				return strings.Contains(body, "another database than its cluster (a, b, c)")
-			})
-			for _, g := range groups {
-				if _, err := client.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
-					t.Error(err)
-				}
-			}
-		})
+	c := startCluster(t, buildRelease(t, lastRelease))
+	client := c.Client(t, "a")
+	groups := harness.NewGroups(t, client, 12, 2)
+	odd := harness.StartUnready(t, harness.Postgres(servers.Postgres(t)), harness.Actors(true),
+		harness.InCluster("x", servers.Redis(t), c.Nodes()[0].GossipAddr()))
+	harness.Await(t, "the node to name the cause", func() bool {
+		_, _, body := harness.Get(t, odd.URL+"/health")
+		return strings.Contains(body, "another database than its cluster (a, b, c)")
+	})
+	for _, g := range groups {
+		if _, err := client.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte{1}}); err != nil {
+			t.Error(err)
+		}
 	}
 }

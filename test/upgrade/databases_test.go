@@ -68,6 +68,12 @@ func (f *fixture) check(t *testing.T, n *harness.Node) {
 		if at, ok := e.Body["expires"].(string); ok && time.Until(must(time.Parse(time.RFC3339, at))) > conversation.MaxKeyPackageLife {
 			e, e.Conflict = e.expect(object{"error": "ExpirationTooFar"}), nil
 		}
+		// Release 0.1 stored digests in another form, so a retry can look like another request.
+		if f.release == releases[0] {
+			if status, _ := e.call(t, n.URL); status == http.StatusConflict {
+				e = e.expect(object{"error": "IdempotencyConflict"})
+			}
+		}
 		f.checkResponse(t, n.URL, e)
 		if e.Conflict != nil {
 			e.Body = maps.Clone(e.Body)

@@ -7,8 +7,8 @@
 // release 0.4 on, the files are restored from that backup alone. Release 0.5 adds a nightly backup,
 // and release 0.6 one that shares its files, both on the disk and as it is downloaded from a bucket.
 //
-// TestRollingUpgrade, which -short skips, builds the releases from 0.2 on from git. It upgrades
-// a cluster of each under load one node at a time, and rolls it back.
+// TestRollingUpgrade, which -short skips, builds the last release from git. It upgrades
+// a cluster of that release under load one node at a time, and rolls it back.
 //
 // To add a release, append its commit to releases and record its databases. This needs pg_dump:
 //

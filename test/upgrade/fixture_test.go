@@ -31,6 +31,7 @@ import (
 // fixture is a recorded database, moved in time as if the release had just stopped.
 type fixture struct {
 	recording
+	release  string
 	database harness.Option
 	dir      string        // DATA_DIR
 	moved    bool          // whether the files name the database at its earlier address as their owner
@@ -49,7 +50,7 @@ var (
 // "shared" or "shared-copy".
 func openFixture(t *testing.T, release, store string) *fixture {
 	t.Helper()
-	f := &fixture{dir: t.TempDir(), today: conversation.KeyedID("", "", "", time.Now())[:13]}
+	f := &fixture{release: release, dir: t.TempDir(), today: conversation.KeyedID("", "", "", time.Now())[:13]}
 	requests := fixturePath(release, "sqlite", ".json")
 	if store == "postgres" {
 		requests = fixturePath(release, store, ".json")

@@ -21,12 +21,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, release := range releases[1:] { // the harness cannot start the first
-		t.Run(release, func(t *testing.T) { upgradeAndRollBack(t, buildRelease(t, release), current) })
-	}
-}
-
-func upgradeAndRollBack(t *testing.T, release, current string) {
+	release := buildRelease(t, lastRelease)
 	c := startCluster(t, release)
 	balanced := &http.Client{Transport: c.Balancer}
 	load := harness.StartLoad(t, workload.Config{

@@ -20,6 +20,9 @@ import (
 // releases lists the released commits, oldest first.
 var releases = []string{"471b7d8", "21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"}
 
+// lastRelease is the only release whose nodes can share a cluster with the current ones.
+var lastRelease = releases[len(releases)-1]
+
 const (
 	alice, bob, carol, dave, erin = "did:plc:alice", "did:plc:bob", "did:plc:carol", "did:plc:dave", "did:plc:erin"
 

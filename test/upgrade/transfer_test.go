@@ -161,7 +161,7 @@ func callWithToken(t *testing.T, url, token string) (status int, body string) {
 func TestTransferKeepsEveryAnswer(t *testing.T) {
 	embedded := harness.SQLite(t)
 	old := startWithoutCleanup(t, embedded, harness.Actors(true), reusableTokens)
-	writes, _ := script(releases[len(releases)-1])
+	writes, _ := script(lastRelease)
 	writes = append(writes, historyWrites()...)
 	writes = append(writes, post(erin, "putBookmark", object{"convoId": "aa05", "bookmark": b64("bookmark"), "roster": b64("roster")}))
 	writes = append(writes, post(erin, "putNotice", object{"convoId": "aa05", "kind": "timer", "notice": b64("notice")}))
