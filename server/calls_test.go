@@ -14,7 +14,7 @@ import (
 // openCalls returns a connection that is ready for calls, and its later events.
 func openCalls(t *testing.T, as *catbird.Caller) (*catbird.Events, <-chan catbird.Event) {
 	t.Helper()
-	conn, err := as.OpenEventsWithCalls(t.Context())
+	conn, err := as.OpenEvents(t.Context(), catbird.WithHeartbeat, catbird.WithCalls)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,8 +24,3 @@ func (a *Caller) GetBookmark(ctx context.Context, convoID string) (Bookmark, err
 	err := a.query(ctx, "getBookmark", url.Values{"convoId": {convoID}}, &out)
 	return out, err
 }
-
-// OpenEventsWithBookmarks is like OpenEvents, but the server also sends [EventBookmark].
-func (a *Caller) OpenEventsWithBookmarks(ctx context.Context) (*Events, error) {
-	return a.openEvents(ctx, url.Values{"bookmarks": {"true"}})
-}

@@ -41,7 +41,8 @@ func TestBookmarks(t *testing.T) {
 		expect(events, catbird.EventReady)
 		return events
 	}
-	watching, plain, other := ready(alice.OpenEventsWithBookmarks(ctx)), ready(alice.OpenEvents(ctx)), ready(bob.OpenEventsWithBookmarks(ctx))
+	watching, plain := ready(alice.OpenEvents(ctx, catbird.WithLinks, catbird.WithBookmarks)), ready(alice.OpenEvents(ctx))
+	other := ready(bob.OpenEvents(ctx, catbird.WithBookmarks))
 
 	largest := catbird.Bookmark{Bookmark: bytes.Repeat([]byte{255}, conversation.MaxBookmark), Roster: bytes.Repeat([]byte{254}, conversation.MaxRoster)}
 	one := []byte{1}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,8 +18,8 @@ import (
 // eventResult is the kind of event that ends a call. Next does not return it.
 const eventResult = "result"
 
-// ErrNoCalls means that a connection takes no calls: it is not ready yet, has ended, was not opened with
-// [Caller.OpenEventsWithCalls], or leads to a node of release 0.4 or earlier.
+// ErrNoCalls means that a connection takes no calls: it is not ready yet, has ended, or was not opened
+// with [WithCalls].
 var ErrNoCalls = errors.New("catbird: the connection takes no calls")
 
 // call is a request in a frame.
@@ -49,13 +48,6 @@ type calls struct {
 	mu      sync.Mutex
 	lastID  int64
 	pending map[int64]chan<- result
-}
-
-// OpenEventsWithCalls is like OpenEventsWithHeartbeat, and also requests [Events.UpdateRead] and
-// [Events.SendEphemeral]. They cost the server much less than requests. They need a session, so they do
-// not work with Config.ServiceTokens.
-func (a *Caller) OpenEventsWithCalls(ctx context.Context) (*Events, error) {
-	return a.openEvents(ctx, url.Values{"heartbeat": {"true"}, "calls": {"true"}})
 }
 
 // UpdateRead is like [Caller.UpdateRead], but makes one attempt over the connection. It returns when the

@@ -23,10 +23,10 @@ const (
 	EventRead        = "read"        // another device has read up to Seq
 	EventEphemeral   = "ephemeral"   // a Payload from Sender that is not stored
 	EventReconnect   = "reconnect"   // the connection closes after AfterMs
-	EventHeartbeat   = "heartbeat"   // the connection is alive, see OpenEventsWithHeartbeat
-	EventBookmark    = "bookmark"    // a device of the account has stored a bookmark, see OpenEventsWithBookmarks
-	EventPreferences = "preferences" // the account has changed a preference such as mute, see OpenEventsWithPreferences
-	EventLinks       = "links"       // the account's links or their requests have changed, see OpenEventsWithLinks
+	EventHeartbeat   = "heartbeat"   // the connection is alive, see WithHeartbeat
+	EventBookmark    = "bookmark"    // a device of the account has stored a bookmark, see WithBookmarks
+	EventPreferences = "preferences" // the account has changed a preference such as mute, see WithPreferences
+	EventLinks       = "links"       // the account's links or their requests have changed, see WithLinks
 )
 
 // Event is an event received from [Events]. Kind determines which fields are set.
@@ -72,17 +72,28 @@ type Events struct {
 	calls      calls
 }
 
+// EventOption asks [Caller.OpenEvents] for more than the default events.
+type EventOption string
+
+// The options of [Caller.OpenEvents], which can be combined.
+const (
+	// WithHeartbeat adds an [EventHeartbeat] at the interval that HeartbeatMs of [EventReady] gives.
+	WithHeartbeat EventOption = "heartbeat"
+	// WithCalls enables [Events.UpdateRead] and [Events.SendEphemeral], which cost the server much less
+	// than requests. They need a session, so they do not work with Config.ServiceTokens.
+	WithCalls       EventOption = "calls"
+	WithBookmarks   EventOption = "bookmarks"   // adds [EventBookmark]
+	WithPreferences EventOption = "preferences" // adds [EventPreferences]
+	WithLinks       EventOption = "links"       // adds [EventLinks]
+)
+
 // OpenEvents connects to one node. Everything that is stored after the first event,
 // [EventReady], is sent, or announced by [EventChanged]. The caller closes the connection.
-func (a *Caller) OpenEvents(ctx context.Context) (*Events, error) { return a.openEvents(ctx, nil) }
-
-// OpenEventsWithHeartbeat is like OpenEvents, but the server also sends an [EventHeartbeat] at the
-// interval that HeartbeatMs of [EventReady] gives.
-func (a *Caller) OpenEventsWithHeartbeat(ctx context.Context) (*Events, error) {
-	return a.openEvents(ctx, url.Values{"heartbeat": {"true"}})
-}
-
-func (a *Caller) openEvents(ctx context.Context, query url.Values) (*Events, error) {
+func (a *Caller) OpenEvents(ctx context.Context, options ...EventOption) (*Events, error) {
+	query := url.Values{}
+	for _, option := range options {
+		query.Set(string(option), "true")
+	}
 	const endpoint = "subscribeEvents"
 	node := a.c.cfg.BaseURLs[int(a.c.next.Add(1)-1)%len(a.c.cfg.BaseURLs)]
 	var sess *session // nil if a service token authenticates the connection

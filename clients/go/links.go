@@ -107,8 +107,3 @@ func (a *Caller) RefuseSharedRequest(ctx context.Context, l Link, did string) er
 	body := map[string]any{"linkKey": l.LinkKey, "creator": l.Creator, "did": did}
 	return a.c.do(ctx, request{endpoint: "refuseJoinRequest", did: a.did, body: body, idempotent: true}, nil)
 }
-
-// OpenEventsWithLinks is like OpenEvents, but the server also sends [EventLinks].
-func (a *Caller) OpenEventsWithLinks(ctx context.Context) (*Events, error) {
-	return a.openEvents(ctx, url.Values{"links": {"true"}})
-}

@@ -70,7 +70,7 @@ func TestCatchingUp(t *testing.T) {
 	page, err = alice.GetMessages(ctx, catbird.GetMessages{ConvoID: "aa"})
 	check(page, err, len(page.Periods) == 1 && page.Periods[0] == catbird.Period{FromSeq: 1})
 
-	events, err := alice.OpenEventsWithHeartbeat(ctx)
+	events, err := alice.OpenEvents(ctx, catbird.WithHeartbeat)
 	check(nil, err, true)
 	defer events.Close()
 	ready, err := events.Next()

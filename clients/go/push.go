@@ -76,8 +76,3 @@ func (a *Caller) MuteConvoExceptMentions(ctx context.Context, convoID string) er
 func (a *Caller) UnmuteConvo(ctx context.Context, convoID string) error {
 	return a.c.do(ctx, request{endpoint: "unmuteConvo", did: a.did, body: map[string]any{"convoId": convoID}, idempotent: true}, nil)
 }
-
-// OpenEventsWithPreferences is like OpenEvents, but the server also sends [EventPreferences].
-func (a *Caller) OpenEventsWithPreferences(ctx context.Context) (*Events, error) {
-	return a.openEvents(ctx, url.Values{"preferences": {"true"}})
-}

@@ -17,7 +17,7 @@ type ReportMessage struct {
 	Sender string `json:"sender,omitempty"`
 	// Untyped means that Content is text, and not a typed message.
 	Untyped bool `json:"untyped,omitempty"`
-	// Earlier are the other versions of an edited message, newest first. Nodes of release 0.3 ignore them.
+	// Earlier are the other versions of an edited message, newest first.
 	Earlier []ReportedVersion `json:"earlier,omitempty"`
 }
 

@@ -85,7 +85,7 @@ func errorOf[T any](_ T, err error) error { return err }
 // connectApp subscribes, and handles events until the app or the engine is closed.
 func (e *Engine) connectApp(ctx context.Context, p *app) (err error) {
 	for range min(len(e.cfg.BaseURLs), cmp.Or(e.cfg.Attempts, catbird.DefaultAttempts)) { // each attempt takes the next node
-		if p.conn, err = p.as.OpenEventsWithCalls(ctx); err == nil {
+		if p.conn, err = p.as.OpenEvents(ctx, catbird.WithHeartbeat, catbird.WithCalls); err == nil {
 			break
 		}
 	}

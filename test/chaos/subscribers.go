@@ -97,7 +97,7 @@ func (s *subscriber) receive(ctx context.Context, as *catbird.Caller, connection
 	}
 	setupCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	conn, err := as.OpenEventsWithCalls(setupCtx)
+	conn, err := as.OpenEvents(setupCtx, catbird.WithHeartbeat, catbird.WithCalls)
 	if err != nil {
 		return
 	}

@@ -33,7 +33,7 @@ func (w *world) ask(u *user, l harness.Link) (catbird.JoinResult, error) {
 
 func testLinks(t *testing.T, api *catbird.Client) {
 	w, ctx := newAccepted(t, api), t.Context()
-	events, err := w.alice.OpenEventsWithLinks(ctx)
+	events, err := w.alice.OpenEvents(ctx, catbird.WithLinks)
 	w.ok(err)
 	defer events.Close()
 	await := func(kind string) {
