@@ -137,7 +137,7 @@ func (c *Cluster) build() error {
 		if err := c.connect(); err != nil {
 			return err
 		}
-		dispatchConfig.Peers, dispatchConfig.Paused, actorConfig.Lease = c, c.hasLegacyMember, c.leases
+		dispatchConfig.Peers, actorConfig.Lease = c, c.leases
 	}
 	c.Dispatcher = dispatch.New(dispatchConfig)
 	actorConfig.UsesActor = c.Dispatcher.UsesActor
@@ -355,21 +355,11 @@ func (c *Cluster) Owner(convo string) (owner persistence.Owner, self, ok bool) {
 
 // Call implements [dispatch.Peers].
 func (c *Cluster) Call(ctx context.Context, node, address string, r transport.Request) (transport.Response, error) {
-	if m, ok := c.Members.View().Member(node); ok && m.Legacy {
-		return transport.Response{}, fmt.Errorf("%w: %w", transport.ErrUnreachable, transport.ErrUnsupported)
-	}
 	if !c.guard.Shares(node, address) {
 		return transport.Response{}, fmt.Errorf("%w: %w", transport.ErrUnreachable, errOtherDatabase)
 	}
 	return c.client.Call(ctx, node, address, r)
 }
-
-// hasLegacyMember reports whether a member cannot call this node. That member would wait for seconds
-// for each conversation that this node owns, so this node owns none meanwhile.
-func (c *Cluster) hasLegacyMember() bool { return c.Members.View().HasLegacy() }
-
-// SupportsProtected reports whether all nodes validate protected conversations.
-func (c *Cluster) SupportsProtected() bool { return !c.hasLegacyMember() }
 
 // Draining implements [dispatch.Cluster].
 func (c *Cluster) Draining() bool { return c.draining.Load() }

@@ -31,6 +31,15 @@ func (c *Cluster) DatabaseProblem() string {
 	return c.guard.Problem()
 }
 
+// UpgradeProblem returns the cause and the cure if this node does not start because other nodes are too
+// old, and otherwise "".
+func (c *Cluster) UpgradeProblem() string {
+	if c.guard == nil {
+		return ""
+	}
+	return c.guard.UpgradeProblem()
+}
+
 // awaitAdmission waits until this node is admitted, and its own view shows that.
 func (c *Cluster) awaitAdmission(ctx context.Context) error {
 	changes, cancel := c.guard.Subscribe()
@@ -40,7 +49,7 @@ func (c *Cluster) awaitAdmission(ctx context.Context) error {
 		select {
 		case <-changes:
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the cluster to use this node's database: %w", context.Cause(ctx))
+			return fmt.Errorf("waiting for the cluster to admit this node: %w", context.Cause(ctx))
 		}
 	}
 	return nil

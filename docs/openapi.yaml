@@ -2415,7 +2415,7 @@ paths:
                       type: string
                     type: array
                   cursor:
-                    description: Send it as since in the next call. Nodes of release 0.3 omit it.
+                    description: Send it as since in the next call.
                     type: string
                   epoch:
                     format: int64
@@ -4241,7 +4241,7 @@ paths:
               schema:
                 properties:
                   proven:
-                    description: True if report tags prove all versions. Missing if a node of release 0.3 has responded, which ignores earlier.
+                    description: True if report tags prove all versions.
                     type: boolean
                   reportId:
                     type: string
@@ -5708,7 +5708,7 @@ components:
         metadata:
           $ref: '#/components/schemas/metadataView'
         muted:
-          description: True if you have muted the conversation. Nodes of release 0.3 omit it.
+          description: True if you have muted the conversation.
           type: boolean
         protected:
           description: True if the members and roles are part of the MLS state.

@@ -38,5 +38,5 @@ func (h *Hub) resetLocked() {
 // fromOtherDatabase reports whether the sender of n used another database than this node does. One
 // of the two has not noticed a replacement yet, or has a wrong DATABASE_URL.
 func (h *Hub) fromOtherDatabase(n *notification) bool {
-	return n.Database != 0 && n.Database != h.publisher.database.Load()
+	return n.Database != h.publisher.database.Load()
 }

@@ -45,7 +45,7 @@ type notification struct {
 	Payload []byte `cbor:"11,keyasint,omitempty"`
 
 	// Origin is set with a read mark or a payload that a subscription has sent as a call. It identifies that
-	// subscription. Nodes of release 0.4 ignore it.
+	// subscription.
 	Origin uint64 `cbor:"19,keyasint,omitempty"`
 
 	// Compare reports that a notification for Convo may have been lost. If Convo is empty, any

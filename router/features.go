@@ -2,10 +2,7 @@ package router
 
 // features returns the optional behaviors of this service that clients can rely on.
 func (rt *Router) features() []string {
-	features := []string{}
-	if rt.config.SupportsProtected == nil || rt.config.SupportsProtected() {
-		features = append(features, "protectedConversations", "deletions", "directConversations")
-	}
+	features := []string{"protectedConversations", "deletions", "directConversations"}
 	if rt.config.Files.Store != nil {
 		features = append(features, "attachments", "historyTransfer")
 	}

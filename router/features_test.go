@@ -24,7 +24,6 @@ func TestSessionListsFeatures(t *testing.T) {
 	t.Parallel()
 	for want, configure := range map[string]func(*Config){
 		"[protectedConversations deletions directConversations bookmarks notices mutes links sharedLinks addDevices]":                  nil,
-		"[bookmarks notices mutes links sharedLinks addDevices]":                                                                       func(c *Config) { c.SupportsProtected = func() bool { return false } },
 		"[protectedConversations deletions directConversations anyMemberRemoves bookmarks notices mutes links sharedLinks addDevices]": func(c *Config) { c.Policy = conversation.Policy{MaxMembers: 2, AnyMemberRemoves: true} },
 	} {
 		if got := newEnv(t, configure).post(alice, "createSession", obj{}).want(t, "").body["features"]; fmt.Sprint(got) != want {

@@ -36,7 +36,7 @@ type reportedVersion struct {
 
 type reportMessageOutput struct {
 	ReportID string `json:"reportId"`
-	// Proven is always set. Its absence shows that a node of release 0.3 has ignored earlier.
+	// Proven is always set. Without it, a client of release 0.6 reports each version again.
 	Proven *bool `json:"proven,omitempty"`
 }
 

@@ -145,8 +145,6 @@ type Config struct {
 	// MessageRecords reports whether the store may contain idempotency records of messages. If so,
 	// each message with a key is looked up before it is stored. Nil means never.
 	MessageRecords func() bool
-	// SupportsProtected reports whether all nodes validate protected conversations. Nil means always.
-	SupportsProtected func() bool
 
 	TracerProvider trace.TracerProvider  // creates one span per request; nil: no tracing
 	Clock          func() time.Time      // nil: time.Now

@@ -138,6 +138,9 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	if problem := s.cluster.DatabaseProblem(); problem != "" {
 		c.Database, c.problems = mismatch, append(c.problems, problem)
 	}
+	if problem := s.cluster.UpgradeProblem(); problem != "" {
+		c.problems = append(c.problems, problem)
+	}
 	if s.probe.check(ctx) != nil {
 		c.Database = unhealthy
 	}

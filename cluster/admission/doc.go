@@ -19,6 +19,6 @@
 //	    |         |    ^
 //	    +-----> Refused
 //
-// Nodes of release 0.3 and earlier announce no database. Such a node shares this node's database if
-// its session is renewed there.
+// A starting node is also not admitted while a member serves with a release before 0.6. A node that
+// has served stays admitted, and reports that member in its log and its metrics.
 package admission

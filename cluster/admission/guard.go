@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/cluster/membership"
-	"catbird/cluster/session"
 )
 
 const (
@@ -37,10 +36,10 @@ type Members interface {
 	SetDatabase(membership.Database)
 }
 
-// Sessions is the part of [session.Manager] that a Guard uses.
+// Sessions is the part of [catbird/cluster/session.Manager] that a Guard uses.
 type Sessions interface {
 	Trusted() bool
-	Presence(node, address string, since time.Time) session.Presence
+	Renewing(node, address string, since time.Time) bool
 }
 
 // Config configures a Guard. All fields but Registerer are required.
@@ -75,6 +74,7 @@ type Guard struct {
 	served    bool      // this node has been admitted before
 	since     time.Time // when this node was last admitted, or began to lose
 	others    string    // the members with another database
+	outdated  string    // the members of a release before 0.6
 	changedAt time.Time // when others or problem last changed; zero once that is logged
 	disputed  []uint64  // the other databases that members announce
 	rechecked time.Time // when Recheck was last called
@@ -127,8 +127,8 @@ func (g *Guard) Run(ctx context.Context) {
 // Admitted reports whether this node may serve.
 func (g *Guard) Admitted() bool { return g.admitted.Load() }
 
-// Problem says why this node is not admitted, and how to fix that. It returns "" if the node is
-// admitted, or has not decided yet.
+// Problem returns the cause and the cure if this node is not admitted because of its database, and
+// otherwise "".
 func (g *Guard) Problem() string { return *g.problem.Load() }
 
 // View returns the members that use this node's database, this node included.
@@ -141,7 +141,7 @@ func (g *Guard) Shares(node, address string) bool {
 	if m, ok := g.cfg.Members.View().Member(node); ok && m.Database.ID != 0 && (address == "" || address == m.InternalAddress) {
 		return m.Database.ID == db.id
 	}
-	return g.cfg.Sessions.Presence(node, address, db.since) == session.Renewing
+	return g.cfg.Sessions.Renewing(node, address, db.since)
 }
 
 // update decides again, and publishes the result.
@@ -166,36 +166,26 @@ func (g *Guard) update() {
 
 // survey is what this node knows about the databases of the members.
 type survey struct {
-	groups map[uint64]*group
-	// absent lists the ready members of earlier releases that have no session in this node's
-	// database. If pending is true, another one has a session that may be part of a copy.
-	absent  []string
-	pending bool
-	others  []string // all members with another database
+	groups   map[uint64]*group
+	outdated []string // the members of a release before 0.6
+	others   []string // all members with another database
 }
 
 func (g *Guard) survey(own membership.Database) (s survey) {
-	view, since := g.cfg.Members.View(), g.database.Load().since
+	view := g.cfg.Members.View()
 	var known []membership.Member
 	for _, m := range view.Members() {
-		switch {
-		case m.Name == view.Self().Name:
+		if m.Name == view.Self().Name {
 			m.Database = own
-		case m.Database.ID == own.ID:
-		case m.Database.ID != 0:
-			s.others = append(s.others, m.Name)
-		case m.State != membership.Ready:
+		} else if isOutdated(m) {
+			s.outdated = append(s.outdated, m.Name)
+		}
+		switch m.Database.ID {
+		case own.ID:
+		case 0: // it is starting
 			continue
 		default:
-			presence := g.cfg.Sessions.Presence(m.Name, m.InternalAddress, since)
-			if presence == session.Absent {
-				s.absent, s.others = append(s.absent, m.Name), append(s.others, m.Name)
-			}
-			s.pending = s.pending || presence == session.Listed
-			if presence != session.Renewing {
-				continue
-			}
-			m.Database = membership.Database{ID: own.ID, Standing: membership.Established, Connected: true}
+			s.others = append(s.others, m.Name)
 		}
 		known = append(known, m)
 	}
@@ -203,8 +193,7 @@ func (g *Guard) survey(own membership.Database) (s survey) {
 	return s
 }
 
-// decide admits this node or not. Members of earlier releases can only keep a node from starting,
-// because one that has lost its session cannot be told from one with another database.
+// decide admits this node or not. Outdated members can only keep a node from starting.
 func (g *Guard) decide(s survey, own membership.Database) {
 	mine, best := s.groups[own.ID], first(s.groups)
 	admitted, problem := false, ""
@@ -213,9 +202,7 @@ func (g *Guard) decide(s survey, own membership.Database) {
 		problem = g.Problem()
 	case best != mine:
 		problem = mismatch(best.names)
-	case !g.served && s.pending, g.awaitsOthers(s, own):
-	case !g.served && mine.serving == 0 && len(s.absent) > 0:
-		problem = mismatch(s.absent)
+	case !g.served && len(s.outdated) > 0, g.awaitsOthers(s, own):
 	default:
 		admitted, g.served = true, true
 	}
@@ -224,6 +211,7 @@ func (g *Guard) decide(s survey, own membership.Database) {
 	}
 	g.standing = nextStanding(g.standing, admitted, len(mine.names), time.Since(g.since))
 	g.report(problem, names(s.others))
+	g.reportOutdated(s.outdated)
 	g.metrics.set(problem != "", len(s.others))
 	if g.admitted.Swap(admitted) != admitted {
 		g.cfg.OnChange(admitted)

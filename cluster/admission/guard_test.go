@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
 
 	"catbird/cluster/membership"
-	"catbird/cluster/session"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -26,10 +26,9 @@ type world struct {
 	membership.Notifier
 	t *testing.T
 
-	mu       sync.Mutex
-	members  map[string]membership.Member
-	nodes    map[string]*node
-	presence session.Presence // of members that announce no database
+	mu      sync.Mutex
+	members map[string]membership.Member
+	nodes   map[string]*node
 }
 
 // node implements Members and Sessions.
@@ -62,11 +61,7 @@ func (n *node) Trusted() bool {
 	return !n.disconnected
 }
 
-func (n *node) Presence(string, string, time.Time) session.Presence {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.presence
-}
+func (*node) Renewing(string, string, time.Time) bool { return false }
 
 func (w *world) change(name string, f func(*membership.Member)) {
 	w.mu.Lock()
@@ -129,9 +124,11 @@ func (w *world) connect(database uint64, names ...string) {
 	}
 }
 
-// startOld adds a ready node of release 0.3.
-func (w *world) startOld(name string, p session.Presence) {
-	w.change(name, func(m *membership.Member) { m.State, w.presence = membership.Ready, p })
+// startRelease adds a ready node of another release.
+func (w *world) startRelease(name, version string, database uint64) {
+	w.change(name, func(m *membership.Member) {
+		m.State, m.Version, m.Database = membership.Ready, version, membership.Database{ID: database}
+	})
 }
 
 func (*world) wait(d time.Duration) {
@@ -247,30 +244,24 @@ func TestAdmission(t *testing.T) {
 			w.connect(0, "a", "b")
 			w.wantAdmitted("a b")
 		},
-		"nodes wait while nodes of 0.3 use another database": func(w *world) {
-			w.startOld("old", session.Absent)
-			w.start(other, "x", "y")
-			w.wantAdmitted("")
-		},
-		"a node of 0.3 with another database displaces nobody": func(w *world) {
+		"a node starts only after the nodes before 0.6 have left": func(w *world) {
+			w.startRelease("last", "0.6.0", original)
+			w.startRelease("old", "0.5.1-next.3", original)
+			w.startRelease("older", "custom", 0)
 			w.start(original, "a")
-			w.startOld("old", session.Absent)
-			w.start(original, "b")
-			w.wantAdmitted("a b")
-			if ready := w.nodes["a"].guard.View().Ready(); !slices.Equal(ready, []string{"a", "b"}) {
-				w.t.Errorf("the ring has %v", ready)
+			w.wait(2 * failoverTime)
+			if g := w.nodes["a"].guard; g.Admitted() || g.Problem() != "" || !strings.Contains(g.UpgradeProblem(), "(old, older): upgrade") {
+				w.t.Errorf("admitted: %v, with the problems %q and %q", g.Admitted(), g.Problem(), g.UpgradeProblem())
 			}
+			w.remove("old", "older")
+			w.wantAdmitted("a")
 		},
-		"a session of 0.3 counts once it is renewed": func(w *world) {
-			w.startOld("old", session.Listed)
+		"a node before 0.6 displaces nobody": func(w *world) {
 			w.start(original, "a")
-			if g := w.nodes["a"].guard; g.Admitted() || g.Shares("old", "") {
-				w.t.Error("a session that a copy would also have counts as proof")
-			}
-			w.startOld("old", session.Renewing)
-			w.start(other, "x", "y")
-			if g := w.nodes["a"].guard; !g.Admitted() || !g.Shares("old", "") || g.Shares("x", "") {
-				w.t.Error("node a does not work with the node of 0.3, and only with it")
+			w.startRelease("old", "0.5.0", original)
+			w.wantAdmitted("a")
+			if g := w.nodes["a"].guard; g.UpgradeProblem() != "" || testutil.ToFloat64(g.metrics.outdated) != 1 {
+				w.t.Error("node a must count the old node, and keep serving")
 			}
 		},
 	} {

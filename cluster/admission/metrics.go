@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-type metrics struct{ mismatch, others prometheus.Gauge }
+type metrics struct{ mismatch, others, outdated prometheus.Gauge }
 
 func newMetrics(reg prometheus.Registerer) (metrics, error) {
 	m := metrics{
@@ -16,11 +16,14 @@ func newMetrics(reg prometheus.Registerer) (metrics, error) {
 		others: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "cluster_members_other_database", Help: "Members that use another database than this node.",
 		}),
+		outdated: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "cluster_members_outdated", Help: "Members whose release is too old to share a cluster with this node.",
+		}),
 	}
 	if reg == nil {
 		return m, nil
 	}
-	return m, errors.Join(reg.Register(m.mismatch), reg.Register(m.others))
+	return m, errors.Join(reg.Register(m.mismatch), reg.Register(m.others), reg.Register(m.outdated))
 }
 
 func (m metrics) set(mismatch bool, others int) {

@@ -65,10 +65,7 @@ type Config struct {
 	// Renewed reports whether another session was renewed after since. If nil, every session counts
 	// as renewed.
 	Renewed func(session string, since time.Time) bool
-	// Paused reports whether this node must own no conversations, whatever its flags. Handoff
-	// releases those that it has. If nil, it is never paused.
-	Paused func() bool
-	Logger *slog.Logger
+	Logger  *slog.Logger
 	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
 	// Cluster and Peers are nil if there are no other nodes.
@@ -114,9 +111,6 @@ func New(cfg Config) *Dispatcher {
 	if cfg.Renewed == nil {
 		cfg.Renewed = func(string, time.Time) bool { return true }
 	}
-	if cfg.Paused == nil {
-		cfg.Paused = func() bool { return false }
-	}
 	d := &Dispatcher{cfg: cfg, log: cfg.Logger.With("component", "delivery"), metrics: newMetrics(cfg.Registerer)}
 	d.flags.Store(&cfg.Flags)
 	if cfg.TracerProvider != nil {
@@ -132,7 +126,7 @@ func (d *Dispatcher) SetActors(a Actors) { d.actors = a }
 // UsesActor reports whether a conversation is served by an actor, here or on another
 // node.
 func (d *Dispatcher) UsesActor(convo string) bool {
-	return d.flags.Load().Covers(convo) && !d.cfg.Paused() && !d.bypass.has(convo)
+	return d.flags.Load().Covers(convo) && !d.bypass.has(convo)
 }
 
 // ReleaseRequested releases conversations that nodes have requested through the

@@ -30,7 +30,7 @@ const (
 func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concurrency int) {
 	t := time.NewTimer(0)
 	defer t.Stop()
-	pause, paused := firstHandoffPause, false
+	pause := firstHandoffPause
 	for {
 		select {
 		case <-ctx.Done():
@@ -39,7 +39,6 @@ func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concu
 			pause = firstHandoffPause
 		case <-t.C:
 		}
-		paused = d.releaseIfPaused(ctx, paused)
 		moved, left := d.handOffAll(ctx, concurrency)
 		if moved > 0 {
 			pause = firstHandoffPause
@@ -51,22 +50,6 @@ func (d *Dispatcher) Handoff(ctx context.Context, changed <-chan struct{}, concu
 		}
 		pause = min(2*pause, maxHandoffPause)
 	}
-}
-
-// releaseIfPaused releases all conversations if this node is paused, and reports whether it is.
-func (d *Dispatcher) releaseIfPaused(ctx context.Context, was bool) (paused bool) {
-	switch paused = d.cfg.Paused(); {
-	case paused && !was:
-		d.log.Info("actors paused: a node of the cluster cannot forward requests to this version")
-	case was && !paused:
-		d.log.Info("actors resumed")
-	}
-	if paused {
-		if err := d.actors.ReleaseWhere(context.WithoutCancel(ctx), func(string) bool { return true }); err != nil {
-			d.log.Warn("not all conversations released", "error", err)
-		}
-	}
-	return paused
 }
 
 // handOffAll offers every conversation in memory that another node should own to that

@@ -1,13 +1,10 @@
 package dispatch_test
 
 import (
-	"context"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"catbird/cluster/dispatch"
 	"catbird/test/fakestore"
 )
 
@@ -32,33 +29,6 @@ func TestUnsupportedRequestTakesTheDirectPath(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestPausedNodeOwnsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		tc := newCluster(t)
-		var paused atomic.Bool
-		a := tc.startNode("a", nodeOptions{flags: actorsOn, configure: func(c *dispatch.Config) { c.Paused = paused.Load }})
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		changed := make(chan struct{})
-		tc.wg.Go(func() { a.dispatcher.Handoff(ctx, changed, 1) })
-		for _, want := range []string{"a", "", "a"} {
-			paused.Store(want == "")
-			changed <- struct{}{}
-			synctest.Wait()
-			if want == "" && tc.ownerOf(convo) != "" {
-				t.Error("the conversation was not released")
-			}
-			a.do(request(convo, alice, send(0)))
-			if owner, hint := tc.ownerOf(convo), a.dispatcher.OwnerName(convo); owner != want || hint != want {
-				t.Errorf("owned by %q, with the hint %q; want %q", owner, hint, want)
-			}
-		}
-		if a.logs.count("actors paused") != 1 || a.logs.count("actors resumed") != 1 {
-			t.Error("each change must be logged once")
-		}
-	})
 }
 
 func TestOwnerName(t *testing.T) {

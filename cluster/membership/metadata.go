@@ -27,12 +27,9 @@ const (
 	tagVersion  = 7 // text
 	tagDatabase = 8 // a Database
 
-	// Legacy nodes read only the first two flags. To them, other nodes have no actors, so they
-	// neither forward requests nor offer conversations to those nodes.
-	flagLegacyActors = 1 << 0
-	flagUnconfirmed  = 1 << 1
-	flagHTTP         = 1 << 2 // not a legacy node
-	flagActors       = 1 << 3
+	flagUnconfirmed = 1 << 1
+	flagHTTP        = 1 << 2 // always set: a node of release 0.6 calls no member without it
+	flagActors      = 1 << 3
 
 	maxName     = 128
 	maxAddress  = 255
@@ -58,14 +55,9 @@ func (i incarnation) encode() []byte {
 	b := make([]byte, 1, 128)
 	b[0] = metadataMarker
 	field := func(tag byte, v ...byte) { b = append(append(b, tag, byte(len(v))), v...) }
-	var flags byte
-	switch {
-	case i.Legacy && i.ActorsEnabled:
-		flags = flagLegacyActors
-	case i.ActorsEnabled:
-		flags = flagHTTP | flagActors
-	case !i.Legacy:
-		flags = flagHTTP
+	flags := byte(flagHTTP)
+	if i.ActorsEnabled {
+		flags |= flagActors
 	}
 	if i.unconfirmed {
 		flags |= flagUnconfirmed
@@ -138,8 +130,7 @@ func (i *incarnation) setByte(tag, v byte) {
 			i.State = Joining // also for states that a newer version may add
 		}
 	case tagFlags:
-		i.ActorsEnabled, i.unconfirmed = v&(flagActors|flagLegacyActors) != 0, v&flagUnconfirmed != 0
-		i.Legacy = v&flagHTTP == 0
+		i.ActorsEnabled, i.unconfirmed = v&flagActors != 0, v&flagUnconfirmed != 0
 	case tagRollout:
 		i.RolloutPercent = int(min(v, 100))
 	}

@@ -26,7 +26,6 @@ var anyIncarnation = rapid.Custom(func(t *rapid.T) incarnation {
 			State:           rapid.SampledFrom(memberStates[:]).Draw(t, "state"),
 			InternalAddress: text("host", 1, 200) + ":8081",
 			ActorsEnabled:   rapid.Bool().Draw(t, "actors"),
-			Legacy:          rapid.Bool().Draw(t, "legacy"),
 			RolloutPercent:  rapid.IntRange(0, 100).Draw(t, "percent"),
 			Version:         text("version", 0, maxVersion),
 		},
@@ -55,19 +54,12 @@ func TestMetadataRoundTrip(t *testing.T) {
 	})
 }
 
-// Release 21f0b9e uses bit 0 of the flags for actors, and ignores the bits above bit 1.
-func TestFlagsOfLegacyNodes(t *testing.T) {
+// Nodes of the last release read these bits.
+func TestFlagsKeepTheirBits(t *testing.T) {
 	t.Parallel()
 	inc := incarnation{Member: Member{Name: "a", Started: time.Now(), State: Ready, ActorsEnabled: true}}
 	if meta := inc.encode(); !bytes.Contains(meta, []byte{tagState, 1, byte(Ready), tagFlags, 1, 0b1100}) {
-		t.Errorf("a legacy node would forward requests to the node with metadata %x", meta)
-	}
-	old, err := decodeIncarnation(append(inc.encode(), tagFlags, 1, 1))
-	if err != nil || !old.Legacy || !old.ActorsEnabled {
-		t.Errorf("a legacy node was decoded as %+v, %v", old, err)
-	}
-	if NewView("a", []Member{inc.Member}).HasLegacy() || !NewView("b", []Member{old.Member, {Name: "b"}}).HasLegacy() {
-		t.Error("HasLegacy is wrong")
+		t.Errorf("the flags have changed in the metadata %x", meta)
 	}
 }
 

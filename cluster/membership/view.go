@@ -47,8 +47,6 @@ type Member struct {
 	RolloutPercent  int // 0 to 100
 	Version         string
 	Database        Database
-	// Legacy is true for a node of release 21f0b9e, which neither sends nor serves calls over HTTP.
-	Legacy bool
 }
 
 // View is an immutable list of the members, this node included.
@@ -56,7 +54,6 @@ type View struct {
 	self    string
 	members []Member // sorted by name
 	ready   []string // sorted by name
-	legacy  bool
 }
 
 // NewView returns the view of the node self. It takes ownership of members, which have distinct names.
@@ -64,7 +61,6 @@ func NewView(self string, members []Member) *View {
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	v := &View{self: self, members: members}
 	for _, m := range members {
-		v.legacy = v.legacy || m.Legacy
 		if m.State == Ready {
 			v.ready = append(v.ready, m.Name)
 		}
@@ -78,9 +74,6 @@ func (v *View) Members() []Member { return v.members }
 // Ready returns the names of the members that may own conversations, in order. The
 // caller must not change the slice.
 func (v *View) Ready() []string { return v.ready }
-
-// HasLegacy reports whether any member, in any state, is [Member.Legacy].
-func (v *View) HasLegacy() bool { return v.legacy }
 
 // Member returns the member with that name.
 func (v *View) Member(name string) (Member, bool) {

@@ -2,40 +2,22 @@ package session
 
 import "time"
 
-// Presence is what this node's database shows about another node.
-type Presence int
-
-// The presence of a node, from the weakest evidence to the strongest.
-const (
-	// Absent means that the node has no live session.
-	Absent Presence = iota
-	// Listed means that the node has a session, as it would in a copy of its database, or that the
-	// sessions have not been read yet.
-	Listed
-	// Renewing means that the node has begun or renewed a session, so it writes to this database.
-	Renewing
-)
-
-// Presence returns what the database has shown about a node after since. address is that of the
-// node's internal port, or "" for any.
-func (m *Manager) Presence(node, address string, since time.Time) Presence {
+// Renewing reports whether a node has begun or renewed a session after since, which shows that it writes
+// to this node's database. A session alone does not, because a copy of the database has it too. address is
+// that of the node's internal port, or "" for any.
+func (m *Manager) Renewing(node, address string, since time.Time) bool {
 	d := &m.detector
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.sent.After(since) {
-		return Listed
+		return false
 	}
-	presence := Absent
 	for _, h := range d.seen {
-		if h.node != node || address != "" && h.address != address {
-			continue
+		if h.node == node && (address == "" || h.address == address) && (h.renewed.After(since) || h.began.After(since)) {
+			return true
 		}
-		if h.renewed.After(since) || h.began.After(since) {
-			return Renewing
-		}
-		presence = Listed
 	}
-	return presence
+	return false
 }
 
 // Live reports whether a session was live when the sessions were last read.

@@ -3,13 +3,10 @@ package transport
 import (
 	"context"
 	"errors"
-	"net"
-	"net/http"
 	"reflect"
 	"testing"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"catbird/conversation"
 )
@@ -84,38 +81,5 @@ func TestEveryFieldOfAChangeIsSent(t *testing.T) {
 	got, _, err := decodeRequest(must(cbor.Marshal(newRequestMessage(&Request{Change: &want}, 0))))
 	if err != nil || !reflect.DeepEqual(got.Change, &want) {
 		t.Errorf("got %+v, %v; want %+v", got.Change, err, want)
-	}
-}
-
-// A node of release 21f0b9e serves only the admin API over HTTP.
-func TestNodeWithoutTheRoutesIsUnsupported(t *testing.T) {
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &http.Server{Handler: http.NotFoundHandler(), TLSConfig: nodeCredentials(t, testSecrets, "b").ServerConfig()}
-	go func() { _ = h.ServeTLS(l, "", "") }() // always http.ErrServerClosed
-	defer func() { _ = h.Close() }()
-	if _, err := newTestClient(t, nil).Call(testContext(t), "b", l.Addr().String(), newSendRequest("1", 1)); !errors.Is(err, ErrUnsupported) {
-		t.Errorf("got %v, want %v", err, ErrUnsupported)
-	}
-}
-
-func TestLegacyClientIsNotUnauthorized(t *testing.T) {
-	n := startNode(t, &fakeHandler{}, nil)
-	raw, err := new(net.Dialer).DialContext(t.Context(), "tcp", n.address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := nodeCredentials(t, testSecrets, "a").Handshake(testContext(t), raw, "b", legacyProtocol)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer raw.Close()
-	if n, err := conn.Read(make([]byte, 1)); n > 0 || err == nil {
-		t.Error("the connection was not closed")
-	}
-	if got := testutil.ToFloat64(n.server.metrics.refused[refusedUnauthorized]); got != 0 {
-		t.Errorf("%v connections are counted as unauthorized, want 0", got)
 	}
 }

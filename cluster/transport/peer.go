@@ -155,9 +155,7 @@ func checkStatus(resp *http.Response) error {
 	switch resp.StatusCode {
 	case http.StatusOK:
 		return nil
-	case http.StatusNotFound: // the node has only the admin API
-		return fmt.Errorf("%w: %w", errRefused, ErrUnsupported)
-	case http.StatusServiceUnavailable, http.StatusBadRequest:
+	case http.StatusServiceUnavailable, http.StatusBadRequest, http.StatusNotFound:
 		return fmt.Errorf("%w: %s", errRefused, resp.Status)
 	default:
 		return fmt.Errorf("unexpected response: %s", resp.Status)

@@ -66,10 +66,6 @@ func NewServer(cfg ServerConfig) *Server {
 	return s
 }
 
-// legacyProtocol is the ALPN protocol of release 21f0b9e. Its connections complete the handshake and
-// are then closed, so that they are not mistaken for those of a client with a wrong secret.
-const legacyProtocol = "catbird/1"
-
 // connKey is the context key of a request's connection.
 type connKey struct{}
 
@@ -77,7 +73,7 @@ type connKey struct{}
 // passes all other requests to rest. h must use the TLS configuration from
 // [Credentials.ServerConfig]. Call Attach before h starts serving.
 func (s *Server) Attach(h *http.Server, rest http.Handler) http.Handler {
-	h.TLSConfig.NextProtos = []string{Protocol, legacyProtocol}
+	h.TLSConfig.NextProtos = []string{Protocol}
 	h.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){} // no HTTP/2
 	s.watchConnections(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

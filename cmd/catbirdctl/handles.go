@@ -30,7 +30,7 @@ func queryWithHandles[T any](ctx context.Context, t *tool, call func(*admin.Clie
 		for i, did := range dids {
 			dids[i] = conversation.Account(did)
 		}
-		found, _ := node.Handles(ctx, dids) // an older node has none, and the DIDs are enough
+		found, _ := node.Handles(ctx, dids) // the DIDs are enough if this fails
 		return found
 	}
 	return query(ctx, t, func(connected *admin.Client) (T, error) {

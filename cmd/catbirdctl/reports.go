@@ -92,9 +92,6 @@ func summarize(text string) string {
 
 func writeReport(w io.Writer, r moderation.Report, lookUp handleLookup) error {
 	versions := r.Versions
-	if len(versions) == 0 { // from a node of release 0.3
-		versions = []moderation.Version{{Evidence: moderation.Evidence{SentAt: r.SentAt}, Decoded: r.Decoded}}
-	}
 	t, names := newTable(w), lookUp(r.Reporter, r.Sender)
 	t.row("report", r.ID)
 	t.row("reporter", names.beside(r.Reporter))

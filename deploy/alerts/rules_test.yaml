@@ -601,7 +601,7 @@ tests:
     eval_time: 2m
     exp_samples:
     - {labels: '{alertname="CatbirdNameTaken"}', value: 1}
-- name: 'a failover, then a node with another database, then one of an earlier release'
+- name: 'a failover, then a node with another database, then one that only its peers report'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'
@@ -622,6 +622,18 @@ tests:
     eval_time: 12m
     exp_samples:
     - {labels: '{alertname="CatbirdDatabaseMismatch"}', value: 1}
+- name: 'a node of a release before 0.6'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_members_outdated{job="catbird",instance="a"}'
+    values: '1x10'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 2m
+    exp_samples:
+    - {labels: '{alertname="CatbirdNodeOutdated"}', value: 1}
 - name: 'a slow hand-off'
   interval: 30s
   input_series:

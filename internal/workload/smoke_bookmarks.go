@@ -13,7 +13,7 @@ import (
 // readPublicState expects a refusal, because the conversation is plain.
 func (s *script) readPublicState(ctx context.Context) error {
 	_, err := s.alice.GetPublicState(ctx, s.id, 1)
-	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+	if errors.Is(err, errMissingToken) {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return checkEqual("error", catbird.NameOf(err), conversation.PublicStateNotFound)
@@ -26,7 +26,7 @@ func (s *script) storeBookmark(ctx context.Context) error {
 	if err == nil {
 		got, err = s.alice.GetBookmark(ctx, s.id)
 	}
-	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+	if errors.Is(err, errMissingToken) {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return cmp.Or(err, checkEqual("bookmark", string(got.Bookmark), s.id))

@@ -16,7 +16,7 @@ import (
 func (s *script) tryLink(ctx context.Context) error {
 	key := make([]byte, ed25519.PublicKeySize)
 	_, err := s.alice.GetLinks(ctx)
-	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+	if errors.Is(err, errMissingToken) {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	putErr := s.alice.PutLink(ctx, catbird.Link{ConvoID: s.id, LinkKey: key, Record: key, ExpiresAt: time.Now().Add(24 * time.Hour)})

@@ -18,7 +18,7 @@ func (s *script) storeNotice(ctx context.Context) error {
 	if err == nil {
 		got, err = s.alice.GetNotices(ctx, s.id, kind, "")
 	}
-	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+	if errors.Is(err, errMissingToken) {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return cmp.Or(err, checkEqual("notices", len(got.Notices), 1))

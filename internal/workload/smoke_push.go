@@ -56,7 +56,7 @@ func (s *script) subscribe(ctx context.Context) error {
 }
 
 func optionalPush(err error) error {
-	if name := catbird.NameOf(err); errors.Is(err, errMissingToken) || name == conversation.MethodNotFound || name == conversation.PushUnavailable {
+	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.PushUnavailable {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return err

@@ -7,13 +7,12 @@ import (
 	"fmt"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 )
 
 func (s *script) readSummaries(ctx context.Context) error {
 	state, err := s.bob.GetDeviceState(ctx)
 	outdated, outdatedErr := s.bob.GetOutdated(ctx, []catbird.Notification{{ConvoID: "catbirdctl-smoke", Seq: 1}})
-	if err = cmp.Or(err, outdatedErr); errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound { // older token files and nodes lack them
+	if err = cmp.Or(err, outdatedErr); errors.Is(err, errMissingToken) { // older token files lack them
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return cmp.Or(err, checkEqual("bob has a device", len(state.GetDevices.Devices) > 0, true), checkEqual("outdated notifications", len(outdated), 1))

@@ -206,7 +206,7 @@ func (a *API) nextAdmission(ctx context.Context, did, mayInvite string) (persist
 func (a *API) nodesWithoutList(ctx context.Context) (warnings []string) {
 	for _, m := range a.collectStatus(ctx).Members {
 		if m.Checks != nil && !m.Private {
-			warnings = append(warnings, fmt.Sprintf("the node %s ignores the list of allowed accounts: it needs release 0.4 and PRIVATE_SERVICE=true", m.Name))
+			warnings = append(warnings, fmt.Sprintf("the node %s ignores the list of allowed accounts: it needs PRIVATE_SERVICE=true", m.Name))
 		}
 	}
 	return warnings
@@ -224,11 +224,7 @@ func (c *Client) Allow(ctx context.Context, account string) (a AccessChange, err
 
 // AllowInviting is like Allow, and also sets whether the account's links let visitors in.
 func (c *Client) AllowInviting(ctx context.Context, account string, mayInvite bool) (a AccessChange, err error) {
-	err = c.do(ctx, http.MethodPut, fmt.Sprint("/allowed/", segment(account), "?mayInvite=", mayInvite), nil, &a)
-	if err == nil && a.MayInvite != mayInvite {
-		err = fmt.Errorf("%s is allowed, but may not invite: the node needs release 0.5", a.DID)
-	}
-	return a, err
+	return a, c.do(ctx, http.MethodPut, fmt.Sprint("/allowed/", segment(account), "?mayInvite=", mayInvite), nil, &a)
 }
 
 // Disallow removes an account from the allowed ones.

@@ -13,9 +13,9 @@ type Checks struct {
 	Database string `json:"database"` // "healthy" or "unhealthy"
 	Redis    string `json:"redis"`    // "healthy", "unreachable" or "not configured"
 	Cluster  string `json:"cluster"`  // how many members the node sees: "alone" or "3 members"
-	// Files is "healthy", "checking", "resuming", "contested", "foreign", "unusable" or "not configured". Older nodes omit it.
+	// Files is "healthy", "checking", "resuming", "contested", "foreign", "unusable" or "not configured".
 	Files string `json:"files,omitempty"`
-	// Problems has the problems in the node's /health, one on each line. Older nodes omit it.
+	// Problems has the problems in the node's /health, one on each line.
 	Problems string `json:"problems,omitempty"`
 }
 
@@ -31,7 +31,7 @@ type Status struct {
 	// the same members.
 	RingVersion uint64 `json:"ringVersion"`
 	Checks      Checks `json:"checks"`
-	// Private is true if the node admits only the accounts of GET /allowed. Older nodes omit it.
+	// Private is true if the node admits only the accounts of GET /allowed.
 	Private bool `json:"private,omitempty"`
 }
 

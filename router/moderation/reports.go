@@ -21,9 +21,6 @@ type Report struct {
 
 // AllFiles returns the files of all versions, in the order in which the admin API numbers them.
 func (r Report) AllFiles() (files []mimi.File) {
-	if len(r.Versions) == 0 { // from a node of release 0.3
-		return r.Files
-	}
 	for _, v := range r.Versions {
 		files = append(files, v.Files...)
 	}

@@ -48,14 +48,12 @@ func TestInternalPortRequiresACertificate(t *testing.T) {
 		"another cluster's":         nodeCredentials(t, otherSecret).ServerConfig().Certificates,
 		"of nodes without a secret": nodeCredentials(t, "").ServerConfig().Certificates,
 	} {
-		for _, protocol := range []string{transport.Protocol, "catbird/1"} {
-			c := tls.Client(dial(t, n.InternalAddr()), &tls.Config{
-				InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{protocol},
-			})
-			_, _ = io.WriteString(c, "PUT /flags HTTP/1.1\r\nHost: x\r\nContent-Length: 21\r\n\r\n"+`{"actorSystem":false}`) // the connection may be closed
-			if response, err := io.ReadAll(c); err == nil || len(response) > 0 {
-				t.Errorf("%s, %s: got %q, %v", name, protocol, response, err)
-			}
+		c := tls.Client(dial(t, n.InternalAddr()), &tls.Config{
+			InsecureSkipVerify: true, Certificates: certificates, NextProtos: []string{transport.Protocol},
+		})
+		_, _ = io.WriteString(c, "PUT /flags HTTP/1.1\r\nHost: x\r\nContent-Length: 21\r\n\r\n"+`{"actorSystem":false}`) // the connection may be closed
+		if response, err := io.ReadAll(c); err == nil || len(response) > 0 {
+			t.Errorf("%s: got %q, %v", name, response, err)
 		}
 	}
 	if got := exchange(t, n.InternalAddr(), "GET /flags HTTP/1.1\r\nHost: x\r\n\r\n"); len(got) != 1 || got[0].status != http.StatusBadRequest {

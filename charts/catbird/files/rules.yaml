@@ -385,6 +385,14 @@ groups:
       summary: Catbird nodes use different databases
       description: Nodes of {{ $labels.job }} use different databases, and only those of one database are ready. Check that it is the right one.
       runbook_url: docs/runbooks.md#catbirddatabasemismatch
+  - alert: CatbirdNodeOutdated
+    expr: max by (namespace, job) (cluster_members_outdated{job=~".*catbird.*"}) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: A Catbird node runs a release that is too old for its cluster
+      description: A node of {{ $labels.job }} runs a release before 0.6. Newer nodes do not start until it has stopped.
+      runbook_url: docs/runbooks.md#catbirdnodeoutdated
   - alert: CatbirdHandoffSlow
     expr: handoff_running{job=~".*catbird.*"} == 1
     for: 30s

@@ -494,6 +494,17 @@ spec:
       for: 1m
       labels:
         severity: critical
+    - alert: CatbirdNodeOutdated
+      annotations:
+        description: A node of {{ $labels.job }} runs a release before 0.6. Newer
+          nodes do not start until it has stopped.
+        runbook_url: docs/runbooks.md#catbirdnodeoutdated
+        summary: A Catbird node runs a release that is too old for its cluster
+      expr: max by (namespace, job) (cluster_members_outdated{job=~".*catbird.*"})
+        > 0
+      for: 1m
+      labels:
+        severity: critical
     - alert: CatbirdHandoffSlow
       annotations:
         description: '{{ $labels.instance }} has been handing conversations over to

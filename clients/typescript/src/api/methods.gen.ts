@@ -103,7 +103,7 @@ export interface ConvoView {
   lateDeletionAt?: string
   /** When you have archived the conversation. Show it again after a later message, unless it is muted. */
   archivedAt?: string
-  /** True if you have muted the conversation. Nodes of release 0.3 omit it. */
+  /** True if you have muted the conversation. */
   muted?: boolean
   /** Despite the mute, a message that has you in `notify` causes a push notification. */
   exceptMentions?: boolean
@@ -609,7 +609,7 @@ export interface Methods {
     }
     output: {
       reportId: string
-      /** True if report tags prove all versions. Missing if a node of release 0.3 has responded, which ignores earlier. */
+      /** True if report tags prove all versions. */
       proven?: boolean
     }
   }
@@ -888,7 +888,7 @@ export interface Methods {
     output: {
       members: MemberDevicesView[]
       epoch: number
-      /** Send it as since in the next call. Nodes of release 0.3 omit it. */
+      /** Send it as since in the next call. */
       cursor?: string
       /** If true, members has only those who have joined or changed, each with all of its devices. Otherwise it replaces the whole list. */
       partial?: boolean
