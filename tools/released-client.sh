@@ -1,9 +1,9 @@
 #!/bin/sh
-# Builds the TypeScript client of a released commit (default: 21f0b9e) into .tools/, once, and
+# Builds the TypeScript client of a released commit into .tools/, once, and
 # prints the directory of the package. Import dist/index.js and dist/node.js from there.
 set -eu
 cd "$(dirname "$0")/.."
-commit=${1:-21f0b9e}
+commit=$1
 target=$PWD/.tools/client-$commit
 
 if [ ! -d "$target" ]; then

@@ -12,7 +12,7 @@ import { Random } from './simulation/random.js'
 import { gapsOf, newDid, open, reaches, type Client } from './support/clients.js'
 import { Cluster } from './support/cluster.js'
 import { digestHistory, fillHistory, PAST, shownTexts } from './support/history.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 
 const { backUp, listBackups, replaceBackup, restoreBackups, startBackup, watchBackup } = backup
@@ -63,20 +63,11 @@ test('a code that is found again opens the next backup, and the other code keeps
 })
 
 test('a deletion that release 0.5 has planned under another code does not happen', long, async t => {
-  const url = releasedUrl(RELEASES['0.5'])
-  const released: typeof backup = await import(new URL('backup.js', url).href)
-  const old = await open(t)
-  await write(old, 'a1')
-  await backedUp(old, A)
-  const options = { ...old.options, deviceId: 'phone', store: memoryStore() }
-  const before = await (await importClient(url)).Catbird.open(options)
-  await released.startBackup(before, B)
-  await released.restoreBackups(before, A)
-  await before.close()
-  const phone = await open(t, options)
+  const { device, codes } = await replayScene<{ codes: [string, string] }>(t, '0.5-planned-deletion')
+  const phone = await open(t, device('phone'))
   await phone.removeDevice('laptop')
   await backUp(phone)
-  assert.deepEqual([await behind(phone, A), await behind(phone, B)], [['a1'], ['a1']])
+  assert.deepEqual([await behind(phone, codes[0]), await behind(phone, codes[1])], [['a1'], ['a1']])
 })
 
 for (let seed = 1; seed <= (process.env.LONG ? 20 : 3); seed++)

@@ -1,26 +1,18 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { memoryStore, type Draft } from '@catbird/client'
+import { type Draft } from '@catbird/client'
 import { readNotification } from '@catbird/client/push'
 import { toUtf8 } from '../src/base/bytes.js'
 import { meaningOf } from '../src/content/meaning.js'
 import { encodeContent, newContent, textPart, type Part } from '../src/content/mimi.js'
 import { backUp } from './support/backups.js'
-import { cluster, joined, newDid, open, pair, texts, until } from './support/clients.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { open, pair, texts, until } from './support/clients.js'
 
 const poll = (...options: string[]) => ({ type: 'com.example.poll', value: { options } })
 
 test('custom content stays with its message, and its text stands in for it', async t => {
   const { alice, bob, aliceChat, bobChat } = await pair(t)
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
-  const did = newDid()
-  const old = await Catbird.open({ ...bob.options, did, token: () => cluster.token(did), store: memoryStore() })
-  t.after(() => old.close())
-  await aliceChat.add(did)
-  const oldChat = await joined(old, aliceChat.id)
-
   const file = { data: Uint8Array.of(1), name: 'map' }
   const id = await aliceChat.post({ text: 'Which day?', custom: poll('Tuesday'), files: [file] })
   const { value: message } = await bobChat.messages().next()
@@ -32,8 +24,8 @@ test('custom content stays with its message, and its text stands in for it', asy
   await aliceChat.edit(id, 'Which day?', { custom: poll('Friday') })
   await aliceChat.edit(id, 'Which evening?')
   await assert.rejects(aliceChat.edit(id, ''), { code: 'InvalidRequest' })
-  for (const chat of [bobChat, oldChat]) await texts(chat, 'Which evening?')
-  const shown = await oldChat.entry(id)
+  await texts(bobChat, 'Which evening?')
+  const shown = await bobChat.entry(id)
   assert.deepEqual([shown?.text, shown?.files.length, shown?.unsupported], ['Which evening?', 1, false])
 
   const notes = await bob.create()

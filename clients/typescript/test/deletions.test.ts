@@ -2,17 +2,15 @@
 // Deleted and disappearing messages must not weaken the delivery of the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation, type Group } from '@catbird/client'
+import { type Conversation, type Group } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
   cluster,
   copyableStore,
   gapsOf,
-  identity,
   joined,
   methodOf,
-  newDid,
   open,
   pair,
   texts,
@@ -21,7 +19,6 @@ import {
   type Client,
 } from './support/clients.js'
 import { forgeJoin } from './support/mls.js'
-import { importClient, releasedUrl } from './support/released.js'
 import { LONG, long } from './support/tier.js'
 
 type Log = { messages: { seq: number; messageType: string; silent?: boolean }[]; deleted?: { seq: number }[] }
@@ -210,36 +207,6 @@ test('a disappeared message at the end of the log causes no gap, and leaves held
   const back = await reopen(t, bob, id)
   await back.post('last')
   await assertShown(back, 'last')
-})
-
-test('a released client goes on while others post, delete and let messages disappear', long, async t => {
-  const { Catbird } = await importClient(releasedUrl())
-  const did = newDid()
-  const token = () => cluster.token(did)
-  const options = { service: cluster.url, did, deviceId: 'old', token, store: memoryStore(), identity }
-  let old = await Catbird.open(options)
-  t.after(() => old.close())
-  const alice = await open(t)
-  const chat = await alice.create({ members: [did] })
-  await (await joined(old, chat.id)).send('old 1')
-  await texts(chat, 'old 1')
-  await chat.react(await chat.post('typed'), '👍')
-  await chat.send('new 1')
-  await texts(old.conversation(chat.id), 'new 1')
-  await old.close()
-
-  await chat.delete(await chat.post('deleted'))
-  await chat.send('new 2')
-  await chat.post({ text: 'short', expiresIn: 1 })
-  await eventually(async () => (await serverLog(alice, chat.id)).endsWith('tsmt'))
-
-  old = await Catbird.open(options)
-  await old.conversation(chat.id).send('old 2')
-  await texts(chat, 'old 2')
-  await chat.send('new 3')
-  const plain = (await texts(old.conversation(chat.id), 'new 3')).filter(text => /^(old|new) \d$/.test(text))
-  assert.deepEqual(plain, ['old 1', 'new 1', 'new 2', 'old 2', 'new 3'])
-  assert.deepEqual(gapsOf(chat), [])
 })
 
 interface Steps {

@@ -6,10 +6,8 @@ import type { Conversation } from '@catbird/client'
 import { backUp, transfer } from './support/backups.js'
 import {
   cluster,
-  copyableStore,
   gapsOf,
   joined,
-  newDid,
   open,
   pair,
   recordsOf,
@@ -18,7 +16,7 @@ import {
   until,
   type Client,
 } from './support/clients.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
 
 async function directPair(t: TestContext) {
@@ -236,23 +234,11 @@ test('a message from before the timer lasts when it is sent again, and a backup 
 })
 
 test('messages that release 0.3 has stored are offered again after the upgrade', async t => {
-  const [bob, did] = [await open(t), newDid()]
-  const options = { ...bob.options, did, store: copyableStore(), token: () => cluster.token(did) }
-  const released = await (await importClient(releasedUrl(RELEASES['0.3']))).Catbird.open(options)
-  t.after(() => released.close())
-  const before = await released.direct(bob.did)
-  await before.post('answered')
-  await (await joined(bob, before.id)).post('answer')
-  await texts(before, 'answer')
-  await bob.signOut()
-  await before.post('one')
-  await before.send('two')
-  await released.close()
-
-  const alice = await open(t, options)
-  const { chat } = await signIn(t, bob, before.id)
-  await offers(alice, alice.conversation(before.id), 2)
-  await alice.conversation(before.id).sendAgain()
+  const { id, device, phoneOf } = await replayScene(t, '0.3-unreachable')
+  const alice = await open(t, device('alice'))
+  const chat = await joined(await open(t, phoneOf('bob')), id)
+  await offers(alice, alice.conversation(id), 2)
+  await alice.conversation(id).sendAgain()
   await showsMessages(chat, 'one', 'two')
 })
 

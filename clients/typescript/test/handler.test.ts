@@ -31,7 +31,7 @@ import {
 } from './support/clients.js'
 import { KINDS, storeWith } from './support/crashes.js'
 import { photo } from './support/files.js'
-import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { testDriver } from './support/sqlite.js'
 import { LONG } from './support/tier.js'
 
@@ -193,19 +193,9 @@ for (const kind of KINDS)
   })
 
 test('a handler continues where the stream of release 0.4 has stopped', async t => {
-  const [user, did] = [await open(t), newDid()]
-  const options = { ...user.options, did, store: storeWith('a journal', new Map()), token: () => cluster.token(did) }
-  const released = await (await importClient(releasedUrl(RELEASES['0.4']))).Catbird.open(options)
-  t.after(() => released.close())
-  const chat = await user.create({ members: [did] })
-  for (const text of ['one', 'two', 'three']) await chat.post(text)
-  for await (const { text, reply } of released.messages({ accept: () => true })) {
-    await reply(`old: ${text}`)
-    if (text === 'two') break
-  }
-  await released.close()
-
-  const { calls } = handle(await open(t, options), ({ text, reply }) => reply(`new: ${text}`))
+  const { id, device } = await replayScene(t, '0.4-stream')
+  const chat = (await open(t, device('user'))).conversation(id)
+  const { calls } = handle(await open(t, device('bot')), ({ text, reply }) => reply(`new: ${text}`))
   await texts(chat, 'new: three')
   assert.deepEqual(calls.items, ['two', 'three'])
   assert.deepEqual(await answersIn(chat), ['old: one', 'old: two', 'new: three'])

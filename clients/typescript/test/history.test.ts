@@ -2,7 +2,7 @@
 // A server that lies cannot drop a sender's message or reorder its edits unnoticed, and an honest one causes no gap.
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation, type Group } from '@catbird/client'
+import { type Conversation, type Group } from '@catbird/client'
 import type { Entry, Page } from '../src/api/api.js'
 import { Deferred } from '../src/base/async.js'
 import { fromUtf8 } from '../src/base/bytes.js'
@@ -14,7 +14,6 @@ import {
   gapsOf,
   joined,
   methodOf,
-  newDid,
   open,
   pair,
   shiftClock,
@@ -24,7 +23,7 @@ import {
 } from './support/clients.js'
 import { engine } from './support/mls.js'
 import { Liar } from './support/liar.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { shows, showsMessages } from './support/timeline.js'
 
@@ -366,23 +365,10 @@ describe('an honest server causes no gap', () => {
     await assertComplete(t, back, back.conversation(id), 'end')
   })
 
-  test('if a device of release 0.3, which sends no link, deletes a message', long, async t => {
-    const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
-    const [bob, carol] = await Promise.all([open(t), open(t)])
-    const did = newDid()
-    const admin = await Catbird.open({ ...bob.options, did, token: () => cluster.token(did), store: memoryStore() })
-    t.after(() => admin.close())
-    const adminChat = await admin.create({ members: [bob.did, carol.did] })
-    const [carolChat] = await Promise.all([joined(carol, adminChat.id), joined(bob, adminChat.id)])
-    await bob.close()
-    const spam = await carolChat.post('spam')
-    await carolChat.edit(spam, 'more spam')
-    await carolChat.post('stays')
-    await showsMessages(adminChat, 'more spam (edited)', 'stays')
-    await adminChat.delete(spam)
-    await adminChat.post('end')
-    const back = await open(t, bob.options)
-    await assertComplete(t, back, back.conversation(adminChat.id), 'end')
+  test('if a device of release 0.3, which sends no link, has deleted a message', long, async t => {
+    const { id, device } = await replayScene(t, '0.3-deletion-without-link')
+    const bob = await open(t, device('bob'))
+    await assertComplete(t, bob, bob.conversation(id), 'end')
   })
 
   test('once a deletion arrives that is long after its tombstone, and has no notice', async t => {

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Attachment, Options } from '@catbird/client'
-import { exportHistory, historyRequests, importHistory, newRecoveryCode, requestHistory } from '@catbird/client/archive'
+import { historyRequests, requestHistory } from '@catbird/client/archive'
 import { fileStore } from '@catbird/client/node'
 import { Deferred } from '../src/base/async.js'
 import { cluster, joined, newDid, newDirectory, open, reaches, until } from './support/clients.js'
 import { Cluster } from './support/cluster.js'
 import { assertContent, entryWhere, keeps, limitedStore, Network, photo } from './support/files.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { messagesIn, showsMessages } from './support/timeline.js'
 
 const isPiece = (key: string) => key.startsWith('file/')
@@ -317,30 +317,12 @@ test('a transfer includes files by choice, and an import that lacks room for the
   for (const entry of entries) await assertContent(phone.conversation(entry!.convoId), entry!.files[0], file)
 })
 
-test('release 0.3 reads these files and archives, and the files of its store are fetched after the upgrade', async t => {
-  const url = releasedUrl(RELEASES['0.3'])
-  const { Catbird } = await importClient(url)
-  const archives = (await import(url.replace(/index\.js$/, 'archive.js'))) as { importHistory: typeof importHistory }
-  const [alice, store, file] = [await open(t), limitedStore(), photo()]
-  const did = newDid()
-  const options = { ...alice.options, did, store, token: () => cluster.token(did) }
-  const released = await Catbird.open(options)
-  t.after(() => released.close())
-  const chat = await alice.create({ members: [did] })
-  const before = await joined(released, chat.id)
-  const id = await chat.post({ text: 'Photo', files: [file] })
-  await assertContent(before, (await entryWhere(before, entry => entry.id === id)).files[0], file)
-  await before.markRead() // This saves the index.
-  await released.close()
-
-  const bob = await open(t, options)
-  await keeps(store, bob, 1)
-  const code = newRecoveryCode()
-  const archive = await new Response(exportHistory(bob, code, { files: true })).blob()
-  const phone = await Catbird.open({ ...options, deviceId: 'phone', store: limitedStore() })
-  t.after(() => phone.close())
-  assert.equal((await archives.importHistory(phone, archive, code)).messages, 1)
-  await chat.delete(id)
+test('the files in a store of release 0.3 are fetched after the upgrade', async t => {
+  const { id, message, device } = await replayScene<{ id: string; message: string }>(t, '0.3-file')
+  const store = limitedStore()
+  for (const [key, value] of device('bob').store.values) store.values.set(key, value)
+  await keeps(store, await open(t, { ...device('bob'), store }), 1)
+  await (await open(t, device('alice'))).conversation(id).delete(message)
   await store.until(() => store.fileKeys().length === 0)
 })
 

@@ -2,12 +2,11 @@
 // A device that lacks a profile or some history takes it from a backup, and erases nothing for the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore } from '@catbird/client'
 import { toUtf8 } from '../src/base/bytes.js'
 import { backUp, transfer } from './support/backups.js'
-import { cluster, gapsOf, joined, newDid, open, pair, reaches, until, type Client } from './support/clients.js'
+import { cluster, gapsOf, joined, open, pair, reaches, until, type Client } from './support/clients.js'
 import { Network } from './support/network.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { describeEntry, shows, showsMessages } from './support/timeline.js'
 
 const PICTURE = { type: 'image/png', data: Uint8Array.of(1, 2, 3) }
@@ -321,23 +320,15 @@ test('messages that arrive after a newer one was imported come before it', async
 })
 
 test('what release 0.3 has imported takes its place after the upgrade', async t => {
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
-  const did = newDid()
-  const options = { ...(await open(t)).options, did, store: memoryStore(), token: () => cluster.token(did) }
-  const old = await Catbird.open(options)
-  t.after(() => old.close())
-  const chat = await old.create()
-  const imported = []
-  for (const text of ['one', 'two']) {
-    const { at = '' } = (await chat.entry(await chat.post(text))) ?? {}
-    const createdAt = new Date(Date.parse(at) + 1).toISOString()
-    imported.push({ seq: 0, createdAt, sender: did, deviceId: 'old', data: toUtf8(`after ${text}`) })
-    await chat.updateKeys()
-  }
-  await chat.post('three')
-  await old.link.call('importMessages', { id: chat.id, name: '', description: '', members: [] }, imported)
-  await old.close()
-  await showsMessages((await open(t, options)).conversation(chat.id), 'one', 'after one', 'two', 'after two', 'three')
+  const { id, device } = await replayScene(t, '0.3-imported')
+  await showsMessages(
+    (await open(t, device('alice'))).conversation(id),
+    'one',
+    'after one',
+    'two',
+    'after two',
+    'three',
+  )
 })
 
 test('a backup from before a replacement names the successor', async t => {

@@ -2,35 +2,21 @@
 // Messages that a device has stored with release 0.2, while other devices had later releases.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import * as current from '@catbird/client'
+import type { Conversation } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
-import { cluster, copyableStore, identity, joined, newDid, open, shiftClock, texts, until } from './support/clients.js'
+import { assertTexts, joined, open, shiftClock, texts, until } from './support/clients.js'
 import { Network } from './support/network.js'
-import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { describeEntry, messagesIn, recordsWith, when } from './support/timeline.js'
 
-/** A device whose app is updated. */
-function installation(t: TestContext) {
-  const [did, store] = [newDid(), copyableStore()]
-  let client: current.Catbird | undefined
-  t.after(() => client?.close())
-  const run = async (release?: keyof typeof RELEASES) => {
-    await client?.close()
-    const { Catbird } = release ? await importClient(releasedUrl(RELEASES[release])) : current
-    const token = () => cluster.token(did)
-    return (client = await Catbird.open({ service: cluster.url, did, deviceId: 'laptop', token, store, identity }))
-  }
-  return { did, store, run }
-}
-
-async function showsAll(chat: current.Conversation, ...expected: string[]): Promise<void> {
+async function showsAll(chat: Conversation, ...expected: string[]): Promise<void> {
   const timeline = await chat.timeline({ limit: 100 })
   await when(timeline, () => messagesIn(timeline).map(describeEntry).join() === expected.join())
   timeline.close()
 }
 
-async function idOf(chat: current.Conversation, text: string): Promise<string> {
+async function idOf(chat: Conversation, text: string): Promise<string> {
   const timeline = await chat.timeline({ limit: 100 })
   timeline.close()
   return messagesIn(timeline).find(entry => entry.text === text)?.id ?? ''
@@ -41,36 +27,16 @@ for (const isMigrated of [true, false]) {
     `they can be deleted and expire, in stores that release 0.3 has ${isMigrated ? '' : 'not '}migrated`,
     long,
     async t => {
-      const [alice, bob] = [installation(t), installation(t)]
-      const oldBob = await bob.run('0.2')
-      let aliceChat = await (await alice.run(isMigrated ? '0.3' : undefined)).create({ members: [bob.did] })
-      const { id } = aliceChat
-      let bobChat = await joined(oldBob, id)
-      const postUntilStored = async (draft: { text: string; expiresIn?: number }) => {
-        const posted = await aliceChat.post(draft)
-        for await (const { text } of bobChat.messages()) if (text.includes(draft.text)) break
-        return posted
-      }
-      await bobChat.send('gone: of Bob')
-      await aliceChat.send('gone: of Alice')
-      const [typed, edited] = [await aliceChat.post('gone: typed'), await aliceChat.post('frist')]
-      await aliceChat.edit(edited, 'first')
-      await aliceChat.react(edited, '👍')
-      await aliceChat.delete(await postUntilStored({ text: 'gone: earlier' }))
-      await postUntilStored({ text: 'gone: expired', expiresIn: 3 })
-      // With these, the repaired rows are on a full page of the index.
-      const fillers = Array.from({ length: isMigrated ? 64 : 1 }, (_, i) => `filler ${String(i)}`)
-      for (const text of fillers) await aliceChat.send(text)
-      await texts(bobChat, fillers.at(-1))
-      const code = newRecoveryCode()
-      if (isMigrated) {
-        const timeline = await (await bob.run('0.3')).conversation(id).timeline()
-        await when(timeline, () => messagesIn(timeline).at(-1)?.text === fillers.at(-1))
-      }
-
-      const newBob = await bob.run()
-      bobChat = newBob.conversation(id)
-      aliceChat = (await alice.run()).conversation(id)
+      const scene = isMigrated ? '0.2-messages-migrated' : '0.2-messages'
+      const { id, typed, fillers, device, phoneOf } = await replayScene<{
+        id: string
+        typed: string
+        fillers: string[]
+      }>(t, scene)
+      const [alice, bob, code] = [device('alice'), device('bob'), newRecoveryCode()]
+      shiftClock(t, 3000) // The message 'gone: expired' has this timer.
+      const newBob = await open(t, bob)
+      const [aliceChat, bobChat] = [(await open(t, alice)).conversation(id), newBob.conversation(id)]
       const shown = ['gone: of Bob', 'gone: of Alice', 'gone: typed', 'first (edited) 👍1', '(deleted)', ...fillers]
       for (const chat of [aliceChat, bobChat]) await showsAll(chat, ...shown)
       const backup = new Uint8Array(await new Response(exportHistory(newBob, code)).arrayBuffer())
@@ -81,7 +47,7 @@ for (const isMigrated of [true, false]) {
       for (const chat of [aliceChat, bobChat]) await showsAll(chat, ...left)
       assert.deepEqual([recordsWith(alice.store, 'gone: '), recordsWith(bob.store, 'gone: ')], [[], []])
 
-      const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+      const phone = await open(t, phoneOf('bob'))
       const phoneChat = await joined(phone, id)
       await importHistory(phone, backup, code)
       await showsAll(phoneChat, ...left.toSpliced(4, 1))
@@ -89,29 +55,26 @@ for (const isMigrated of [true, false]) {
   )
 }
 
-/** Alice has stored `author`'s message with release 0.2, and so deletes it by another id. Carol is away. */
-async function regretted(t: TestContext, author: 'alice' | 'bob') {
-  const [alice, carol, network] = [installation(t), installation(t), new Network()]
-  const [bob, away] = [await open(t, { fetch: network.fetch }), await carol.run()]
-  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
-  const oldChat = await (await alice.run('0.2')).create({ members: [bob.did, carol.did] })
-  const { id } = oldChat
-  const [bobChat, phoneChat] = [await joined(bob, id), await joined(phone, id), await joined(away, id)]
-  await away.close()
-  await (author === 'bob' ? bobChat : oldChat).send('regret')
-  await texts(oldChat, 'regret')
-  const updated = await alice.run()
-  const aliceChat = updated.conversation(id)
-  await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
+/**
+ * Alice has stored a message with release 0.2, and so deletes it by another id. Carol is away. The message is Alice's
+ * in the scenes 1 to 3, and Bob's in 4 and 5.
+ */
+async function regretted(t: TestContext, scene: number) {
+  const { id, device } = await replayScene(t, `0.2-regret-${String(scene)}`)
+  const network = new Network()
+  const bob = await open(t, { ...device('bob'), fetch: network.fetch })
+  const [alice, phone] = [await open(t, device('alice')), await open(t, device('phone'))]
+  const [aliceChat, bobChat, phoneChat] = [alice.conversation(id), bob.conversation(id), phone.conversation(id)]
+  await until(alice, 'change', () => aliceChat.info.admins.includes(alice.did))
   for (const chat of [aliceChat, bobChat, phoneChat]) await showsAll(chat, 'regret')
   const [target, oldId] = [await idOf(bobChat, 'regret'), await idOf(aliceChat, 'regret')]
 
-  const gapsAfter = async (sender: current.Conversation) => {
+  const gapsAfter = async (sender: Conversation) => {
     const timeline = await sender.timeline({ limit: 200 })
     await when(timeline, () => messagesIn(timeline).map(describeEntry)[0] === '(deleted)')
     timeline.close()
     await sender.send('last')
-    const chat = (await carol.run()).conversation(id)
+    const chat = (await open(t, device('carol'))).conversation(id)
     await texts(chat, 'last')
     shiftClock(t, 60_000) // A missing message waits for its deletion.
     for (const text of ['one', 'two']) await chat.send(text)
@@ -121,7 +84,7 @@ async function regretted(t: TestContext, author: 'alice' | 'bob') {
 }
 
 test('a deletion by the id of release 0.2 leaves no gap for a reaction', long, async t => {
-  const { bobChat, target, remove, gapsAfter } = await regretted(t, 'alice')
+  const { bobChat, target, remove, gapsAfter } = await regretted(t, 1)
   await bobChat.react(target, '👍')
   await bobChat.send('next')
   await remove()
@@ -129,7 +92,7 @@ test('a deletion by the id of release 0.2 leaves no gap for a reaction', long, a
 })
 
 test('a deletion by the id of release 0.2 leaves no gap for a reaction that comes after it', long, async t => {
-  const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 'alice')
+  const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 2)
   network.cut()
   const queued = Promise.all([bobChat.react(target, '👍'), bobChat.send('next')])
   await remove()
@@ -142,7 +105,7 @@ test(
   'a deletion by the id of release 0.2 leaves no gap for a reaction of a device with a full outbox',
   long,
   async t => {
-    const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 'alice')
+    const { bobChat, network, target, remove, gapsAfter } = await regretted(t, 3)
     await bobChat.react(target, '👍')
     network.cut()
     const queued = Promise.all(Array.from({ length: 100 }, (_, i) => bobChat.send(String(i))))
@@ -154,7 +117,7 @@ test(
 )
 
 test('a deletion by the id of release 0.2 leaves no gap if the author has left', long, async t => {
-  const { aliceChat, bobChat, remove, gapsAfter } = await regretted(t, 'bob')
+  const { aliceChat, bobChat, remove, gapsAfter } = await regretted(t, 4)
   await bobChat.send('next')
   await bobChat.leave()
   await remove()
@@ -162,7 +125,7 @@ test('a deletion by the id of release 0.2 leaves no gap if the author has left',
 })
 
 test('a deletion by the id of release 0.2 leaves no gap for an edit on another device', long, async t => {
-  const { bob, phoneChat, target, remove, gapsAfter } = await regretted(t, 'bob')
+  const { bob, phoneChat, target, remove, gapsAfter } = await regretted(t, 5)
   await bob.close()
   await phoneChat.edit(target, 'worse')
   await phoneChat.send('next')
@@ -171,21 +134,31 @@ test('a deletion by the id of release 0.2 leaves no gap for an edit on another d
 })
 
 test('a device reports a deletion for which its outbox has no room', long, async t => {
-  const [alice, network] = [installation(t), new Network()]
-  const bob = await open(t, { fetch: network.fetch })
-  const oldChat = await (await alice.run('0.2')).create({ members: [bob.did] })
-  const bobChat = await joined(bob, oldChat.id)
-  for (let i = 0; i <= 500; i++) await bobChat.send(String(i))
-  await texts(oldChat, '500')
-  const updated = await alice.run()
-  const aliceChat = updated.conversation(oldChat.id)
-  await until(updated, 'change', () => aliceChat.info.admins.includes(alice.did))
-  await bob.close()
+  const { id, device } = await replayScene(t, '0.2-many')
+  const [alice, network] = [await open(t, device('alice')), new Network()]
+  const aliceChat = alice.conversation(id)
+  await until(alice, 'change', () => aliceChat.info.admins.includes(alice.did))
   const timeline = await aliceChat.timeline({ limit: 600 })
   await when(timeline, () => messagesIn(timeline).length > 500)
   timeline.close()
   for (const { id } of messagesIn(timeline)) await aliceChat.delete(id)
   network.refuses = method => method === 'sendMessage'
-  const back = await open(t, bob.options)
+  const back = await open(t, { ...device('bob'), fetch: network.fetch })
   await until(back, 'error', () => back.errors.includes('QueueFull'))
+})
+
+test('a store of release 0.2 notices that a restore has lost its messages, and shows nothing twice', long, async t => {
+  const { id, device } = await replayScene(t, '0.2-lost-messages')
+  const chat = (await open(t, device('alice'))).conversation(id)
+  for (const text of ['3', '4']) await chat.send(text)
+  await assertTexts((await open(t, device('old'))).conversation(id), '1', '2', '3', '4')
+})
+
+test('a device of release 0.2 that a restore has lost registers again once it is updated', long, async t => {
+  const { id, device } = await replayScene(t, '0.2-lost-device')
+  const chat = (await open(t, { ...device('alice'), protection: 'off' })).conversation(id)
+  const updated = await open(t, device('old'))
+  await updated.conversation(id).send('after')
+  for (const each of [chat, updated.conversation(id)]) await assertTexts(each, 'before', 'after')
+  assert.deepEqual(await updated.devices(), ['laptop', 'old'])
 })

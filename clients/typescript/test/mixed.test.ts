@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
 import * as current from '@catbird/client'
 import { assertTexts, cluster, identity, joined, newDid, reaches, until } from './support/clients.js'
-import { importClient, RELEASES, releasedUrl } from './support/released.js'
+import { importClient, releasedUrl } from './support/released.js'
 import { long } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
 
@@ -123,53 +123,20 @@ async function shareRoles(members: Member[]): Promise<void> {
   }
 }
 
-describe('clients of release 0.2 and current ones', long, () => {
-  test('share a group that a released client created', async t => {
-    await shareGroup(t, await importClient(releasedUrl()), current)
-  })
-  test('keep the release out of a protected conversation, and say why', async t => {
-    const [alice, bob] = await Promise.all([open(t, current), open(t, await importClient(releasedUrl()))])
-    await assert.rejects((await alice.create()).add(bob.did), { code: 'NoKeyPackages', message: /must be updated/ })
-    assert.equal((await alice.create({ members: [bob.did] })).info.protected, false)
-  })
-  test('let a new device of the release join a plain group of current ones', async t => {
-    const alice = await open(t, current, newDid(), 'laptop', { protection: 'off' })
-    const chat = await alice.create()
-    const phone = await joined(await open(t, await importClient(releasedUrl()), alice.did, 'phone'), chat.id)
-    await phone.send('hello')
-    await assertTexts(chat, 'hello')
-  })
-  test('let the release remove a device and register it again at once', async t => {
-    const released = await importClient(releasedUrl())
-    const laptop = await open(t, released)
-    await (await open(t, released, laptop.did, 'phone')).close()
-    await laptop.removeDevice('phone')
-    const phone = await open(t, released, laptop.did, 'phone')
-    const chat = await laptop.create()
-    await chat.send('hello')
-    await assertTexts(await joined(phone, chat.id), 'hello')
-  })
-  test('share a group that a current client created', async t => {
-    await shareGroup(t, current, await importClient(releasedUrl()))
-  })
-})
-
-for (const release of ['0.3', '0.4', '0.5', '0.6'] as const)
-  describe(`clients of release ${release} and current ones`, long, () => {
-    for (const kind of ['protected', 'plain']) {
-      for (const creator of ['released', 'current']) {
-        test(`share a ${kind} group that a ${creator} client created, with typed messages`, async t => {
-          const released = await importClient(releasedUrl(RELEASES[release]))
-          const [first, second] = creator === 'released' ? [released, current] : [current, released]
-          const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
-          await exchangeTyped(members)
-          if (kind === 'protected') await shareRoles(members)
-          for (const { client, chat } of members) {
-            // Alice's phone has joined late, which release 0.3 does not report.
-            const gaps = (second === current || release !== '0.3') && client.deviceId === 'phone' ? ['newDevice'] : []
-            assert.deepEqual([chat.info.protected, chat.info.gaps.map(gap => gap.reason)], [kind !== 'plain', gaps])
-          }
-        })
-      }
+describe('clients of the previous release and current ones', long, () => {
+  for (const kind of ['protected', 'plain']) {
+    for (const creator of ['released', 'current']) {
+      test(`share a ${kind} group that a ${creator} client created, with typed messages`, async t => {
+        const released = await importClient(releasedUrl())
+        const [first, second] = creator === 'released' ? [released, current] : [current, released]
+        const members = await shareGroup(t, first, second, { protection: kind === 'plain' ? 'off' : 'required' })
+        await exchangeTyped(members)
+        if (kind === 'protected') await shareRoles(members)
+        for (const { client, chat } of members) {
+          const gaps = client.deviceId === 'phone' ? ['newDevice'] : []
+          assert.deepEqual([chat.info.protected, chat.info.gaps.map(gap => gap.reason)], [kind !== 'plain', gaps])
+        }
+      })
     }
-  })
+  }
+})

@@ -2,7 +2,7 @@
 // A new device verifies the commits since its account's bookmark, and asks only about what they do not prove.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation, type Options } from '@catbird/client'
+import { type Conversation, type Options } from '@catbird/client'
 import { fromBase64, toBase64 } from '../src/base/bytes.js'
 import { openBookmark } from '../src/protection/bookmark.js'
 import {
@@ -19,7 +19,6 @@ import {
 } from './support/clients.js'
 import type { Client } from './support/clients.js'
 import { engine } from './support/mls.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { when } from './support/timeline.js'
 
 type Stored = { bookmark: string; roster: string }
@@ -159,8 +158,8 @@ test('the engine refuses a tree that does not belong to the context', async t =>
   await assert.rejects(engine.observe!({ ...second, ratchetTree: third.ratchetTree }), /does not belong/)
 })
 
-test('the epoch of a bookmark counts only with its signature, and release 0.4 ignores it', async t => {
-  const { bob, bobChat, aliceChat, id } = await pair(t)
+test('the epoch of a bookmark counts only with its signature', async t => {
+  const { bob, bobChat, id } = await pair(t)
   await bobChat.accept()
   const stored = await cluster.call<Stored>(bob.did, 'getBookmark', { convoId: id })
   const [bookmark, roster] = [fromBase64(stored.bookmark), fromBase64(stored.roster)]
@@ -171,14 +170,6 @@ test('the epoch of a bookmark counts only with its signature, and release 0.4 ig
     const found = await opened(changed)
     assert(found && !found.signedIn)
   }
-  await bob.close()
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.4']))
-  const old = await Catbird.open({ ...bob.options, deviceId: 'old', store: memoryStore() })
-  t.after(() => old.close())
-  const chat = await reaches(old, id, 'active')
-  assert.equal(chat.info.accepted, true)
-  await chat.send('from 0.4')
-  await assertTexts(aliceChat, 'from 0.4')
 })
 
 test('a new phone asks about the later members if the server has no past states', async t => {

@@ -16,7 +16,6 @@ import {
   gapsOf,
   joined,
   methodOf,
-  newDid,
   next,
   open,
   pair,
@@ -28,7 +27,7 @@ import {
   type Client,
 } from './support/clients.js'
 import { limitedStore, Network, photo } from './support/files.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
 
@@ -404,12 +403,6 @@ async function queueDeletion(client: Catbird, id: string, target: string, ...oth
   await client.close()
 }
 
-async function openReleased(t: TestContext, options: Options): Promise<Catbird> {
-  const client = await (await importClient(releasedUrl(RELEASES['0.3']))).Catbird.open(options)
-  t.after(() => client.close())
-  return client
-}
-
 test('deleting the account waits for slow deletions, which do not wait for an upload', async t => {
   const network = new Network()
   const { alice, aliceChat, bobChat } = await pair(t, { fetch: network.fetch })
@@ -467,24 +460,19 @@ test('the deletion of an imported message reaches the server after a restart', a
   assert.equal(page.deleted?.length, 1)
 })
 
-test('a deletion that release 0.3 has queued reaches a device that has missed it on release 0.3', async t => {
-  const { options } = await open(t)
-  const optionsFor = (did: string) => ({ ...options, did, store: copyableStore(), token: () => cluster.token(did) })
-  const [alice, bob] = [optionsFor(newDid()), optionsFor(newDid())]
-  const [author, reader] = await Promise.all([openReleased(t, alice), openReleased(t, bob)])
-  const { id } = await author.create({ members: [bob.did] })
-  const target = await author.conversation(id).post('regretted')
-  await texts(await joined(reader, id), 'regretted')
-  await Promise.all([author.close(), reader.close()])
-  await queueDeletion(await openReleased(t, { ...alice, fetch: offline }), id, target)
-  const chat = (await open(t, alice)).conversation(id)
+test('a deletion that release 0.3 has queued reaches a device that has missed it', async t => {
+  const { id, device } = await replayScene(t, '0.3-queued-deletion')
+  const chat = (await open(t, device('alice'))).conversation(id)
   await chat.post('expired')
   await cluster.expire(id, ALL)
   await chat.post('last')
-  const again = await openReleased(t, bob)
-  await texts(again.conversation(id), 'last')
-  await again.close()
-  await showsMessages((await open(t, bob)).conversation(id), '(deleted)', 'last')
+  await showsMessages((await open(t, device('bob'))).conversation(id), '(deleted)', 'last')
+})
+
+test('a deletion reaches a device that has missed it on release 0.3', async t => {
+  const { id, expired, device } = await replayScene<{ id: string; expired: number }>(t, '0.3-missed-deletion')
+  await cluster.expire(id, expired)
+  await showsMessages((await open(t, device('bob'))).conversation(id), '(deleted)', 'last')
 })
 
 test('a deletion counts if its author is deactivated, from a device that nobody has seen', async t => {

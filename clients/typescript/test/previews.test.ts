@@ -6,8 +6,7 @@ import { preparePicture, prepareVideo, type Attachment, type NewFile } from '@ca
 import { toPart } from '../src/content/attachment.js'
 import { meaningOf } from '../src/content/meaning.js'
 import { encodeContent, newContent } from '../src/content/mimi.js'
-import { cluster, copyableStore, identity, joined, newDid, open, until } from './support/clients.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { copyableStore, joined, open, until } from './support/clients.js'
 import { messagesIn, recordsWith, showsMessages } from './support/timeline.js'
 
 const bytes = (...parts: (string | number[])[]) =>
@@ -73,15 +72,10 @@ describe('previews', () => {
   })
 
   test('arrive with their message, outlast an edit, and leave the store with it', async t => {
-    const released = await importClient(releasedUrl(RELEASES['0.3']))
-    const did = newDid()
-    const options = { service: cluster.url, did, deviceId: 'old', token: () => cluster.token(did), identity }
-    const old = await released.Catbird.open({ ...options, store: released.memoryStore() })
-    t.after(() => old.close())
     const stores = [copyableStore(), copyableStore()]
     const [alice, bob] = await Promise.all([open(t, { store: stores[0] }), open(t, { store: stores[1] })])
-    const chat = await alice.create({ members: [bob.did, did] })
-    const [bobChat, oldChat] = await Promise.all([joined(bob, chat.id), joined(old, chat.id)])
+    const chat = await alice.create({ members: [bob.did] })
+    const bobChat = await joined(bob, chat.id)
 
     const uploaded = await chat.upload(bytes('pixels'), photo('second preview'))
     const id = await chat.post({ text: 'typo', files: [{ data: bytes('notes') }, photo('first preview'), uploaded] })
@@ -89,12 +83,7 @@ describe('previews', () => {
     const [entry] = messagesIn(await showsMessages(bobChat, 'summit (edited)'))
     const expected = [[undefined, undefined, undefined], looks(photo('first preview')), looks(photo('second preview'))]
     assert.deepEqual(entry?.files.map(looks), expected)
-    const [before] = messagesIn(await showsMessages(oldChat, 'summit (edited)'))
-    assert.deepEqual(
-      before?.files.map(file => file.name),
-      ['', 'picture.jpg', 'picture.jpg'],
-    )
-    assert.equal(await (await oldChat.download(before!.files[1]!)).text(), 'pixels')
+    assert.equal(await (await bobChat.download(entry!.files[1]!)).text(), 'pixels')
 
     for (const store of stores) assert.notDeepEqual(recordsWith(store, 'first preview'), [])
     await chat.post({ files: [photo('third preview')], expiresIn: 1 })

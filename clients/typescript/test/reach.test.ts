@@ -3,13 +3,12 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { memoryStore, type Conversation, type Options } from '@catbird/client'
+import { type Conversation, type Options } from '@catbird/client'
 import { readPush } from '@catbird/client/push'
 import { Deferred } from '../src/base/async.js'
 import {
   cluster,
   copyableStore,
-  joined,
   methodOf,
   open,
   pair,
@@ -20,7 +19,6 @@ import {
 } from './support/clients.js'
 import { recordLookups } from './support/lookups.js'
 import { Network } from './support/network.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
 import { shows, showsMessages, when } from './support/timeline.js'
 
 const APP = 'https://chat.example.org/'
@@ -241,24 +239,3 @@ for (const [error, status] of [
     const entry = await aliceChat.entry(await aliceChat.post('cancelled'))
     assert.deepEqual([entry?.partlyMissedBy, attempts], [[bob.did], 1])
   })
-
-test('a program of release 0.5 accepts and admits nobody new, and shows no copy twice', async t => {
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.5']))
-  const { bob, aliceChat, id } = await pair(t)
-  const did = `${bob.did}old`
-  const store = memoryStore()
-  const old = await Catbird.open({ ...bob.options, did, store, token: () => cluster.token(did) })
-  t.after(() => old.close())
-  await old.askToJoin((await aliceChat.link(APP)).url)
-  await aliceChat.letIn(did)
-  assert.equal((await reaches(old, id, 'active')).info.accepted, false)
-  const chat = await joined(old, id)
-  await aliceChat.appoint(did)
-  await aliceChat.turnOffLinks()
-  const erin = await asking(t, aliceChat)
-  await aliceChat.sendAgain(await aliceChat.offerAgain([await aliceChat.post('once')]))
-  await aliceChat.post('end')
-  await showsMessages(chat, 'once', 'end')
-  await chat.letIn(erin.did)
-  assert.deepEqual([await chat.requests(), chat.info.members.length], [[], 3])
-})

@@ -2,7 +2,7 @@
 // The server cannot add a reader through links, new devices, bookmarks, invitations or changes that it does not store.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { memoryStore, type Conversation } from '@catbird/client'
+import { type Conversation } from '@catbird/client'
 import { Deferred, Lifetime } from '../src/base/async.js'
 import { fromBase64, toBase64 } from '../src/base/bytes.js'
 import { encodeRoster, openBookmark, signBookmark } from '../src/protection/bookmark.js'
@@ -18,7 +18,6 @@ import {
   copyableStore,
   joined,
   methodOf,
-  newDid,
   open,
   pair,
   reaches,
@@ -28,7 +27,7 @@ import {
 import type { Client } from './support/clients.js'
 import { counterfeit, enter, epochOf, Liar, readableWith, store } from './support/liar.js'
 import { engine } from './support/mls.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 
 type View = { id: string; replaces?: string; replacedBy?: string; protected?: boolean; members: { did: string }[] }
@@ -419,23 +418,9 @@ test('a plain group and its upgrade give the server nothing where protection is 
 })
 
 test('a store of release 0.3 does not take the server’s word that a plain group is accepted', long, async t => {
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.3']))
-  const mallory = await open(t, { protection: 'off' })
-  const did = newDid()
-  const options = {
-    ...mallory.options,
-    did,
-    token: () => cluster.token(did),
-    store: memoryStore(),
-    protection: 'required' as const,
-  }
-  const old = await Catbird.open(options)
-  const { id } = await mallory.create({ members: [did] })
-  await cluster.call(did, 'acceptConvo', { convoId: id })
-  await until(old, 'change', () => old.conversations()[0]?.info.accepted)
-  await Promise.all([old.close(), mallory.close()])
-  const bob = await open(t, options)
-  await open(t, { ...mallory.options, protection: 'preferred' })
+  const { id, device } = await replayScene(t, '0.3-accepted-by-server')
+  const bob = await open(t, { ...device('bob'), protection: 'required' })
+  await open(t, device('mallory'))
   await until(bob, 'change', () => bob.conversation(id).info.protected)
   assert.equal(bob.conversation(id).info.accepted, false)
 })

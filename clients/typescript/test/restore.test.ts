@@ -2,7 +2,7 @@
 // One side goes back in time: the server's database, or a device's store.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { Catbird, memoryStore, type Conversation } from '@catbird/client'
+import { Catbird, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import {
   assertTexts,
@@ -23,8 +23,6 @@ import {
   type Client,
 } from './support/clients.js'
 import { assertLeaves, engine } from './support/mls.js'
-import { importClient, releasedUrl } from './support/released.js'
-import { LONG } from './support/tier.js'
 import { when } from './support/timeline.js'
 
 /** All scenarios share one backup and one restore, because those are slow. */
@@ -560,44 +558,6 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await Catbird.removeDevice(first.options, 'old-1')
     await (await open(t, phone.options)).create()
   },
-
-  ...(LONG && {
-    async 'a store of 21f0b9e notices the restore and shows nothing twice'(t, { backup, restore }) {
-      const released = await importClient(releasedUrl())
-      const [alice, bob] = await Promise.all([open(t), open(t)])
-      const options = { ...bob.options, deviceId: 'old', store: memoryStore() }
-      const old = await released.Catbird.open(options)
-      const chat = await alice.create({ members: [bob.did] })
-      const oldChat = await joined(old, chat.id)
-      await bob.close()
-      await backup()
-      await chat.send('1')
-      await oldChat.send('2')
-      await old.close()
-      await restore()
-      await sendAll(chat, '3', '4')
-      await assertTexts((await open(t, options)).conversation(chat.id), '1', '2', '3', '4')
-    },
-
-    async 'a lost device of 21f0b9e registers again once it is updated'(t, { backup, restore }) {
-      const released = await importClient(releasedUrl())
-      const [alice, bob] = await Promise.all([open(t, { protection: 'off' }), open(t)])
-      const chat = await alice.create({ members: [bob.did] })
-      await joined(bob, chat.id)
-      await bob.close()
-      await backup()
-      const options = { ...bob.options, deviceId: 'old', store: memoryStore() }
-      const old = await released.Catbird.open(options)
-      await (await joined(old, chat.id)).send('before')
-      await texts(chat, 'before')
-      await old.close()
-      await restore()
-      const updated = await open(t, options)
-      await updated.conversation(chat.id).send('after')
-      for (const each of [chat, updated.conversation(chat.id)]) await assertTexts(each, 'before', 'after')
-      assert.deepEqual(await updated.devices(), ['laptop', 'old'])
-    },
-  }),
 
   async 'a message is not repeated to a member whom the restore has brought back'(t, { backup, restore }) {
     const { alice, carol, aliceChat, bobChat, id } = await trio(t)

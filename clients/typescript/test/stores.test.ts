@@ -6,15 +6,17 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, sym
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { decode } from '@msgpack/msgpack'
 import { memoryStore, sqliteStore, type SqliteDriver, type Store } from '@catbird/client'
 import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 import { build } from 'esbuild'
 import { chromium } from 'playwright-core'
 import { keepDeviceId } from '../src/atproto/deviceid.js'
+import { restoreFiles, type Files } from './stores/containers.js'
 import { launchOptions } from './support/browser.js'
-import { assertTexts, cluster, identity, newDid, newDirectory, open, pair, texts } from './support/clients.js'
+import { assertTexts, cluster, newDirectory, open, pair, texts } from './support/clients.js'
 import { checks } from './support/conformance.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { testDriver } from './support/sqlite.js'
 
 const sqliteIn = (directory: string, driver = testDriver) => sqliteStore(join(directory, 'db'), driver)
@@ -236,23 +238,19 @@ test('a device moves into a store in which optionsFor() has only reserved an id'
   await (await open(t, { ...alice.options, store, deviceId: await idIn() })).conversation(id).post('moved')
 })
 
-test('a device of release 0.3 moves, and that release then refuses the directory', async t => {
-  const url = releasedUrl(RELEASES['0.3'])
-  const [{ Catbird }, released] = await Promise.all([importClient(url), import(url.replace(/index\.js$/, 'node.js'))])
-  const [directory, did, store] = [newDirectory(), newDid(), sqliteIn(newDirectory())]
-  const account = { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), identity }
-  const options = { ...account, store: (released as { fileStore: typeof fileStore }).fileStore(directory) }
-  const old = await Catbird.open(options)
-  const notes = await old.create()
-  const id = await notes.post({ text: 'before', files: [await notes.upload(Uint8Array.of(7))] })
-  await old.close()
-
+test('a device of release 0.3 moves, and leaves a directory that its old client refuses', async t => {
+  const { id, message, files, device } = await replayScene<{ id: string; message: string; files: Files }>(
+    t,
+    '0.3-directory',
+  )
+  const [directory, store] = [newDirectory(), sqliteIn(newDirectory())]
+  restoreFiles(directory, files)
   assert.equal(await moveFileStore(directory, store), true)
-  const rollBack = async () => (await Catbird.open(options)).close()
-  await assert.rejects(rollBack, { code: 'StoreTooNew' })
+  // Release 0.3 reads this record, and refuses every version above its own.
+  assert.equal(decode(readFileSync(join(directory, 'version.bin'))), 1000)
   assert.equal(await moveFileStore(directory, store), false)
-  const chat = (await open(t, { ...account, store })).conversation(notes.id)
-  assert.deepEqual(await chat.downloadBytes((await chat.entry(id))!.files[0]!), Uint8Array.of(7))
+  const chat = (await open(t, { ...device('alice'), store })).conversation(id)
+  assert.deepEqual(await chat.downloadBytes((await chat.entry(message))!.files[0]!), Uint8Array.of(7))
 })
 
 test('a move leaves a directory alone that has no device', async () => {

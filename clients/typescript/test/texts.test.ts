@@ -5,10 +5,10 @@ import { test, type TestContext } from 'node:test'
 import type { Catbird, Options } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { toUtf8 } from '../src/base/bytes.js'
-import { cluster, identity, methodOf, newDid, open } from './support/clients.js'
+import { methodOf, open } from './support/clients.js'
 import { storeWith } from './support/crashes.js'
 import { PAST } from './support/history.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { recordsWith } from './support/timeline.js'
 
 type Values = Map<string, Uint8Array>
@@ -43,19 +43,10 @@ const tomorrow: typeof fetch = async (url, init) => {
 }
 
 test('the texts of a search follow the messages, also in a store of release 0.4', async t => {
-  const [did, base] = [newDid(), new Map<string, Uint8Array>()]
-  const options = { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), identity }
-  const { Catbird } = await importClient(releasedUrl(RELEASES['0.4']))
-  const old = await Catbird.open({ ...options, store: storeWith('a journal', base) })
-  t.after(() => old.close())
-  const chat = await old.create()
+  const { id, secret, draft, device } = await replayScene<Record<'id' | 'secret' | 'draft', string>>(t, '0.4-texts')
+  const options = device('alice')
+  const base = options.store.values
   const long = `${'LONG '.repeat(300)}ROPE`
-  const [secret, draft] = [await chat.post('SECRET ROPE'), await chat.post('DRAFT ROPE')]
-  await chat.post({ text: 'FLEETING ROPE', expiresIn: 3600 })
-  await chat.post(long)
-  for (let i = 0; i < 61; i++) await chat.send('FILLER')
-  await chat.post('LAST ROPE')
-  await old.close()
   assert.equal(keysLike(base, /^message\//).length, 66)
   await (await openWithTexts(t, options, base)).close()
   assert.equal(keysLike(base, /^message\//).length, 2, 'the full page is packed')
@@ -73,7 +64,7 @@ test('the texts of a search follow the messages, also in a store of release 0.4'
         if (recordsWith({ values }, text.toUpperCase()).length === 0)
           assert.deepEqual(recordsWith({ values }, text), [])
     }
-    return { me, own: me.conversation(chat.id), store, assertGone }
+    return { me, own: me.conversation(id), store, assertGone }
   }
 
   await t.test('an unsent edit, and clearing', async t => {

@@ -12,11 +12,10 @@ import {
   pair,
   shiftClock,
   storedTexts,
-  texts,
   until,
 } from './support/clients.js'
 import { withServerClock } from './support/network.js'
-import { importClient, releasedUrl } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { messagesIn, recordsWith, shows, showsMessages, when } from './support/timeline.js'
 
@@ -188,26 +187,11 @@ test('a timeline has gaps, and continues into a predecessor whose messages can s
   await shows(timeline, 'after')
 })
 
-test('a released client stays in a group with typed messages, and its store gets a timeline', long, async t => {
-  const alice = await open(t)
-  const options = { ...alice.options, did: newDid(), store: copyableStore() }
-  options.token = () => cluster.token(options.did)
-  const old = await (await importClient(releasedUrl())).Catbird.open(options)
-  t.after(() => old.close())
-  const chat = await alice.create({ members: [old.did] })
-  const oldChat = await joined(old, chat.id)
-  await oldChat.send('old')
-  const [entry] = messagesIn(await showsMessages(chat, 'old'))
-  assert(entry)
-  await chat.react(entry.id, '👍')
-  await chat.delete(await chat.post({ text: 'typed', replyTo: entry.id }))
-  await chat.send('end')
-  await texts(oldChat, 'end')
-  await oldChat.send('still here')
+test('a store of release 0.2 with typed messages gets a timeline', long, async t => {
+  const { id, device } = await replayScene(t, '0.2-typed')
+  const chat = (await open(t, device('alice'))).conversation(id)
   await showsMessages(chat, 'old 👍1', '(deleted)', 'end', 'still here')
-
-  await old.close()
-  const upgraded = (await open(t, options)).conversation(chat.id)
+  const upgraded = (await open(t, device('bob'))).conversation(id)
   await chat.post('upgraded')
   const timeline = await upgraded.timeline()
   await when(timeline, () => messagesIn(timeline).at(-1)?.text === 'upgraded')

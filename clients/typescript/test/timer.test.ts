@@ -11,7 +11,6 @@ import {
   gapsOf,
   joined,
   methodOf,
-  newDid,
   open,
   pair,
   reaches,
@@ -20,9 +19,7 @@ import {
   type Client,
 } from './support/clients.js'
 import { Network, withServerClock } from './support/network.js'
-import { importClient, RELEASES, releasedUrl } from './support/released.js'
-import { long } from './support/tier.js'
-import { messagesIn, recordsWith, showsTimed } from './support/timeline.js'
+import { recordsWith, showsTimed } from './support/timeline.js'
 
 const HOUR = 3600
 
@@ -203,28 +200,3 @@ test('after a restore has undone a replacement, each of the two conversations ha
   await successor.post('lasting')
   for (const chat of [successor, bobSuccessor]) await showsTimed(chat, 'lasting')
 })
-
-test(
-  'a client of release 0.3 shows no entry for the timer, and its messages disappear for the others',
-  long,
-  async t => {
-    const released = await importClient(releasedUrl(RELEASES['0.3']))
-    const [alice, did] = [await open(t), newDid()]
-    const old = await released.Catbird.open({
-      ...alice.options,
-      did,
-      token: () => cluster.token(did),
-      store: released.memoryStore(),
-    })
-    t.after(() => old.close())
-    const chat = await alice.create({ members: [did] })
-    const oldChat = await joined(old, chat.id)
-    await chat.setTimer(HOUR)
-    await chat.post('new')
-    await texts(oldChat, 'new')
-    await oldChat.post('old')
-    await showsTimed(chat, '[3600]', 'new 3600', 'old 3600')
-    await showsTimed(oldChat, 'new 3600', 'old')
-    assert.equal(messagesIn(await oldChat.timeline()).length, 2)
-  },
-)

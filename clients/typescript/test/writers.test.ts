@@ -8,7 +8,6 @@ import { importKey, seal, toBase64, toUtf8 } from '../src/base/bytes.js'
 import {
   assertTexts,
   cluster,
-  copyableStore,
   gapsOf,
   joined,
   open,
@@ -22,7 +21,7 @@ import {
 } from './support/clients.js'
 import { enter, Liar, store, write } from './support/liar.js'
 import { Network } from './support/network.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { showsMessages } from './support/timeline.js'
 
@@ -329,27 +328,8 @@ test('a notification starts the roster of a successor from its predecessor', asy
   assert.equal(await notified(bob, id), 'moved')
 })
 
-for (const [name, commit] of Object.entries(RELEASES).filter(([name]) => name !== '0.2'))
-  test(`a message that release ${name} has held appears, although its sender has left`, long, async t => {
-    const { Catbird } = await importClient(releasedUrl(commit))
-    const [alice, carol, template] = await Promise.all([open(t), open(t), open(t)])
-    await template.signOut()
-    const options = { ...template.options, deviceId: 'old', store: copyableStore() }
-    const old = await Catbird.open(options)
-    t.after(() => old.close())
-    const aliceChat = await alice.create({ members: [old.did] })
-    const oldChat = await joined(old, aliceChat.id)
-    await old.close()
-    await aliceChat.add(carol.did)
-    await (await joined(carol, oldChat.id)).send('held')
-    await aliceChat.remove(carol.did)
-    await aliceChat.send('after')
-    unreachable.add(carol.did)
-    const reader = await Catbird.open(options)
-    t.after(() => reader.close())
-    await assertTexts(reader.conversation(oldChat.id), 'after')
-    assert.equal(reader.conversation(oldChat.id).info.held, 1)
-    await reader.close()
-    unreachable.delete(carol.did)
-    await assertTexts((await open(t, options)).conversation(oldChat.id), 'after', 'held')
+for (const release of ['0.3', '0.4', '0.5', '0.6'])
+  test(`a message that release ${release} has held appears, although its sender has left`, long, async t => {
+    const { id, device } = await replayScene(t, `${release}-held`)
+    await assertTexts((await open(t, device('bob'))).conversation(id), 'after', 'held')
   })

@@ -1,5 +1,5 @@
 // A growing club with an honest server. An app is open only during a visit, and every question that it shows is counted.
-import { memoryStore, type Catbird, type Conversation, type Options } from '@catbird/client'
+import { memoryStore, Catbird, type Conversation, type Options } from '@catbird/client'
 import type { Random } from '../simulation/random.js'
 import { cluster, identity, newDid, until } from '../support/clients.js'
 
@@ -23,10 +23,7 @@ export class Club {
   readonly story: string[] = []
   #devices = 0
 
-  constructor(
-    private readonly Client: typeof Catbird,
-    readonly random: Random,
-  ) {}
+  constructor(readonly random: Random) {}
 
   /** Returns somebody who has signed in once, and is in no group. */
   async signUp(): Promise<Person> {
@@ -47,7 +44,7 @@ export class Club {
 
   /** Opens the app, accepts the invitations, writes in each group, does `deed`, and closes the app. */
   async visit(person: Person, deed?: Deed, device = this.random.pick(person.devices)!): Promise<void> {
-    const client = await this.Client.open(device)
+    const client = await Catbird.open(device)
     const asked = new Set<string>()
     const note = (chat: Conversation) => {
       if (!asks(chat) || asked.has(chat.id)) return

@@ -1,17 +1,15 @@
 // tier: more
-// How often honest people are asked about members. CLUB_RELEASE=0.4 measures that release instead.
+// How often honest people are asked about members.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird } from '@catbird/client'
 import { Random } from '../simulation/random.js'
-import { importClient, releasedUrl, RELEASES } from '../support/released.js'
 import { Club, type Person } from './club.js'
 import { LONG } from '../support/tier.js'
 
 const WEEKS = LONG ? 6 : 1
 const EVENTS_A_DAY = 3
 const MAX_QUESTIONS_PER_EVENT = 0.02
-const RELEASE = process.env.CLUB_RELEASE as keyof typeof RELEASES | undefined
 
 class Weeks {
   readonly events: string[] = []
@@ -41,7 +39,7 @@ class Weeks {
       const lost = person.devices.shift()!.deviceId
       const removes = this.club.random.chance(0.7)
       // People take the answer that the app has preselected.
-      const remove = (client: Catbird) => client.removeDevice(lost, { retire: RELEASE === undefined })
+      const remove = (client: Catbird) => client.removeDevice(lost, { retire: true })
       return this.club.visit(person, removes ? remove : undefined, this.club.install(person))
     })
 
@@ -139,8 +137,7 @@ class Weeks {
 }
 
 test('in the honest weeks of a growing club, at most 2 events in 100 cause a question', async t => {
-  const Client = RELEASE ? (await importClient(releasedUrl(RELEASES[RELEASE]))).Catbird : Catbird
-  const club = new Club(Client, new Random(process.env.SEED ?? '1'))
+  const club = new Club(new Random(process.env.SEED ?? '1'))
   const weeks = new Weeks(club)
   await weeks.play()
   const { events } = weeks

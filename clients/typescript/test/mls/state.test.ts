@@ -9,7 +9,7 @@ import { toUtf8 } from '../../src/base/bytes.js'
 import { stepLimit } from '../../src/mls/tsmls/application.js'
 import { createSetup } from '../../src/mls/tsmls/config.js'
 import { createGroup, decodeAs, engine, newSigner, next, stateOf, suite } from './support.js'
-import { importClient, releasedUrl, RELEASES } from '../support/released.js'
+import { readScene } from '../stores/scenefile.js'
 import { LONG } from '../support/tier.js'
 
 const hello = toUtf8('hello')
@@ -110,12 +110,14 @@ test('the first message of each member deletes every secret that its key was der
 })
 
 test('a group that release 0.5 has stored in several parts goes on, without its used keys', async () => {
-  const released = await (await importClient(releasedUrl(RELEASES['0.5']))).tsMls()
-  const { groups } = await createGroup(20, 19)
-  const { group: last, message } = await groups[19]!.encrypt(hello)
-  const reader = engine.decodeParts(partsOf(await next(released.decode(groups[0].encode()), message)))
-  await assert.rejects(reader.process(message), /already been used/)
-  for (const sender of [last, groups[1]]) await next(reader, (await sender.encrypt(hello)).message)
+  const { parts, used, later } = readScene('0.5-ratchets') as {
+    parts: Record<string, Uint8Array>
+    used: Uint8Array
+    later: Uint8Array[]
+  }
+  const reader = engine.decodeParts(parts)
+  await assert.rejects(reader.process(used), /already been used/)
+  for (const message of later) await next(reader, message)
 })
 
 test('only a commit that changes no member and no role keeps the peers', async () => {

@@ -1,23 +1,22 @@
 // tier: more, mls
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { test, type TestContext } from 'node:test'
-import { pathToFileURL } from 'node:url'
-import { tsMls, type Engine } from '@catbird/client'
 import { EngineMember, type Member } from './member.js'
 import { createOpenMlsMember } from './openmls.js'
-import { createGroup, engine, GROUP_ID, newSigner } from './support.js'
+import { createGroup } from './support.js'
 import { Validator } from './validator.js'
 import { Walk } from './walk.js'
+import { importClient, releasedUrl } from '../support/released.js'
 import { long } from '../support/tier.js'
 
 const OPERATIONS = ['add', 'welcome', 'external join', 'update', 'removal', 'blank root']
 
 /** Runs a walk, and checks that both kinds of members have done everything. */
 async function walk(t: TestContext, seed: number, steps: number, kind: string, create: () => Promise<Member>) {
-  // The server validates no group with a leaf of 21f0b9e, whose GroupInfo differs from RFC 9420.
-  const validator = kind === 'released' ? undefined : new Validator()
-  t.after(() => validator?.close())
+  const validator = new Validator()
+  t.after(() => {
+    validator.close()
+  })
   const run = new Walk(seed, create, validator)
   await run.run(steps)
   t.diagnostic(
@@ -28,12 +27,6 @@ async function walk(t: TestContext, seed: number, steps: number, kind: string, c
   )
   for (const operation of OPERATIONS)
     for (const by of ['current', kind]) assert(run.counts.has(`${operation} by ${by}`), `no ${operation} by ${by}`)
-}
-
-async function releasedEngine(): Promise<Engine> {
-  const directory = execFileSync('sh', ['../../tools/released-client.sh'], { encoding: 'utf8', timeout: 300_000 })
-  const released = (await import(pathToFileURL(`${directory.trim()}/dist/index.js`).href)) as { tsMls: typeof tsMls }
-  return released.tsMls()
 }
 
 // With this seed, a short walk covers all operations.
@@ -56,17 +49,7 @@ for (const seed of [1, 2, 3, 4, 5])
     walk(t, seed, 1000, 'openmls', createOpenMlsMember),
   )
 
-test('a random walk with release 21f0b9e in the group', long, async t => {
-  const released = await releasedEngine()
+test('a random walk with the previous release in the group', long, async t => {
+  const released = await (await importClient(releasedUrl())).tsMls()
   await walk(t, 1, 500, 'released', () => EngineMember.create('released', released))
-})
-
-test('a new device of 21f0b9e joins a group without such devices only with oldGroupInfo', long, async () => {
-  const released = await releasedEngine()
-  async function join(creator: Engine) {
-    const { group, groupInfo } = await (await creator.createGroup(await newSigner(), GROUP_ID)).commit([], [])
-    return group.process((await released.joinExternally(await newSigner(), groupInfo)).message)
-  }
-  await assert.rejects(join(engine), /public key/)
-  assert.equal((await join(await tsMls({ oldGroupInfo: true }))).kind, 'commit')
 })

@@ -63,8 +63,6 @@ export class Walk {
 
   async #joinExternally() {
     const member = await this.#create()
-    // Without a leaf of its release, the GroupInfo has a form that a released device cannot read.
-    if (member.kind === 'released' && !this.#members.some(m => m.kind === 'released')) return this.#add()
     await this.#deliver(member, await this.#begin('external join', member).joinExternally(this.#last.groupInfo))
     this.#members.push(member)
   }

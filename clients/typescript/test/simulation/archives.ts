@@ -15,7 +15,7 @@ export interface Archive {
   /** The messages that the old device had shown before the export, and those whose deletion it had applied. */
   kept: Sent[]
   deleted: Sent[]
-  /** The ids of `kept` there. What release 0.2 has stored has another id on other devices. */
+  /** The ids of `kept` there. */
   ids: (string | undefined)[]
   /** The texts that the old device had received or imported by the end of the export. */
   texts: string[]

@@ -7,7 +7,7 @@ import {
   type MessageEntry,
   type Store,
 } from '@catbird/client'
-import { importClient, RELEASES, releasedUrl } from '../support/released.js'
+import { importClient, releasedUrl } from '../support/released.js'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
 import type { Gap, Sent, Span } from './ledger.js'
@@ -36,8 +36,8 @@ export class Device {
   client?: Catbird
   /** Set if the app runs in two tabs. `client` is that of the visible one. */
   browser?: Browser
-  /** Set while the app has an earlier release. It then reads and answers nothing. */
-  release?: keyof typeof RELEASES
+  /** Set while the app has the previous release. It then reads and answers nothing. */
+  isOutdated = false
   /** The messages that the open client has yielded, by conversation. */
   shown = new Map<string, Message[]>()
   /** The admins that this store has shown, by conversation and DID. */
@@ -148,7 +148,7 @@ export class Device {
     const span = { from: ledger.now(), to: Infinity }
     const holder = { device: this.name, account: this.account.name }
     const message: Sent = { text, convo, ...holder, ...span, outcome: 'pending', seqs: new Set(), fresh }
-    draft ??= this.release !== '0.2' && this.world.random(text).chance(0.5) && {}
+    draft ??= this.world.random(text).chance(0.5) && {}
     message.draft = draft || undefined
     message.withdrawn = message.draft?.expiresIn !== undefined
     message.inBackground = tab !== undefined
@@ -182,11 +182,7 @@ export class Device {
     })
     const outcome = await sending.then(() => 'resolved', codeOf)
     if (INTERRUPTED.includes(outcome) || !this.#unsent.delete(message)) return
-    // Release 0.2 stops until its update if a restore has lost its registration.
-    const mayStop = this.retired || (this.release === '0.2' && this.world.wasRestored)
-    // It also does not wait for a PDS that is down.
-    const givesUp = this.release === '0.2' && outcome === 'IdentityUnavailable'
-    message.outcome = givesUp || (outcome === 'DeviceRemoved' && mayStop) ? 'abandoned' : outcome
+    message.outcome = outcome === 'DeviceRemoved' && this.retired ? 'abandoned' : outcome
     message.to = this.world.ledger.now()
     // A device may have come and lost its store since the last list, which the client fetches again to send.
     const isBack = (account: Account) =>
@@ -215,8 +211,8 @@ export class Device {
       fetch: this.link.fetch,
     }
     try {
-      if (this.release) {
-        const released = await importClient(releasedUrl(RELEASES[this.release]))
+      if (this.isOutdated) {
+        const released = await importClient(releasedUrl())
         this.client = await this.clock.run(() => released.Catbird.open(options))
         return
       }

@@ -3,7 +3,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { Cluster } from '../support/cluster.js'
-import { RELEASES, releasedUrl } from '../support/released.js'
+import { releasedUrl } from '../support/released.js'
 import { simulate } from './run.js'
 import { reasonsIn, summarize, type Tally } from './tally.js'
 
@@ -56,7 +56,7 @@ async function runInChildren(seeds: number[], count: number): Promise<boolean> {
 }
 
 const seeds = parseSeeds(process.env.SEED || '1-200')
-for (const commit of Object.values(RELEASES)) releasedUrl(commit) // A build during a run would stop all devices.
+releasedUrl() // A build during a run would stop all devices.
 const processes = process.send ? 1 : Math.min(seeds.length, availableParallelism(), MAX_PROCESSES)
 process.exitCode = (await (processes > 1 ? runInChildren(seeds, processes) : runHere(seeds))) ? 0 : 1
 if (!process.send) console.log(`\n${summarize(tallies)}`)

@@ -1,5 +1,4 @@
-// A device that runs the client of an earlier release, and is then updated.
-import type { RELEASES } from '../support/released.js'
+// A device that runs the client of the previous release, and is then updated.
 import { Account } from './account.js'
 import { Device } from './device.js'
 import type { Sent } from './ledger.js'
@@ -9,7 +8,7 @@ import { finish, PATIENCE, waitFor, type Steps } from './steps.js'
 import type { World } from './world.js'
 
 /**
- * Erin starts a group with an earlier release, and writes and receives there. Her device joins the run with the update,
+ * Erin starts a group with the previous release, and writes and receives there. Her device joins the run with the update,
  * so the old release meets only the server's faults. Then the authors delete messages of that time.
  */
 export function* oldRelease(world: World, random: Random): Steps {
@@ -17,11 +16,8 @@ export function* oldRelease(world: World, random: Random): Steps {
   if (!partner || world.veteran) return
   const account = new Account('erin')
   const veteran = (world.veteran = new Device(world, account, 'erin1'))
-  // Release 0.2 has no protected conversations.
-  veteran.release = random.pick<keyof typeof RELEASES>(
-    world.kind === 'protected' ? ['0.3', '0.4', '0.5', '0.6'] : ['0.2', '0.3', '0.4', '0.5', '0.6'],
-  )
-  world.note(`${veteran.name} is installed with release ${veteran.release}`)
+  veteran.isOutdated = true
+  world.note(`${veteran.name} is installed with the previous release`)
   world.everybody.push(account)
   world.consent.give(account)
   const from = world.ledger.now()
@@ -43,9 +39,9 @@ export function* oldRelease(world: World, random: Random): Steps {
   const written = id === undefined ? [] : yield* exchange(world, id, veteran, partner)
 
   world.note(`${veteran.name} is updated`)
-  veteran.abandonSends() // Release 0.2 cannot repeat a call safely.
+  veteran.abandonSends()
   yield* finish(veteran.close())
-  veteran.release = undefined
+  veteran.isOutdated = false
   world.accounts.push(account)
   world.devices.push(veteran)
   if (id === undefined) return

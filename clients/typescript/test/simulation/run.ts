@@ -51,7 +51,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
   } catch (error) {
     throw new Error(report(world, error), { cause: error })
   } finally {
-    const devices = [...world.devices, ...(world.veteran?.release ? [world.veteran] : [])]
+    const devices = [...world.devices, ...(world.veteran?.isOutdated ? [world.veteran] : [])]
     for (const device of devices) device.link.close()
     await Promise.all(devices.map(device => device.close()))
   }

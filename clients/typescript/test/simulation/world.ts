@@ -37,7 +37,7 @@ export class World {
   readonly everybody: Account[]
   /** By name. */
   readonly guests = new Map<string, Guest>()
-  /** The device that has started with an earlier release. It is one of `devices` once it is updated. */
+  /** The device that has started with the previous release. It is one of `devices` once it is updated. */
   veteran?: Device
   /** The account that must have succeeded the only admin, by conversation. */
   readonly heirs = new Map<string, Account>()

@@ -1,13 +1,12 @@
 // Opens and replays what test/stores/record-timelines.js has recorded.
-import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { indexedDBStore, sqliteStore, type Options, type SharedLink, type Store } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { provideIndexedDB, restoreFiles, restoreIndexedDB, type Database, type Files } from '../stores/containers.js'
-import { cluster, methodOf, newDirectory } from './clients.js'
-import { RELEASES } from './released.js'
+import { methodOf, newDirectory } from './clients.js'
+import { Repeater, type Write } from './repeater.js'
 import { testDriver } from './sqlite.js'
 
 export interface Recording {
@@ -23,7 +22,7 @@ export interface Recording {
   choir: Record<'closed' | 'poll' | 'anew' | 'mention', string> & { pushed: [number, number, number]; service: string }
   /** The createdAt of each entry, by conversation and seq. */
   times: Record<string, Record<number, string>>
-  requests: { did: string; method: string; body: string; upload?: { id: string; content: string } }[]
+  requests: Write[]
 }
 
 const read = (commit: string): Recording => ({
@@ -32,10 +31,10 @@ const read = (commit: string): Recording => ({
 })
 
 export const RECORDINGS = {
-  '0.3': read(RELEASES['0.3']),
-  '0.4': read(RELEASES['0.4']),
-  '0.5': read(RELEASES['0.5']),
-  '0.6': read(RELEASES['0.6']),
+  '0.3': read('7100726'),
+  '0.4': read('0905592b'),
+  '0.5': read('a819d140'),
+  '0.6': read('eee38e57'),
 }
 
 async function restore(t: TestContext, dump: Files | Database): Promise<Store> {
@@ -76,28 +75,13 @@ export function replay(recording: Recording): Promise<typeof fetch> {
 }
 
 async function repeatRequests(recording: Recording): Promise<typeof fetch> {
-  const replacements = new Map<string, string>()
-  const translate = (text: string) => [...replacements].reduce((result, [old, id]) => result.replaceAll(old, id), text)
-  const translateBack = (text: string) =>
-    [...replacements].reduce((result, [old, id]) => result.replaceAll(id, old), text)
+  const repeater = new Repeater()
   // The server refuses a link that has expired.
-  if ('link' in recording) replacements.set(recording.link.expiresAt, new Date(Date.now() + 86_400_000).toISOString())
-  for (const { did, method, body, upload } of recording.requests) {
-    const init = { method: 'POST', headers: { authorization: `Bearer ${await cluster.token(did)}` } }
-    const response = await fetch(`${cluster.url}/xrpc/blue.catbird.mls.${method}`, { ...init, body: translate(body) })
-    const output = await response.json()
-    assert(response.ok, `${method}: ${JSON.stringify(output)}`)
-    if (!upload) continue
-    replacements.set(upload.id, output.id)
-    const headers = output.headers.map(({ name, value }: Record<string, string>) => [name, value])
-    const content = Buffer.from(upload.content, 'base64')
-    assert((await fetch(new URL(output.url, cluster.url), { method: 'PUT', headers, body: content })).ok)
-  }
+  if ('link' in recording)
+    repeater.replacements.set(recording.link.expiresAt, new Date(Date.now() + 86_400_000).toISOString())
+  for (const request of recording.requests) await repeater.repeat(request)
   return async (url, init) => {
-    const body = typeof init?.body === 'string' ? translate(init.body) : init?.body
-    const response = await fetch(translate(String(url)), { ...init, body })
-    if (['getBackups', 'getLinks'].includes(methodOf(url)!) && response.ok)
-      return Response.json(JSON.parse(translateBack(await response.text())))
+    const response = await repeater.fetch(url, init)
     if (!['getMessages', 'getCommits'].includes(methodOf(url)!) || !response.ok) return response
     const times = recording.times[new URL(String(url)).searchParams.get('convoId')!]!
     const page = await response.json()

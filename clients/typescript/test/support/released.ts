@@ -2,10 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { pathToFileURL } from 'node:url'
 import type * as current from '@catbird/client'
 
-/** The commits of the releases that have a client. */
-export const RELEASES = { '0.2': '21f0b9e', '0.3': '7100726', '0.4': '0905592b', '0.5': 'a819d140', '0.6': 'eee38e57' }
-/** The oldest of them. */
-export const RELEASE = RELEASES['0.2']
+/** The previous release. It is the only one that tests and benchmarks build: test/stores has what the others stored. */
+export const RELEASE = 'eee38e57'
+export const RELEASES = { '0.3': '7100726', '0.4': '0905592b', '0.5': 'a819d140', '0.6': RELEASE }
 
 /** Builds a released client if necessary, and returns the URL of its module. */
 export function releasedUrl(commit = RELEASE): string {

@@ -11,7 +11,7 @@ export interface Cast {
   withAccount(name: string, kind: Device['kind'], displayName?: string): Promise<Person>
   /** Creates an account when the person first signs in. */
   withoutAccount(name: string, kind: Device['kind'], displayName?: string): Person
-  withRelease04(name: string): Promise<Veteran>
+  withPreviousRelease(name: string): Promise<Veteran>
 }
 
 export async function castOn(network: Network, stage: Stage): Promise<Cast> {
@@ -48,6 +48,7 @@ export async function castOn(network: Network, stage: Stage): Promise<Cast> {
           await (displayName ? submit(page, 'Name', displayName) : press(page, 'Skip'))
         },
       }),
-    withRelease04: async name => new Veteran(name, await network.createAccount(name), network.options, stage.truth),
+    withPreviousRelease: async name =>
+      new Veteran(name, await network.createAccount(name), network.options, stage.truth),
   }
 }

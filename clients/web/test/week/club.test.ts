@@ -1,13 +1,13 @@
 // tier: long, week
 // A week of names, pins, polls, mentions, voice notes and announcements. It has a late joiner, a second device,
-// a restored backup, and a member on release 0.5.
+// a restored backup, and a member on the previous release.
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
 import { memoryStore } from '@catbird/client'
 import type { openWithAgent } from '@catbird/client/atproto'
 import type { Page } from 'playwright-core'
 import { Network } from '../../../typescript/test/pds/network.js'
-import { releasedUrl, RELEASES } from '../../../typescript/test/support/released.js'
+import { releasedUrl } from '../../../typescript/test/support/released.js'
 import { box, button, dialog, log, message } from '../chat-support.js'
 import { becomes } from '../worker-support.js'
 import { castOn } from './cast.js'
@@ -26,7 +26,7 @@ const [bobsLaptop, bobsNewPhone] = [bob.at('laptop'), bob.at('new phone')]
 const karin = cast.withoutAccount('karin', 'phone', 'Karin Sandberg')
 const rosa = { person: 'rosa', account: await network.createAccount('rosa') }
 truth.names.set(rosa.account.handle, rosa.person)
-const released = (await import(new URL('atproto.js', releasedUrl(RELEASES['0.5'])).href)) as {
+const released = (await import(new URL('atproto.js', releasedUrl()).href)) as {
   openWithAgent: typeof openWithAgent
 }
 const rosasClient = await released.openWithAgent(rosa.account.agent, { ...network.options, store: memoryStore() })
@@ -210,7 +210,7 @@ stage.play({
     })
   },
 
-  async 'Sunday: release 0.5 has shown every message once'() {
+  async 'Sunday: the previous release has shown every message once'() {
     const messages = await rosasMessages()
     assert.deepEqual(
       messages.map(({ unsupported }) => unsupported),

@@ -21,7 +21,7 @@ export async function theFounding(cast: Cast) {
     pete: await cast.withAccount('pete', 'phone'),
   }
   const visitors = Object.values(byLink)
-  const quentin = await cast.withRelease04('quentin')
+  const quentin = await cast.withPreviousRelease('quentin')
   const club: Chat = { name: 'Climbing club' }
   let link = ''
 

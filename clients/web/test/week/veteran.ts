@@ -1,8 +1,8 @@
-// A member whose program uses the client of release 0.4, which knows nothing of invitation links.
+// A member whose program uses the client of the previous release.
 import assert from 'node:assert/strict'
 import { memoryStore, type Catbird, type Conversation } from '@catbird/client'
 import type { AgentOptions, AtprotoAgent, openWithAgent } from '@catbird/client/atproto'
-import { releasedUrl, RELEASES } from '../../../typescript/test/support/released.js'
+import { releasedUrl } from '../../../typescript/test/support/released.js'
 import type { Chat, Truth } from './truth.js'
 
 export class Veteran {
@@ -51,7 +51,7 @@ export class Veteran {
   }
 
   async #visits(action: (me: Catbird) => Promise<void>): Promise<void> {
-    const url = new URL('atproto.js', releasedUrl(RELEASES['0.4'])).href
+    const url = new URL('atproto.js', releasedUrl()).href
     const released = (await import(url)) as { openWithAgent: typeof openWithAgent }
     const me = await released.openWithAgent(this.account.agent, { ...this.options, store: this.#store })
     me.on('change', ({ info }) => {

@@ -17,14 +17,13 @@ import { pack } from './forge.js'
 import { CREATOR, ForgedGroup } from './group.js'
 import { Mutations, numbers, uint16 } from './mutations.js'
 import { Server } from './server.js'
-import { importClient, RELEASES, releasedUrl } from '../../support/released.js'
+import { importClient, releasedUrl } from '../../support/released.js'
 import { LONG } from '../../support/tier.js'
 
 const SEED = process.env.SEED ?? '1'
 const SCALE = LONG ? 10 : 1
 
-const releasedEngine = async () =>
-  (await (await importClient(releasedUrl(RELEASES['0.3']))).tsMls()) as Required<Engine>
+const releasedEngine = async () => (await (await importClient(releasedUrl())).tsMls()) as Required<Engine>
 
 function start(t: TestContext) {
   const server = new Server()
@@ -64,7 +63,7 @@ test('the client follows every commit and proposal that package mls accepts', t 
 
 test('the client follows every commit and proposal that a protected conversation accepts', t => forgeChanges(t, true))
 
-test('so does a client of release 0.3', async t => forgeChanges(t, true, await releasedEngine()))
+test('so does a client of the previous release', async t => forgeChanges(t, true, await releasedEngine()))
 
 /** Encodes a key package without ts-mls. Its parts change before they are signed. */
 async function mutatedKeyPackage(random: Mutations) {
@@ -106,15 +105,13 @@ test('the client can add every key package that the server accepts', async t => 
 
 test('a key package with unknown versions is left out while another device cannot read it', async () => {
   const [now, group] = [Date.now(), await engine.createGroup(await newSigner(), GROUP_ID)]
-  const { message: old } = await (await releasedEngine()).createKeyPackage(await newSigner())
-  const { publicPackage: keyPackage } = await generateKeyPackage(
-    { credentialType: 'basic', identity: toUtf8('did:example:new#device') },
-    { ...capabilities, versions: ['mls10', '2' as 'mls10'] },
-    defaultLifetime,
-    [],
-    suite,
-  )
-  const data = pack({ wireformat: 'mls_key_package', keyPackage })
+  async function keyPackageWith(device: string, changed: Partial<typeof capabilities>) {
+    const credential = { credentialType: 'basic', identity: toUtf8(`did:example:a#${device}`) } as const
+    const created = await generateKeyPackage(credential, { ...capabilities, ...changed }, defaultLifetime, [], suite)
+    return pack({ wireformat: 'mls_key_package', keyPackage: created.publicPackage })
+  }
+  const old = await keyPackageWith('old', { extensions: [0xf0c0, 0xf0c1] })
+  const data = await keyPackageWith('new', { versions: ['mls10', '2' as 'mls10'] })
   assert.deepEqual(await engine.checkKeyPackages([data], { now, group }), [undefined])
   const [together, other] = await engine.checkKeyPackages([data, old], { now, group })
   const [later] = await engine.checkKeyPackages([data], { now, group: (await group.commit([old], [])).group })
@@ -140,7 +137,7 @@ function reframed(random: Mutations, message: Uint8Array) {
 
 for (const [name, isProtected, load] of [
   ['the client', false, () => Promise.resolve(engine)],
-  ['a client of release 0.3', true, releasedEngine],
+  ['a client of the previous release', true, releasedEngine],
 ] as const)
   test(`the server finds the report tag of every message that ${name} decrypts`, async t => {
     const [{ server, random }, client] = [start(t), await load()]
