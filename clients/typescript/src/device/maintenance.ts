@@ -16,7 +16,7 @@ export class Maintenance {
   ) {}
 
   async run(): Promise<void> {
-    const { context, erasures, latecomers, outbox, state, task, upkeep } = this.parts
+    const { context, erasures, outbox, state, task, upkeep } = this.parts
     await this.sync.run()
     await erasures.eraseQueued()
     const { group, pending, info, repair, loss } = state.current
@@ -31,7 +31,6 @@ export class Maintenance {
     }
     this.#repairAt = undefined
     if (await upkeep.run(group)) return
-    if (await latecomers.awaitCommit(group)) return this.#updateKeys(group)
     if (isKeyUnused(state.current)) return
     const postponed = postponeIfLate(state.current, leaves)
     if (postponed) await state.update(postponed)

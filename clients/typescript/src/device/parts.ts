@@ -19,7 +19,6 @@ import { Departure } from '../send/departure.js'
 import { Handover } from '../send/handover.js'
 import type { Host } from '../send/host.js'
 import { Invitation } from '../send/invitation.js'
-import { Latecomers } from '../send/latecomers.js'
 import { Requests } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -61,7 +60,6 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const log = new Log(context, state, entries, holds, trust)
   const joiner = new Joiner(context, state, log, entries, guard)
 
-  const latecomers = new Latecomers(context, roster, task)
   const amendments = new Amendments(context, state, roster, guard)
   const parts = {
     addBack: new AddBack(context, roster, guard),
@@ -70,7 +68,6 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
     guard,
     holds,
     joiner,
-    latecomers,
     log,
     notices,
     outbox,

@@ -33,8 +33,6 @@ export interface CommitOptions {
   now?: number
   /** Signed with the commit, but not encrypted. */
   authenticatedData?: Uint8Array
-  /** Writes the GroupInfo for a device whose key package `Engine.needsOldGroupInfo` has recognized. */
-  oldGroupInfo?: boolean
   /** New data for the extension of a protected conversation. The commit then also sets required_capabilities. */
   extension?: Uint8Array
   /** The data of the extension 0xF0C2 in the welcome's GroupInfo. */
@@ -152,8 +150,6 @@ export interface Engine {
   keyPackageOwner(message: Uint8Array): DeviceKey
   /** Returns when this engine has created the key package, in milliseconds. */
   keyPackageCreatedAt?(message: Uint8Array): number
-  /** Reports whether the key package is from a device of release 21f0b9e, which cannot read a standard GroupInfo. */
-  needsOldGroupInfo?(message: Uint8Array): boolean
   /** Reports whether the key package can be added to a protected conversation. */
   supportsProtection?(message: Uint8Array): boolean
   /** Like `Group.observe`, for a state from the server. Throws unless the tree has the hash that the context names. */

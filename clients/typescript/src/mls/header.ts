@@ -12,7 +12,7 @@ const FIRST_SENT = 3
 const MAY_REPEAT = 4
 const SEALED_PROFILE = 5
 const ASKS = 6
-const CONFIRMS = 7
+// Type 7 is reserved: stored messages have it.
 const REPORT_TAG = 8
 const SEALED_LINK = 9
 const SENT_AGAIN = 10
@@ -71,8 +71,6 @@ export interface Header {
   removed?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
-  /** The sender has proof for all members and roles. Only devices of release 0.3 rely on it. */
-  confirms?: boolean
   /** Only a typed message has one. Of several, this is the first, as for the server. It is not checked, not even for its length. */
   reportTag?: Uint8Array
 }
@@ -101,13 +99,9 @@ export const encodeRemoved = (did?: string) => (did ? encodePieces(REMOVED, toUt
 
 export const encodeLoss = ({ fromSeq, toSeq, until }: Loss) => encodeIntegers(LOSS, [fromSeq, toSeq, until])
 
-export function encodeProtection(fields: Pick<Header, 'sealedProfile' | 'asks' | 'confirms'>): Uint8Array {
-  const { sealedProfile = new Uint8Array(), asks, confirms } = fields
-  return concat([
-    asks ? [ASKS, 1, asks] : [],
-    confirms ? [CONFIRMS, 0] : [],
-    encodePieces(SEALED_PROFILE, sealedProfile),
-  ])
+export function encodeProtection(fields: Pick<Header, 'sealedProfile' | 'asks'>): Uint8Array {
+  const { sealedProfile = new Uint8Array(), asks } = fields
+  return concat([asks ? [ASKS, 1, asks] : [], encodePieces(SEALED_PROFILE, sealedProfile)])
 }
 
 function encodePieces(type: number, value: Uint8Array): Uint8Array {
@@ -174,7 +168,6 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === REMOVED) removed.push(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
-    if (type === CONFIRMS) fields.confirms = true
     if (type === REPORT_TAG) fields.reportTag ??= value
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)

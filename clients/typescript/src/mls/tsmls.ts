@@ -7,15 +7,7 @@ import { equal, fromHex, randomId } from '../base/bytes.js'
 import { CatbirdError, toError } from '../base/errors.js'
 import { checkCurves } from '../base/platform.js'
 import type { Engine, Group, Signer } from './engine.js'
-import {
-  at,
-  CIPHER_SUITE,
-  createSetup,
-  findExtension,
-  isOldLeaf,
-  supportsProtection,
-  WELCOME_DATA,
-} from './tsmls/config.js'
+import { at, CIPHER_SUITE, createSetup, findExtension, supportsProtection, WELCOME_DATA } from './tsmls/config.js'
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage, keyPackageCreatedAt } from './tsmls/keypackages.js'
 import { follow, observeChecked } from './tsmls/observer.js'
@@ -23,19 +15,10 @@ import { deferSecretTrees } from './tsmls/ratchets.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
 import * as mls from 'ts-mls'
 
-export interface TsMlsOptions {
-  /**
-   * Always writes the GroupInfo in the form that clients of release 21f0b9e read, so that their new devices
-   * can join any group by external commit. Other MLS implementations then cannot. By default, only groups
-   * that contain a device of that release get this form.
-   */
-  oldGroupInfo?: boolean
-}
-
 /** Returns the default engine, which uses ts-mls and Web Crypto. */
-export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promise<Engine> {
+export async function tsMls(): Promise<Engine> {
   await checkCurves()
-  const setup = await createSetup(oldGroupInfo)
+  const setup = await createSetup()
   const { suite, config } = setup
   deferSecretTrees(suite)
 
@@ -69,14 +52,6 @@ export async function tsMls({ oldGroupInfo = false }: TsMlsOptions = {}): Promis
 
     keyPackageOwner: message => deviceOf(unpack(message, 'mls_key_package').keyPackage.leafNode),
     keyPackageCreatedAt,
-
-    needsOldGroupInfo(message) {
-      try {
-        return isOldLeaf(unpack(message, 'mls_key_package').keyPackage.leafNode)
-      } catch {
-        return false
-      }
-    },
 
     supportsProtection(message) {
       try {

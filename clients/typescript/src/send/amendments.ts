@@ -26,6 +26,9 @@ import type { TaskContext } from '../messages/taskcontext.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 
+/** Readers skip the first byte. */
+const welcomeData = (profile?: EncodedProfile) => concat([[0], profile?.bytes ?? []])
+
 /** How long a conversation that may be a successor stays plain, so that its creator can still add older devices. */
 const FILLING_MS = 10 * 60_000
 const MAX_DIDS = 100
@@ -76,7 +79,7 @@ export class Amendments {
     const deviceless = minus(others.added ?? [], [did, ...accountsOf(group.peers), ...(others.withLeaf ?? [])])
     return {
       extension: encodeCharter({ admins: [did], deviceless, policy, profileHash: profile.hash }),
-      welcomeExtension: concat([[1], profile.bytes]),
+      welcomeExtension: welcomeData(profile),
       authenticatedData: encodeProtection({
         sealedProfile: profile.hash && group.peers.length > 0 ? await sealProfile(group, profile) : undefined,
       }),
@@ -119,7 +122,7 @@ export class Amendments {
     const sealedProfile = profile?.hash ? await sealProfile(group, profile) : undefined
     return {
       extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
-      welcomeExtension: concat([[Number(this.guard.confirms)], this.#profile(charter)?.bytes ?? []]),
+      welcomeExtension: welcomeData(this.#profile(charter)),
       authenticatedData: encodeProtection({ sealedProfile, asks: this.#asks }),
       omitTree: this.#serverValidates,
     }

@@ -15,7 +15,6 @@ import {
   encodeLoss,
   encodeMessageId,
   encodeNotice,
-  encodeProtection,
   encodeRemoved,
   encodeReportTag,
   encodeSentAgain,
@@ -52,7 +51,6 @@ import type { AddBack } from './addback.js'
 import { copyToSend, isWorthSending, nextToSendAgain } from './again.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
-import type { Latecomers } from './latecomers.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
@@ -77,7 +75,6 @@ export class Requests {
     private readonly parts: {
       roster: Roster
       outbox: Outbox
-      latecomers: Latecomers
       guard: Guard
       amendments: Amendments
       stamps: Stamps
@@ -413,7 +410,6 @@ export class Requests {
       data,
       concat([
         again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
-        encodeProtection({ confirms: this.parts.guard.confirms }),
         link ? encodeLink(await sealLink(group, link)) : [],
         link ? encodeJoins(joinsFor(this.state.current, link)) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
@@ -461,7 +457,6 @@ export class Requests {
       ...protection,
       now: this.context.api.session.now(),
       authenticatedData: concat([announce ? encodeLoss(loss) : [], protection.authenticatedData ?? []]),
-      oldGroupInfo: this.parts.latecomers.needOldForm,
     }
   }
 

@@ -67,11 +67,6 @@ export class Guard {
     return rosterIn(this.state.current, this.#self)
   }
 
-  /** Whether this device has proof for all members and roles. It tells the devices of release 0.3, which rely on that. */
-  get confirms(): boolean {
-    return this.charter() !== undefined && this.#check().isComplete
-  }
-
   /** Whether a lookup can still confirm something. */
   get awaitsLookup(): boolean {
     return awaitedKeys(this.state.current.rosterLog).length > 0 || this.starts.awaitsLookup || this.starts.awaitsPath

@@ -2,12 +2,13 @@
 // engine.test.ts covers patches 01 to 06, and keypackages.test.ts covers patch 13.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { tsMls, type Engine, type Group } from '@catbird/client'
+import type { Engine, Group, KeyPackage } from '@catbird/client'
 import { encodeRatchetTree } from 'patched-ts-mls/ratchetTree.js'
 import * as patched from 'patched-ts-mls/index.js'
 import * as original from 'ts-mls'
 import { encodeRatchetTree as originalEncodeRatchetTree } from 'ts-mls/ratchetTree.js'
 import { tsMls as unpatchedTsMls } from '../../src/mls/tsmls.js'
+import { readScene } from '../stores/scenefile.js'
 import { createGroup, decodeAs, engine, GROUP_ID, newSigner, next, stateOf, suite, SUITE } from './support.js'
 
 const unpatched = await unpatchedTsMls()
@@ -55,25 +56,40 @@ test('a blank root has no path secret', async () => {
   await assert.rejects(fourth!.process((await removeLeftHalf(withoutPatches(third!))).message), /confirmation tag/)
 })
 
-test('a group with a leaf of 21f0b9e keeps the old forms until that leaf is updated', async () => {
+test('a group with a leaf of 21f0b9e gets the standard forms, and still accepts the old ones', async () => {
   const [first, , third] = (await createGroup(3, 2)).groups
   const keyPackage = await oldKeyPackage()
   const added = await first.commit([keyPackage.message], [])
   const [current, old] = [await next(third!, added.message), await keyPackage.join(added.welcome!)]
-  assert.equal(externalPubLength(added.groupInfo), 32)
-  await next(old, (await removeLeftHalf(current)).message)
+  assert.equal(externalPubLength(added.groupInfo), 33)
+  const { message } = await removeLeftHalf(current)
+  await assert.rejects(old.process(message), /confirmation tag/)
+  await next(engine.decode(old.encode()), message)
   await next(current, (await removeLeftHalf(old)).message)
+})
 
-  const upgraded = await removeLeftHalf(engine.decode(old.encode()))
-  assert.equal(externalPubLength(upgraded.groupInfo), 33)
-  assert.equal(externalPubLength((await (await next(current, upgraded.message)).commit([], [])).groupInfo), 33)
+test('the commits and GroupInfos that releases 0.2 and 0.6 wrote in the old forms are read', async () => {
+  const { welcome, readers, log } = readScene('0.2-mls') as {
+    welcome: Uint8Array
+    readers: { keyPackage: KeyPackage; group: Uint8Array }[]
+    log: { name: string; commit: Uint8Array; groupInfo: Uint8Array; message: Uint8Array }[]
+  }
+  assert.deepEqual([readers.length, log.length], [2, 10])
+  for (const reader of readers)
+    for (let group of [engine.decode(reader.group), (await engine.join(welcome, [reader.keyPackage])).group])
+      for (const { name, commit, groupInfo, message } of log) {
+        group = await next(group, commit)
+        const read = await group.process(message)
+        assert.equal(read.kind === 'application' && Buffer.from(read.data).toString(), 'hello', name)
+        assert.equal(externalPubLength(groupInfo), 32, name)
+        await next(group, (await engine.joinExternally(await newSigner(), groupInfo)).message)
+      }
 })
 
 test('external_pub has a length prefix, and is also read without one', async () => {
   const writers: [Engine, number][] = [
     [engine, 33],
     [unpatched, 32],
-    [await tsMls({ oldGroupInfo: true }), 32],
   ]
   for (const [writer, length] of writers) {
     const { group, groupInfo } = await (await writer.createGroup(await newSigner(), GROUP_ID)).commit([], [])

@@ -87,7 +87,7 @@ test('a message changes one small part, and leaves no used secret behind', async
 
 test('the first message of each member deletes every secret that its key was derived from', async () => {
   const [creator, ...members] = (await createGroup(20, 19)).groups
-  const { kdf } = (await createSetup(false)).suite
+  const { kdf } = (await createSetup()).suite
   const derive = (secret: Uint8Array, label: string, context = '') =>
     expandWithLabel(secret, label, toUtf8(context), 32, kdf)
   const { tree: _tree, state: _state, ...secrets } = partsOf(creator)
@@ -175,7 +175,7 @@ test('the ratchet skips as many more messages as the device has missed', async (
   const [alice, bob] = (await createGroup(2)).groups
   const state = stateOf(alice)
   const config = { retainKeysForEpochs: 0, retainKeysForGenerations: 0, maximumForwardRatchetSteps: Infinity }
-  const { kdf } = (await createSetup(false)).suite
+  const { kdf } = (await createSetup()).suite
   const own = state.secretTree[0]!
   own.application = (await ratchetUntil(own.application, 10_002, config, kdf))[0]
   const { message } = await engine.decode(mls.encodeGroupState(state)).encrypt(hello)

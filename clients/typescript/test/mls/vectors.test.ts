@@ -37,7 +37,7 @@ import { deviceOf } from '../../src/mls/tsmls/wire.js'
 import { decodeAs, SUITE } from './support.js'
 import { long } from '../support/tier.js'
 
-const { suite } = await createSetup(false)
+const { suite } = await createSetup()
 const { hash, hpke, kdf, signature } = suite
 const { authService, keyRetentionConfig, lifetimeConfig, paddingConfig } = defaultClientConfig
 

@@ -11,7 +11,7 @@ import type { Random } from './random.js'
 import type { World } from './world.js'
 
 const engine = await tsMls()
-const { suite, config } = await createSetup(false)
+const { suite, config } = await createSetup()
 const FLOOD = 25
 const PAUSE_MS = 20
 

@@ -23,7 +23,7 @@ const ADDED_TOGETHER = 50
 /** Steps of this prime visit all members, in an order that is unrelated to the tree. */
 const STRIDE = 7919
 
-const setup = await createSetup(false)
+const setup = await createSetup()
 const { suite, config } = setup
 deferSecretTrees(suite)
 

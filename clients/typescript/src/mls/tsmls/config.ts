@@ -30,8 +30,7 @@ export const capabilities: mls.Capabilities = {
 export interface Config extends mls.ClientConfig {
   lifetimeConfig: mls.LifetimeConfig & { now?: number }
   capabilities: mls.Capabilities
-  needsOldCommitSecret(tree: mls.RatchetTree): boolean
-  needsOldExternalPub(tree: mls.RatchetTree): boolean
+  acceptsOldCommitSecret(tree: mls.RatchetTree): boolean
 }
 
 /** What all groups of an engine share. */
@@ -40,7 +39,7 @@ export interface Setup {
   config: Config
 }
 
-export async function createSetup(oldGroupInfo: boolean): Promise<Setup> {
+export async function createSetup(): Promise<Setup> {
   const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(CIPHER_SUITE))
   // A commit hashes hundreds of short inputs. For those, JavaScript is faster than calling Web Crypto.
   suite.hash.digest = data => promised(() => sha256(data))
@@ -61,8 +60,7 @@ export async function createSetup(oldGroupInfo: boolean): Promise<Setup> {
       compareKeyPackageToLeafNode: (a, leaf) => identityOf(a.leafNode) === identityOf(leaf),
     },
     capabilities,
-    needsOldCommitSecret: hasOldLeaf,
-    needsOldExternalPub: tree => oldGroupInfo || hasOldLeaf(tree),
+    acceptsOldCommitSecret: hasOldLeaf,
   }
   return { suite, config }
 }
@@ -102,7 +100,7 @@ export function charterProposal(extensionData: Uint8Array): mls.Proposal {
 const hasOldLeaf = (tree: mls.RatchetTree) => leavesOf(tree).some(isOldLeaf)
 
 /** Recognizes a leaf of release 21f0b9e by its exact capabilities. */
-export function isOldLeaf({ capabilities: c }: mls.LeafNode) {
+function isOldLeaf({ capabilities: c }: mls.LeafNode) {
   const only = (list: string[], value: string) => list.length === 1 && list[0] === value
   return (
     c.extensions.length === 0 &&

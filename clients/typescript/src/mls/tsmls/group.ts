@@ -77,7 +77,7 @@ export class TsMlsGroup implements Group {
   async commit(
     add: Uint8Array[],
     remove: Leaf[],
-    { now = Date.now(), authenticatedData, oldGroupInfo, extension, welcomeExtension, omitTree }: CommitOptions = {},
+    { now = Date.now(), authenticatedData, extension, welcomeExtension, omitTree }: CommitOptions = {},
   ) {
     const { suite, config } = this.#setup
     // A commit may remove a leaf only once: by reference if there is a proposal, otherwise by value.
@@ -104,8 +104,7 @@ export class TsMlsGroup implements Group {
       { state: { ...this.#epoch.with([]), unappliedProposals, clientConfig: at(config, now) }, cipherSuite: suite },
       { extraProposals, ratchetTreeExtension: true, wireAsPublicMessage: true, authenticatedData, groupInfoExtensions },
     )
-    const clientConfig = oldGroupInfo ? { ...config, needsOldExternalPub: () => true } : config
-    return toCommit(this.#setup, { ...newState, clientConfig }, commit, { welcome, omitTree })
+    return toCommit(this.#setup, newState, commit, { welcome, omitTree })
   }
 
   async process(bytes: Uint8Array, { skipped }: ProcessOptions = {}): Promise<Processed> {
@@ -174,11 +173,9 @@ export async function toCommit(
   { welcome, omitTree }: { welcome?: mls.Welcome; omitTree?: boolean },
 ): Promise<Commit> {
   const isProtected = charterIn(state.groupContext) !== undefined
-  // No device of release 21f0b9e can join a protected group, so it never needs the old form.
-  const clientConfig = isProtected ? { ...setup.config, needsOldExternalPub: () => false } : state.clientConfig
   const create =
     isProtected && omitTree ? mls.createGroupInfoWithExternalPub : mls.createGroupInfoWithExternalPubAndRatchetTree
-  const groupInfo = await create({ ...state, clientConfig }, [], setup.suite)
+  const groupInfo = await create(state, [], setup.suite)
   return {
     message: pack(commit),
     welcome: welcome && pack({ wireformat: 'mls_welcome', welcome }),
