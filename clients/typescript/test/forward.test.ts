@@ -1,7 +1,7 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import type { Conversation, NewFile } from '@catbird/client'
 import { cluster, joined, open, pair } from './support/clients.js'
 import { messagesIn, showsMessages } from './support/timeline.js'
 
@@ -43,4 +43,21 @@ test('a forwarded message is a copy that outlasts its original', async t => {
   const notes = await alice.create()
   await assert.rejects(aliceChat.forward(lost, notes), { code: 'UploadNotFound' })
   assert.deepEqual(messagesIn(await notes.timeline()), [])
+})
+
+test('a picture or video that would keep its metadata is forwarded only by choice', async t => {
+  const alice = await open(t)
+  const chat = await alice.create()
+  const data = new Uint8Array(Buffer.from('RIFF\0\0\0\0AVI LIST'))
+  const forward = async (file: NewFile, keepMetadata?: boolean) => {
+    const copy = await chat.entry(await chat.forward(await chat.post({ files: [file] }), chat, { keepMetadata }))
+    return chat.downloadBytes(copy!.files[0]!)
+  }
+  for (const type of ['video/x-msvideo', 'audio/mpeg', 'image/png'])
+    await assert.rejects(forward({ data, type }), { code: 'VideoUnreadable' })
+  const jpeg = { data: Uint8Array.of(0xff, 0xd8, 0xff, 0xe1), type: 'image/jpeg' }
+  await assert.rejects(forward(jpeg), { code: 'PictureUnreadable' })
+  assert.deepEqual(await forward(jpeg, true), jpeg.data)
+  assert.deepEqual(await forward({ data, type: 'video/x-msvideo' }, true), data)
+  assert.deepEqual(await forward({ data, type: 'application/octet-stream' }), data)
 })

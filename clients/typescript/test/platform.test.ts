@@ -47,7 +47,6 @@ const EXCEPTIONS: Record<string, string[] | undefined> = {
   'archive/gzip.ts': ['CompressionStream', 'DecompressionStream'],
   'atproto/deviceid.ts': ['navigator.locks'],
   'base/binary.ts': ['new Blob', '.arrayBuffer'],
-  'client/forward.ts': ['OffscreenCanvas'],
   'device/election.ts': ['navigator.locks'],
   'device/tabs.ts': ['navigator.locks', 'BroadcastChannel', 'document'],
   'files/exchange.ts': ['.stream'], // for a response without a body, which Expo's fetch never returns

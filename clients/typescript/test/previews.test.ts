@@ -106,6 +106,6 @@ describe('previews', () => {
     const data = new Blob([jpeg(8)])
     await assert.rejects(preparePicture(data), { code: 'PictureUnreadable' })
     await assert.rejects(preparePicture('photo.jpg' as never), { code: 'InvalidRequest' })
-    assert.deepEqual(await prepareVideo(data), { data })
+    await assert.rejects(prepareVideo(data), { code: 'VideoUnreadable' })
   })
 })

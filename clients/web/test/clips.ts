@@ -53,6 +53,26 @@ export async function clip(name: string, { options = '', size = '320x180', secon
   return { name, mimeType: /\.mov$/i.test(name) ? 'video/quicktime' : 'video/mp4', buffer } satisfies Sample
 }
 
+/**
+ * Returns a file of any format, with the tags of a camera in the file and in each track. `options` choose the codecs.
+ * With `extras`, a Matroska file also has the secret in subtitles, a chapter and an attachment.
+ */
+export async function tagged(name: string, options: string, { mimeType = '', extras = false } = {}): Promise<Sample> {
+  await writeFile(join(directory, 'track.srt'), `1\n00:00:00,300 --> 00:00:00,600\n${SECRET}\n`)
+  await writeFile(
+    join(directory, 'chapters'),
+    `;FFMETADATA1\n[CHAPTER]\nTIMEBASE=1/1\nSTART=0\nEND=1\ntitle=${SECRET}\n`,
+  )
+  await run('ffmpeg', [
+    ...words('-y -f lavfi -i testsrc=s=176x144:r=10 -f lavfi -i sine'),
+    ...words(extras ? '-i track.srt -i chapters -attach track.srt -metadata:s:t mimetype=text/plain' : ''),
+    ...words(`-t 1 -pix_fmt yuv420p ${options}`),
+    ...[...TAGS, `title=${POSITION}`, `service_name=${DEVICE}`].flatMap(tag => ['-metadata', tag]),
+    ...['-metadata:s', `title=${DEVICE}`, name],
+  ])
+  return { name, mimeType, buffer: await readFile(join(directory, name)) }
+}
+
 /** Three seconds whose first key frame is followed by frames that need earlier ones. */
 export async function cutOpenGop(): Promise<Sample> {
   const source = '-y -f lavfi -i testsrc=s=320x180:r=30 -f lavfi -i sine -t 5 -pix_fmt yuv420p -c:a aac -c:v libx264'
@@ -99,5 +119,5 @@ export async function examine(file: Buffer) {
   await run('ffmpeg', words('-y -i examined -frames:v 1 -s 8x8 -pix_fmt rgb24 -f rawvideo pixels'))
   const pixels = await readFile(join(directory, 'pixels'))
   const corners = [0, 21].map(at => (pixels.readUInt8(at) > pixels.readUInt8(at + 2) ? 'red' : 'blue'))
-  return { streams, frames, corners, hasTime: report.includes('creation_time') }
+  return { streams, frames, corners, report, hasTime: report.includes('creation_time') }
 }

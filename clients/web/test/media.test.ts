@@ -209,11 +209,11 @@ test('pictures, videos and sounds', async t => {
   await t.test('videos and sounds play', async () => {
     await send('Listen', await video(alice), sound(), { ...sound(), name: 'bad.mp3', buffer: Buffer.from('no sound') })
     const row = message(bob, 'Listen')
-    await button(row, 'Play climb.webm').locator('img').waitFor()
+    await button(row, 'Play video.webm').locator('img').waitFor()
     const size = await sizeOf(row)
     await screenshots(bob, 'media-players')
     for (const [name, tag] of [
-      ['climb.webm', 'video'],
+      ['video.webm', 'video'],
       ['voice.wav', 'audio'],
     ] as const) {
       await button(row, `Play ${name}`).click()

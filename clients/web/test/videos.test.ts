@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
-import { prepareVideo } from '@catbird/client'
+import { mediaKindOf, prepareVideo } from '@catbird/client'
 import type { Locator } from 'playwright-core'
 import { row as listed } from './actions.js'
 import { box, button, choose, createGroup, dialog, message } from './chat-support.js'
-import { boxOf, clip, cutOpenGop, examine, leaksOf } from './clips.js'
+import { boxOf, clip, cutOpenGop, examine, leaksOf, tagged } from './clips.js'
 import { SECRET, type Sample } from './samples.js'
 import { Demo, openConversation, screenshots } from './support.js'
 
@@ -45,15 +45,73 @@ test('a video loses its place, time and device, and keeps every frame and its ro
     assert.ok(bytes > 0 && bytes < buffer.length - buffer.lastIndexOf('moov') + 200, `${String(bytes)} bytes`)
   })
 
-  await t.test('a damaged file comes back as it is, or bare', async () => {
-    const cut = blobOf(buffer.subarray(0, -50))
-    assert.equal((await prepareVideo(cut)).data, cut)
-    for (let at = buffer.lastIndexOf('moov'); at < buffer.indexOf('udta'); at += 7) {
-      const damaged = blobOf(Buffer.from(buffer).fill(0xff, at, at + 1))
-      const { data } = await prepareVideo(damaged)
-      assert.ok(data === damaged || !Buffer.from(await data.arrayBuffer()).includes('loci'), `at ${String(at)}`)
-    }
+  await t.test('a damaged file is refused, or comes back bare', () =>
+    checkDamaged(buffer, buffer.lastIndexOf('moov'), buffer.indexOf('udta')),
+  )
+})
+
+async function checkDamaged(buffer: Buffer, from: number, to: number): Promise<void> {
+  await assert.rejects(bare(blobOf(buffer.subarray(0, -50))), { code: 'VideoUnreadable' })
+  for (let at = from; at < to; at += 7)
+    await bare(blobOf(Buffer.from(buffer).fill(0xff, at, at + 1))).then(
+      result => assert.ok(!result.includes('loci') && !result.includes('LOCATION'), `at ${String(at)}`),
+      (error: { code?: string }) => assert.equal(error.code, 'VideoUnreadable'),
+    )
+}
+
+const WEBM = '-c:v libvpx -c:a libopus'
+
+test('WebM, Matroska and 3GP lose their tags and keep every frame, whatever their type', async t => {
+  for (const [name, options, type] of [
+    ['opus.webm', WEBM, 'video/webm'],
+    ['vorbis.webm', '-c:v libvpx-vp9 -c:a libvorbis', 'video/webm'],
+    ['live.webm', `${WEBM} -live 1`, 'video/webm'],
+    ['extras.mkv', '-c:v libx264 -c:a aac', 'video/x-matroska'],
+    ['phone.3gp', '-c:v h263 -c:a aac', 'video/mp4'],
+  ] as const)
+    await t.test(name, async () => {
+      const { buffer } = await tagged(name, options, { extras: name === 'extras.mkv' })
+      assert.notDeepEqual(leaksOf(buffer), [])
+      for (const stated of ['', 'audio/webm', 'image/png'])
+        assert.equal(await mediaKindOf(blobOf(buffer).slice(0, undefined, stated)), 'video')
+      const { data } = await prepareVideo(blobOf(buffer))
+      const result = Buffer.from(await data.arrayBuffer())
+      const [before, after] = [await examine(buffer), await examine(result)]
+      assert.deepEqual([data.type, leaksOf(result), leaksOf(Buffer.from(after.report))], [type, [], []])
+      assert.deepEqual([after.frames, after.streams.length, after.hasTime], [before.frames, 2, false])
+      // The name of the software is also in the comments of Vorbis.
+      if (type === 'video/webm') assert.ok(!result.includes('Lav'))
+      assert.deepEqual(await bare(data), result)
+    })
+
+  const { buffer } = await tagged('plain.webm', WEBM)
+  await t.test('also after their end', async () => {
+    assert.deepEqual(leaksOf(await bare(blobOf(buffer, Buffer.from(SECRET)))), [])
   })
+  await t.test('a damaged file is refused, or comes back bare', () =>
+    checkDamaged(buffer, 0, buffer.indexOf('LOCATION')),
+  )
+})
+
+test('other videos are recognized and refused, and sounds are no videos', async () => {
+  const kindOf = (buffer: Buffer, type: string) => mediaKindOf(blobOf(buffer).slice(0, undefined, type))
+  for (const [name, options] of [
+    ...['avi', 'ogv', 'ts', 'm2ts', 'mpg', 'flv', 'wmv'].map(ending => [`other.${ending}`, '-r 25'] as const),
+    ['theora.mkv', '-c:v libtheora'],
+  ] as const) {
+    const { buffer } = await tagged(name, options)
+    assert.deepEqual([await kindOf(buffer, ''), await kindOf(buffer, 'audio/ogg')], ['video', 'video'], name)
+    await assert.rejects(prepareVideo(blobOf(buffer)), { code: 'VideoUnreadable' }, name)
+  }
+  for (const [name, type] of [
+    ['voice.webm', 'audio/webm'],
+    ['voice.mp4', 'audio/mp4'],
+    ['song.m4a', ''],
+    ['song.ogg', 'video/ogg'],
+  ] as const)
+    assert.equal(await kindOf((await tagged(name, '-vn')).buffer, type), undefined, name)
+  assert.equal(await kindOf((await tagged('scan.tiff', '-frames:v 1')).buffer, ''), 'picture')
+  assert.equal(await kindOf(Buffer.from('export const a = 1\n'), 'video/mp2t'), undefined)
 })
 
 test('videos in the app', async t => {
@@ -127,6 +185,46 @@ test('videos in the app', async t => {
     const copy = message(alice, 'From an old app').filter({ hasText: 'Forwarded' })
     await copy.getByRole('img', { name: 'Sent' }).waitFor()
     assert.deepEqual(leaksOf(await saved(copy.getByRole('button', { name: 'Download old.mov' }))), [])
+  })
+
+  await t.test('a WebM without a type arrives bare and plays, and other formats wait for “Send as file”', async () => {
+    const [webm, avi] = [await tagged('holiday.webm', WEBM), await tagged('holiday.avi', '')]
+    await attach({ ...webm, name: 'holiday' }, { ...avi, name: 'camera', mimeType: 'application/octet-stream' })
+    await alice.getByText('no metadata').waitFor()
+    await alice
+      .getByRole('alert')
+      .getByText(/This browser cannot read .?camera/)
+      .waitFor()
+    assert.equal(await button(alice, 'Send').getAttribute('aria-disabled'), 'true')
+    await screenshots(alice, 'videos-waiting')
+    await asFile('camera').check()
+    await submit('Holiday')
+    assert.deepEqual(leaksOf(await received('Holiday', 'video.webm')), [])
+    assert.deepEqual(await received('Holiday', 'camera'), avi.buffer)
+    assert.deepEqual(await plays('Holiday', 'video.webm'), [176, 144])
+
+    await alice.evaluate(
+      async ({ id, webm, avi }) => {
+        const files = [
+          { data: new Uint8Array(webm), type: 'video/webm', name: 'old.webm' },
+          { data: new Uint8Array(avi), type: 'video/x-msvideo', name: 'old.avi' },
+        ]
+        await me.conversation(id).post({ text: 'From a bot', files })
+      },
+      { id, webm: [...webm.buffer], avi: [...avi.buffer] },
+    )
+    await choose(alice, 'From a bot', 'Forward')
+    const form = dialog(alice, 'Forward to')
+    await form.getByRole('checkbox', { name: 'Climbing' }).check()
+    await button(form, 'Forward').click()
+    await form.getByRole('alert').getByText('cannot remove where and when').waitFor()
+    await screenshots(alice, 'videos-forward')
+    await form.getByRole('checkbox', { name: 'Send as file' }).check()
+    await button(form, 'Forward').click()
+    const copy = message(alice, 'From a bot').filter({ hasText: 'Forwarded' })
+    await copy.getByRole('img', { name: 'Sent' }).waitFor()
+    assert.deepEqual(leaksOf(await saved(copy.getByRole('button', { name: 'Download old.webm' }))), [])
+    assert.deepEqual(await saved(copy.getByRole('button', { name: 'Download old.avi' })), avi.buffer)
   })
 
   await t.test('scaling can be canceled, also after Send', async () => {

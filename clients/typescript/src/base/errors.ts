@@ -40,6 +40,7 @@ export type ClientErrorCode =
   | 'UntrustedDevice' // The identity has rejected a device. The client removes it, and drops its messages.
   | 'UploadFailed' // A file's bytes do not arrive. Offer to retry. The operator should check the proxy or CORS rules.
   | 'WrongAccount' // The archive belongs to another account.
+  | 'VideoUnreadable' // A video is damaged, or its format's metadata cannot be removed. Offer to send it as a file.
   | 'WrongRecoveryCode' // The code is mistyped, or belongs to another archive.
 
 export type ErrorCode = ClientErrorCode | (string & {})

@@ -164,16 +164,21 @@ export class Conversation {
   /**
    * Posts a copy of a message in the conversation `to`, and returns the copy's id. It first downloads the files that
    * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the copy has
-   * only the file at that index, and no text.
+   * only the file at that index, and no text. It throws PictureUnreadable or VideoUnreadable for a file whose metadata
+   * cannot be removed. With `keepMetadata`, such a file is copied unchanged.
    */
   async forward(
     id: string,
     to: Conversation,
-    { file: index, ...options }: WriteOptions & { id?: string; file?: number } = {},
+    {
+      file: index,
+      keepMetadata,
+      ...options
+    }: WriteOptions & { id?: string; file?: number; keepMetadata?: boolean } = {},
   ): Promise<string> {
     if (!(to instanceof Conversation)) throw new CatbirdError('InvalidRequest', 'forward() needs a conversation')
     const read = (file: Attachment) => (hasBinaryBlobs() ? this.download(file) : this.downloadBytes(file))
-    return to.post(await copyOf(await this.entry(id), read, index), options)
+    return to.post(await copyOf(await this.entry(id), read, { index, keepMetadata }), options)
   }
 
   /** Replaces the text of one of your messages. Its files stay, and so does its custom content unless you pass one. */

@@ -2,12 +2,12 @@ import type { Binary } from '../base/binary.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
 import { pickContent } from '../content/message.js'
-import { bareVideo } from '../media/mp4.js'
-import { preparePicture } from '../media/prepare.js'
+import { mediaKindOf, statedKindOf } from '../media/kind.js'
+import { bareVideo, preparePicture } from '../media/prepare.js'
 import type { Attachment, NewFile } from '../model/types.js'
 import type { MessageEntry } from '../timeline/types.js'
 
-const PICTURE = /^image\/(png|jpeg|gif|webp|avif)$/
+const MEDIA = /^(image|video|audio)\//
 
 /**
  * Returns a draft with the text and the files of a message, and nothing about its author or its conversation.
@@ -16,17 +16,24 @@ const PICTURE = /^image\/(png|jpeg|gif|webp|avif)$/
 export async function copyOf(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
-  index?: number,
+  { index, keepMetadata = false }: { index?: number; keepMetadata?: boolean },
 ): Promise<Draft> {
   if (!entry || entry.deleted) throw new CatbirdError('MessageNotFound', 'the message is gone, or not on this device')
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
+  const copyFile = async (file: Attachment): Promise<NewFile> => {
+    const data = await download(file)
+    return bareCopy(file, data).catch((error: unknown) => {
+      if (!keepMetadata) throw error
+      return { ...file, data }
+    })
+  }
   if (index !== undefined) {
     const file = entry.files[index]
     if (!file) throw new CatbirdError('InvalidRequest', 'the message has no file at this index')
-    return { files: [await copyFile(file, await download(file))], forwarded: true }
+    return { files: [await copyFile(file)], forwarded: true }
   }
   const files: NewFile[] = []
-  for (const file of entry.files) files.push(await copyFile(file, await download(file)))
+  for (const file of entry.files) files.push(await copyFile(file))
   return { ...pickContent(entry), files, forwarded: true, mentions: undefined }
 }
 
@@ -69,12 +76,17 @@ async function repetitionOf(
 }
 
 /**
- * A picture without a preview, as from a bot or an earlier release, still has its metadata. Only browsers remove it.
- * Any video may still have its own.
+ * A picture without a preview, as from a bot or an earlier release, still has its metadata, and so may any video.
+ * What was sent as a plain file stays unchanged. Throws PictureUnreadable or VideoUnreadable.
  */
-async function copyFile(file: Attachment, data: Binary): Promise<NewFile> {
-  if (file.type.startsWith('video/') && data instanceof Blob)
-    return { ...file, data: (await bareVideo(data).catch(() => undefined)) ?? data }
-  const isOriginal = !file.preview && PICTURE.test(file.type) && typeof OffscreenCanvas === 'function'
-  return { ...file, ...(isOriginal && data instanceof Blob ? await preparePicture(data) : { data }) }
+async function bareCopy(file: Attachment, data: Binary): Promise<NewFile> {
+  if (!MEDIA.test(file.type)) return { ...file, data }
+  const blob = data instanceof Blob ? data.slice(0, data.size, file.type) : undefined
+  const kind = blob ? await mediaKindOf(blob) : statedKindOf(file.type)
+  if (!kind || (kind === 'picture' && file.preview)) return { ...file, data }
+  if (!blob)
+    throw new CatbirdError(kind === 'video' ? 'VideoUnreadable' : 'PictureUnreadable', 'this runtime cannot edit files')
+  if (kind === 'picture') return { ...file, ...(await preparePicture(blob)) }
+  const bare = await bareVideo(blob)
+  return { ...file, data: bare, type: bare.type }
 }

@@ -12,6 +12,7 @@ const KEPT: Partial<Record<string, string[]>> = {
   moof: ['mfhd', 'traf'],
   traf: ['tfhd', 'tfdt', 'trun', 'sbgp', 'sgpd', 'sdtp'],
 }
+const TYPES = ['video/quicktime', 'video/3gpp', 'video/3gpp2', 'video/x-m4v']
 const FIRST_BOXES = ['ftyp', 'moov', 'mdat', 'wide', 'free', 'skip']
 /** Other tracks can have a position for each second, even subtitles. `auxv` is the transparency of an AVIF. */
 const TRACKS = { video: ['vide', 'soun'], animation: ['pict', 'auxv'] }
@@ -38,12 +39,21 @@ interface Chunk {
 }
 
 /** Returns a video without its metadata, and undefined for other formats. Throws if it is damaged. */
-export async function bareVideo(file: Blob): Promise<Blob | undefined> {
+export async function bareMp4(file: Blob): Promise<Blob | undefined> {
   if (!FIRST_BOXES.includes(asciiAt(await read(file, 0, HEAD_BYTES), 4, 4))) return undefined
-  return new Blob(await copy(file, TRACKS.video), { type: file.type })
+  return new Blob(await copy(file, TRACKS.video), { type: TYPES.includes(file.type) ? file.type : 'video/mp4' })
 }
 
-/** Like bareVideo, for an animated AVIF. */
+/** Throws if the file is damaged. */
+export async function hasVideoTrack(file: Blob): Promise<boolean> {
+  const { start, end } = only(await topBoxes(file), 'moov')
+  const index = await read(file, start, end)
+  return childrenOf(index, only(rootOf(index), 'moov')).some(
+    box => box.name === 'trak' && kindOf(index, box) === 'vide',
+  )
+}
+
+/** Like bareMp4, for an animated AVIF. */
 export async function bareAvif(file: Blob): Promise<Blob | undefined> {
   const head = await read(file, 0, LONG_HEAD_BYTES)
   if (asciiAt(head, 4, 8) !== 'ftypavis') return undefined
@@ -136,6 +146,7 @@ function only(boxes: Box[], ...names: string[]): Box {
 const rootOf = (bytes: Uint8Array) => childrenOf(bytes, { body: 0, end: bytes.length })
 const descend = (bytes: Uint8Array, from: Box, ...path: string[]) =>
   path.reduce((box, name) => only(childrenOf(bytes, box), name), from)
+const kindOf = (bytes: Uint8Array, track: Box) => asciiAt(bytes, descend(bytes, track, 'mdia', 'hdlr').body + 8, 4)
 
 /** Cleans the box `moov` in place. It returns where the samples of the remaining tracks are, in order. */
 function cleanIndex(bytes: Uint8Array, tracks: string[]): { kept: Chunk[]; hasOthers: boolean } {
@@ -143,7 +154,7 @@ function cleanIndex(bytes: Uint8Array, tracks: string[]): { kept: Chunk[]; hasOt
   const all = childrenOf(bytes, moov).filter(({ name }) => name === 'trak')
   let others = 0
   const chunks = all.flatMap(track => {
-    const kind = asciiAt(bytes, descend(bytes, track, 'mdia', 'hdlr').body + 8, 4)
+    const kind = kindOf(bytes, track)
     const table = descend(bytes, track, 'mdia', 'minf', 'stbl')
     const isKept = tracks.includes(kind)
     const found = chunksOf(bytes, table, isKept)

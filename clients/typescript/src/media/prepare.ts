@@ -6,7 +6,8 @@ import { MAX_PICTURE_BYTES } from '../model/limits.js'
 import type { NewFile, Picture } from '../model/types.js'
 import { bareAnimation } from './animation.js'
 import { draw, encodeWithin, fit, isTransparent, newCanvas, previewOf, type Canvas } from './canvas.js'
-import { bareVideo } from './mp4.js'
+import { bareMatroska } from './matroska.js'
+import { bareMp4 } from './mp4.js'
 
 /** The area is what is limited, so that a panorama or a long screenshot stays legible. */
 const MAX_PIXELS = 4_000_000
@@ -75,14 +76,25 @@ export function prepareGroupPicture(file: Blob): Promise<Picture> {
 }
 
 /**
- * Removes the metadata of an MP4 or QuickTime file, and adds the dimensions and the first frame if this page can play
- * the video. For another format or a damaged file, `data` is the argument itself, with its metadata.
+ * Removes the metadata of an MP4, QuickTime, 3GP, WebM or Matroska file, and adds the dimensions and the first frame
+ * if this page can play the video. Throws VideoUnreadable for another format or a damaged file.
  */
 export async function prepareVideo(file: Blob): Promise<PreparedFile> {
   checkBlob(file)
-  const bare = await bareVideo(file).catch(() => undefined)
-  const data = bare && file instanceof File ? new File([bare], file.name, { type: file.type }) : (bare ?? file)
+  const bare = await bareVideo(file)
+  const data = file instanceof File ? new File([bare], file.name, { type: bare.type }) : bare
   return { data, ...(await decoder.run(() => lookAt(data)).catch(() => undefined)) }
+}
+
+/** The result has the type of its real format. Throws VideoUnreadable. */
+export async function bareVideo(file: Blob): Promise<Blob> {
+  try {
+    const bare = (await bareMatroska(file)) ?? (await bareMp4(file))
+    if (!bare) throw new Error('it is not MP4, QuickTime, 3GP, WebM or Matroska')
+    return bare
+  } catch (cause) {
+    throw new CatbirdError('VideoUnreadable', `the video's metadata cannot be removed: ${String(cause)}`, { cause })
+  }
 }
 
 async function lookAt(file: Blob) {

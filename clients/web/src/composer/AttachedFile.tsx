@@ -8,24 +8,14 @@ import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 
-function statusOf({
-  file,
-  kind,
-  prepared,
-  size,
-  progress,
-  asFile,
-  isUnreadable,
-  isTooLarge,
-  isSending,
-}: Attached): string {
+function statusOf({ file, kind, size, progress, asFile, isUnreadable, isTooLarge, isSending }: Attached): string {
   if (progress !== undefined) return t('Scaling down… {progress, number, percent}', { progress })
   if (isSending) return t('Sending…')
   if (size === undefined) return kind === 'other' ? formatSize(file.size) : t('Preparing…')
   if (isTooLarge) return t('{size}, too large', { size: formatSize(size) })
   if (isUnreadable) return t('Cannot be read')
   if (kind === 'other') return formatSize(size)
-  return asFile || prepared?.data === file
+  return asFile
     ? t('{size}, with metadata', { size: formatSize(size) })
     : t('{size}, no metadata', { size: formatSize(size) })
 }
@@ -33,7 +23,7 @@ function statusOf({
 /** A file in the composer, with what will be sent of it. */
 export function AttachedFile({ draft, attached }: { draft: Draft; attached: Attached }) {
   const url = usePreviewUrl(attached.prepared?.preview)
-  const isRecording = isVoice(attached.file)
+  const isRecording = attached.kind === 'other' && isVoice(attached.file)
   const name = isRecording ? t('Voice note') : plain(attached.file.name)
   const { problem, progress } = attached
   const isScaling = progress !== undefined

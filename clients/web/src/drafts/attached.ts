@@ -1,46 +1,49 @@
 // A file that waits in the composer.
-import { preparePicture, prepareVideo, type PreparedFile } from '@catbird/client'
+import { mediaKindOf, preparePicture, prepareVideo, type MediaKind, type PreparedFile } from '@catbird/client'
 import { isVoice } from '../media/downloads.js'
 import { explainUnreadable } from '../text/fileerrors.js'
 import { isolate } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import { explainTooLarge, maxFileBytes } from './filelimit.js'
 
-type Kind = 'picture' | 'video' | 'other'
+type Kind = MediaKind | 'other'
 
 /** Some systems state no type for these. */
 const PICTURE_NAME = /\.(a?png|avif|bmp|gif|hei[cf]|jfif|jpe?g|jxl|tiff?|webp|dng|arw|cr[23]|nef|orf|raf|rw2)$/i
-/** The first bytes of JPEG, PNG, GIF, WebP, HEIC and AVIF. */
-const PICTURE_START = /^(\xff\xd8\xff|\x89PNG|GIF8[79]a|RIFF.{4}WEBP|.{4}ftyp(hei[cx]|mif1|avi[fs]))/s
-const VIDEO_NAME = /\.(3g2|3gp|m4v|mov|mp4|qt)$/i
-const VIDEO_START = /^.{4}ftyp(qt|3g[p2]|mp4|iso|avc1|M4V)/s
-/** The formats whose metadata the client removes. */
-const MP4_START = /^.{4}(ftyp|moov|mdat|wide|free|skip)/s
-const START_BYTES = 12
+const VIDEO_NAME = /\.(3g2|3gp|avi|flv|m2ts|m4v|mkv|mov|mp4|mpe?g|ogv|qt|webm|wmv)$/i
+/** For the types that prepareVideo() returns, besides MP4. */
+const ENDINGS: Partial<Record<string, string>> = {
+  'video/3gpp': '3gp',
+  'video/3gpp2': '3g2',
+  'video/quicktime': 'mov',
+  'video/webm': 'webm',
+  'video/x-m4v': 'm4v',
+  'video/x-matroska': 'mkv',
+}
 const REWRITE_MS = 15_000
 /** Scaling a smaller video is not worth the download of its library. */
 const SMALL_VIDEO_BYTES = 4_000_000
 
-/** Returns undefined if the file cannot be read. */
-const startOf = (file: File): Promise<string | undefined> =>
+const isGone = (file: File): Promise<boolean> =>
   file
-    .slice(0, START_BYTES)
+    .slice(0, 1)
     .arrayBuffer()
     .then(
-      start => String.fromCharCode(...new Uint8Array(start)),
-      () => undefined,
+      () => false,
+      () => true,
     )
 
-/** What the first bytes show. A recording can start like a video. */
-function kindByStart({ type }: File, start: string): Kind {
-  if (PICTURE_START.test(start)) return 'picture'
-  return VIDEO_START.test(start) && !type.startsWith('audio/') ? 'video' : 'other'
-}
-
+/** What the type and the name suggest. */
 export function kindOf({ type, name }: File): Kind {
-  if (type === 'image/svg+xml') return 'other'
+  if (type === 'image/svg+xml' || type.startsWith('audio/')) return 'other'
   if (type.startsWith('image/') || PICTURE_NAME.test(name)) return 'picture'
   return type.startsWith('video/') || VIDEO_NAME.test(name) ? 'video' : 'other'
+}
+
+/** The content decides. Without a type, the name does if the format is unknown. */
+async function realKindOf(file: File): Promise<Kind> {
+  const suggested = { picture: 'image/*', video: 'video/*', other: file.type }[kindOf(file)]
+  return (await mediaKindOf(file.slice(0, file.size, suggested))) ?? 'other'
 }
 
 /** If rewriting a recording fails or takes too long, the original is sent. */
@@ -128,7 +131,7 @@ export class Attached {
 
   async toSend(): Promise<PreparedFile> {
     if (!this.asFile) await this.#ready
-    if (this.asFile || this.kind !== 'picture') this.#isGone = (await startOf(this.file)) === undefined
+    if (this.asFile || this.kind !== 'picture') this.#isGone = await isGone(this.file)
     if (this.problem) throw new Error(this.problem)
     // Without its type, no app shows it as a picture, which would download all of it.
     if (this.asFile) return { data: this.file, type: 'application/octet-stream' }
@@ -139,10 +142,9 @@ export class Attached {
   async #prepare(): Promise<void> {
     const { signal } = (this.#preparing = new AbortController())
     const { file } = this
-    const start = await startOf(file)
-    this.#isGone = start === undefined
-    if (this.kind === 'other') this.kind = kindByStart(file, start ?? '')
+    this.#isGone = await isGone(file)
     try {
+      this.kind = await realKindOf(file)
       if (this.kind === 'other') this.prepared = { data: isVoice(file) ? await withLength(file) : file }
       else if (this.kind === 'picture') this.prepared = await preparePicture(file)
       else {
@@ -150,10 +152,7 @@ export class Attached {
         if (signal.aborted) return
         const prepared = await prepareVideo(video)
         // Cameras put the time into the name.
-        const name = `video.${VIDEO_NAME.exec(video.name)?.[1]?.toLowerCase() ?? 'mp4'}`
-        if (prepared.data !== file) this.prepared = { ...prepared, name }
-        else if (MP4_START.test(start ?? '')) this.#failed = true
-        else this.prepared = prepared
+        this.prepared = { ...prepared, name: `video.${ENDINGS[prepared.data.type] ?? 'mp4'}` }
       }
     } catch {
       this.#failed = true

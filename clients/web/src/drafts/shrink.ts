@@ -6,6 +6,7 @@ import {
   getFirstEncodableAudioCodec,
   getFirstEncodableVideoCodec,
   Input,
+  MATROSKA,
   MP4,
   Mp4OutputFormat,
   Output,
@@ -47,7 +48,7 @@ let lastTurn: Promise<unknown> = Promise.resolve()
 export function shrink(file: Blob, options: ShrinkOptions): Promise<Blob | undefined> {
   const turn = lastTurn.then(async () => {
     options.signal.throwIfAborted()
-    const input = new Input({ source: new BlobSource(file), formats: [MP4, QTFF, WEBM] })
+    const input = new Input({ source: new BlobSource(file), formats: [MP4, QTFF, WEBM, MATROSKA] })
     try {
       return await fit(input, file.size, options)
     } finally {

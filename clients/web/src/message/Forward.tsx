@@ -5,6 +5,7 @@ import { canWrite, isDeserted } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { titleOf } from '../session/titles.js'
+import { codeOf } from '../text/errors.js'
 import { explainFiles } from '../text/fileerrors.js'
 import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
@@ -13,6 +14,7 @@ import { useAction } from '../ui/hooks.js'
 import { Dialog, Icon, toast } from '../ui/index.js'
 
 const MAX_SHOWN = 50
+const UNREADABLE = ['PictureUnreadable', 'VideoUnreadable']
 const noneChosen = () => t('Choose a conversation.')
 
 /** The mark of a forwarded message. */
@@ -25,11 +27,16 @@ export function Forwarded() {
 }
 
 /** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
-const queueCopy = (from: Conversation, id: string, to: Conversation, file?: number) =>
+const queueCopy = (
+  from: Conversation,
+  id: string,
+  to: Conversation,
+  options: { file?: number; keepMetadata: boolean },
+) =>
   new Promise<unknown>((resolve, reject) => {
     from
       .forward(id, to, {
-        file,
+        ...options,
         onStored: () => {
           resolve(undefined)
         },
@@ -49,6 +56,8 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
   const { hide } = useShell()
   const [query, setQuery] = useState('')
   const [chosen, setChosen] = useState<Conversation[]>([])
+  // It is undefined until a file has turned out to keep its metadata.
+  const [asFile, setAsFile] = useState<boolean>()
   const action = useAction()
   const title = ({ info }: Conversation) => titleOf(info, session)
   const wanted = query.trim().replace(/^@/, '')
@@ -68,7 +77,16 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
       const to = latest(session.me, chat)
       if (!canWrite(to.info) || !mayPost(to.info, session.me.did))
         throw new Error(t('Not forwarded to {name}. You can no longer write there.', { name: title(chat) }))
-      await queueCopy(from, entry.id, to, file).catch((cause: unknown) => {
+      await queueCopy(from, entry.id, to, { file, keepMetadata: asFile === true }).catch((cause: unknown) => {
+        if (UNREADABLE.includes(codeOf(cause) ?? '')) {
+          setAsFile(false)
+          throw new Error(
+            t(
+              'This browser cannot remove where and when a picture or video was taken. To forward it with those details, choose “Send as file”.',
+            ),
+            { cause },
+          )
+        }
         const reason = explainFiles(
           cause,
           entry.files.filter((_, index) => index === (file ?? index)),
@@ -125,6 +143,18 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
             ))}
           {found.length === 0 && <p class="muted">{t('No conversation was found.')}</p>}
         </div>
+        {asFile !== undefined && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={asFile}
+              onChange={event => {
+                setAsFile(event.currentTarget.checked)
+              }}
+            />
+            {t('Send as file')}
+          </label>
+        )}
       </Form>
     </Dialog>
   )
