@@ -1,14 +1,16 @@
 // The entry point @catbird/client/atproto: opens a client for a user who is signed in to the AT Protocol.
+import { toPortrait } from './account/portrait.js'
 import { callPds, type AtprotoAgent } from './atproto/agent.js'
 import { keepDeviceId } from './atproto/deviceid.js'
 import { askResolver, Documents } from './atproto/documents.js'
+import { readPicture, readProfile } from './atproto/profiles.js'
 import { repositoryIdentity, type RepositoryOptions } from './atproto/repository.js'
 import { ServiceAuth } from './atproto/serviceauth.js'
 import { CatbirdError } from './base/errors.js'
 import { Catbird } from './client/catbird.js'
 import { browserName } from './model/browsername.js'
-import { checkOptions } from './model/input.js'
-import type { Options } from './model/types.js'
+import { checkDid, checkOptions } from './model/input.js'
+import type { Options, Picture } from './model/types.js'
 import { indexedDBStore } from './store/indexeddb.js'
 import type { Store } from './store/store.js'
 
@@ -60,6 +62,28 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
   // A new device needs the server anyway, so a wrong set-up is reported at once.
   options.deviceId = rest.deviceId ?? (await keepDeviceId(options, () => auth.audiences()))
   return options
+}
+
+/** What setPublicProfile() would replace. */
+export interface CurrentProfile {
+  /** As it is stored, even if person() would not show it. */
+  displayName?: string
+  hasPicture: boolean
+  /** For display: a browser returns a small copy. It is missing if the picture cannot be fetched or shown. */
+  picture?: Picture
+}
+
+/** Reads an account's profile at its PDS, without a cache or a session. Throws unless it learns whether there is one. */
+export async function getPublicProfile(
+  did: string,
+  options: Pick<AgentOptions, 'plcDirectory' | 'allowLocalhost' | 'allowPrivate' | 'fetch'> = {},
+): Promise<CurrentProfile> {
+  const { plcDirectory, allowLocalhost, allowPrivate = false, fetch } = options
+  const documents = new Documents({ plcDirectory, allowLocalhost, allowPrivate, fetch })
+  if (!(await documents.pdsOf(checkDid(did)))) throw new Error(`${did} has no PDS that this client may contact`)
+  const { displayName, pictureId } = await readProfile(documents, did)
+  const data = pictureId && (await readPicture(documents, did, pictureId).catch(() => undefined))
+  return { displayName, hasPicture: pictureId !== undefined, picture: data ? await toPortrait(data) : undefined }
 }
 
 function signedInDid(agent: unknown): string {

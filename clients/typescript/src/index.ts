@@ -18,7 +18,13 @@ export { subscribeInBrowser } from './client/pushmanager.js'
 export type * from './mls/engine.js'
 export { CatbirdError, type ClientErrorCode, type ErrorCode } from './base/errors.js'
 export { mediaKindOf, type MediaKind } from './media/kind.js'
-export { prepareGroupPicture, preparePicture, prepareVideo, type PreparedFile } from './media/prepare.js'
+export {
+  prepareGroupPicture,
+  preparePicture,
+  prepareProfilePicture,
+  prepareVideo,
+  type PreparedFile,
+} from './media/prepare.js'
 export type { UploadOptions } from './files/files.js'
 export type { TransferOptions } from './files/transfer.js'
 export { trustOnFirstUse, type Identity, type IdentityLookup, type IdentityStore } from './model/identity.js'

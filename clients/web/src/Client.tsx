@@ -100,7 +100,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   const perform = withConfirmation(account, {
     deleteAccount,
     async setProfile({ displayName, jpeg }) {
-      await account.setProfile?.({ displayName, picture: jpeg && { type: 'image/jpeg', data: new Uint8Array(jpeg) } })
+      await account.profile?.set({ displayName, picture: jpeg && { type: 'image/jpeg', data: new Uint8Array(jpeg) } })
       await current.current?.me.person(account.did, { refresh: true }).catch(console.warn)
       toast(t('Saved. It can take an hour until others see it.'))
     },

@@ -13,11 +13,11 @@ import { describe } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Screen, Waiting } from './ui/Screen.js'
 
-async function askForName({ setProfile }: Account): Promise<void> {
-  if (!setProfile) return
+async function askForName({ profile }: Account): Promise<void> {
+  if (!profile) return
   const { FirstProfile } = await import('./settings/OwnProfile.js')
   await new Promise<void>(onDone => {
-    render(<FirstProfile save={setProfile} onDone={onDone} />, document.body)
+    render(<FirstProfile profile={profile} onDone={onDone} />, document.body)
   })
 }
 

@@ -1,4 +1,4 @@
-import { requestJson, xrpcPath } from './xrpc.js'
+import { BLOB_TIMEOUT_MS, requestJson, xrpcPath } from './xrpc.js'
 
 /** An Agent or AtpAgent of @atproto/api, or an OAuthSession of @atproto/oauth-client. */
 export interface AtprotoAgent {
@@ -20,5 +20,6 @@ export function callPds(
   const body = input instanceof Uint8Array ? new Uint8Array(input) : JSON.stringify(input)
   const init = input ? { method: 'POST', headers: { 'content-type': type }, body } : { method: 'GET' }
   const send = (signal: AbortSignal) => sessionManager.fetchHandler(xrpcPath(method, params), { ...init, signal })
-  return requestJson(method, send, { mayBeEmpty: input !== undefined })
+  const timeoutMs = input instanceof Uint8Array ? BLOB_TIMEOUT_MS : undefined
+  return requestJson(method, send, { mayBeEmpty: input !== undefined, timeoutMs })
 }

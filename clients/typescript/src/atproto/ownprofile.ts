@@ -1,7 +1,7 @@
 // Writes the account's name and picture into app.bsky.actor.profile, which other apps share.
 import { CatbirdError } from '../base/errors.js'
-import { checkDid, checkProfile } from '../model/input.js'
-import { toDisplayName } from '../model/person.js'
+import { checkDid, checkPicture, checkProfile } from '../model/input.js'
+import { MAX_PORTRAIT_BYTES, toDisplayName } from '../model/person.js'
 import type { Picture } from '../model/types.js'
 import { callPds, type AtprotoAgent } from './agent.js'
 import { XrpcError } from './xrpc.js'
@@ -15,7 +15,7 @@ export const PROFILE_SCOPE = `repo:${COLLECTION} blob:image/jpeg`
 /** Fields that are left out stay. An empty name or a picture of `null` removes that field. */
 export interface PublicProfileChange {
   displayName?: string
-  /** A result of prepareGroupPicture(). */
+  /** A result of prepareProfilePicture(). */
   picture?: Picture | null
 }
 
@@ -23,7 +23,8 @@ const isError = (error: unknown, name: string) => error instanceof XrpcError && 
 
 /** Sets a name and a picture that everybody on the internet can see. Throws SignedOut if the session may not do that. */
 export async function setPublicProfile(agent: AtprotoAgent, change: PublicProfileChange): Promise<void> {
-  const { name, picture } = checkProfile({ name: change.displayName, picture: change.picture })
+  const { name } = checkProfile({ name: change.displayName })
+  const picture = change.picture && checkPicture(change.picture, MAX_PORTRAIT_BYTES)
   const displayName = toDisplayName(name)
   if (name?.trim() && !displayName)
     throw new CatbirdError('InvalidRequest', 'a name must be visible, and look like neither a handle nor "You"')
@@ -44,8 +45,10 @@ async function merge(agent: AtprotoAgent, fields: object, attempt = 1): Promise<
     if (!isError(error, 'RecordNotFound')) throw error
     return { cid: null, value: {} }
   })
+  if (old.cid === undefined || typeof old.value !== 'object' || !old.value)
+    throw new Error('the PDS has returned an incomplete profile, which a change would overwrite')
   try {
-    const record = { ...(old.value as object), $type: COLLECTION, ...fields }
+    const record = { ...old.value, $type: COLLECTION, ...fields }
     await callPds(agent, 'com.atproto.repo.putRecord', {}, { ...key, record, swapRecord: old.cid })
   } catch (error) {
     if (!isError(error, 'InvalidSwap') || attempt === MAX_ATTEMPTS) throw error

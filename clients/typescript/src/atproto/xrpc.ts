@@ -1,7 +1,7 @@
 import { readBody, readObject } from '../api/http.js'
 
 const TIMEOUT_MS = 10_000
-const BLOB_TIMEOUT_MS = 25_000
+export const BLOB_TIMEOUT_MS = 25_000
 const MAX_RESPONSE_BYTES = 65_536
 
 /** A response that is not a result. Session reads `status` and `error` to detect a sign-out. */
@@ -24,9 +24,9 @@ export class XrpcError extends Error {
 export async function requestJson(
   source: string,
   send: (signal: AbortSignal) => Promise<Response>,
-  { mayBeEmpty = false, maxBytes = MAX_RESPONSE_BYTES } = {},
+  { mayBeEmpty = false, maxBytes = MAX_RESPONSE_BYTES, timeoutMs = TIMEOUT_MS } = {},
 ): Promise<Record<string, unknown>> {
-  const response = await send(AbortSignal.timeout(TIMEOUT_MS))
+  const response = await send(AbortSignal.timeout(timeoutMs))
   const json = await readObject(response, maxBytes)
   if (response.ok && (json ?? mayBeEmpty)) return json ?? {}
   throw new XrpcError(source, response.status, json, response.headers.get('retry-after'))

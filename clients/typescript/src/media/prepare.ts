@@ -3,6 +3,7 @@ import { within } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import { Slots } from '../files/slots.js'
 import { MAX_PICTURE_BYTES } from '../model/limits.js'
+import { MAX_PORTRAIT_BYTES } from '../model/person.js'
 import type { NewFile, Picture } from '../model/types.js'
 import { bareAnimation } from './animation.js'
 import { draw, encodeWithin, fit, isTransparent, newCanvas, previewOf, type Canvas } from './canvas.js'
@@ -17,6 +18,7 @@ const QUALITY = 0.85
 /** A PNG that is larger than this is a photo. */
 const MAX_LOSSLESS_BYTES = 2 << 20
 const GROUP_SIDE = 256
+const PROFILE_SIDE = 1000
 const POSTER_SIDE = 1280
 const VIDEO_TIMEOUT_MS = 10_000
 
@@ -51,25 +53,26 @@ export function preparePicture(file: Blob): Promise<PreparedFile> {
 
 /** Returns the middle square of a picture for setProfile(), without metadata. Throws PictureUnreadable. */
 export function prepareGroupPicture(file: Blob): Promise<Picture> {
+  return prepareSquare(file, GROUP_SIDE, MAX_PICTURE_BYTES)
+}
+
+/** Like prepareGroupPicture(), for setPublicProfile(). Other apps show that picture large. */
+export function prepareProfilePicture(file: Blob): Promise<Picture> {
+  return prepareSquare(file, PROFILE_SIDE, MAX_PORTRAIT_BYTES)
+}
+
+/** It never enlarges. */
+function prepareSquare(file: Blob, maxSide: number, maxBytes: number): Promise<Picture> {
   return decoding(file, async () => {
     const image = await createImageBitmap(file)
-    const pixels = newCanvas({ width: GROUP_SIDE, height: GROUP_SIDE })
-    const side = Math.min(image.width, image.height)
+    const crop = Math.min(image.width, image.height)
+    const side = Math.min(crop, maxSide)
+    const pixels = newCanvas({ width: side, height: side })
     pixels.fillStyle = 'white'
-    pixels.fillRect(0, 0, GROUP_SIDE, GROUP_SIDE)
-    pixels.drawImage(
-      image,
-      (image.width - side) / 2,
-      (image.height - side) / 2,
-      side,
-      side,
-      0,
-      0,
-      GROUP_SIDE,
-      GROUP_SIDE,
-    )
+    pixels.fillRect(0, 0, side, side)
+    pixels.drawImage(image, (image.width - crop) / 2, (image.height - crop) / 2, crop, crop, 0, 0, side, side)
     image.close()
-    const picture = await encodeWithin(pixels, 'image/jpeg', [QUALITY, 0.6, 0.3], MAX_PICTURE_BYTES)
+    const picture = await encodeWithin(pixels, 'image/jpeg', [QUALITY, 0.6, 0.3], maxBytes)
     if (!picture) throw new Error('it has too much detail')
     return picture
   })

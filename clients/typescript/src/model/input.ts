@@ -57,14 +57,14 @@ function checkText(field: string, value: unknown, max: number): string {
   throw invalid(`${field} must be a string of at most ${String(max)} characters`)
 }
 
-function checkPicture(picture: unknown): Picture {
+export function checkPicture(picture: unknown, maxBytes = MAX_PICTURE_BYTES): Picture {
   const { type, data } = Object(picture) as Record<string, unknown>
   const normal = typeof type === 'string' ? trim(type).toLowerCase() : ''
   if (!PICTURE_TYPES.includes(normal)) throw invalid(`picture.type must be one of ${PICTURE_TYPES.join(', ')}`)
   const isBinary = ArrayBuffer.isView(data) || data instanceof ArrayBuffer
   if (!isBinary || data.byteLength === 0) throw invalid('picture.data must be a Uint8Array that is not empty')
-  if (data.byteLength > MAX_PICTURE_BYTES)
-    throw new CatbirdError('MessageTooLarge', `a picture has at most ${String(MAX_PICTURE_BYTES)} bytes: scale it down`)
+  if (data.byteLength > maxBytes)
+    throw new CatbirdError('MessageTooLarge', `a picture has at most ${String(maxBytes)} bytes: scale it down`)
   return { type: normal, data: checkContent(data) }
 }
 

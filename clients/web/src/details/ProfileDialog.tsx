@@ -1,4 +1,4 @@
-import type { Conversation, ProfileChange } from '@catbird/client'
+import { prepareGroupPicture, type Conversation, type ProfileChange } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useInfo } from '../session/session.js'
 import { t } from '../text/translate.js'
@@ -34,6 +34,7 @@ export function ProfileDialog({ chat, onClose }: { chat: Conversation; onClose: 
         <PictureField
           name={name}
           picture={picture}
+          prepare={prepareGroupPicture}
           onChange={picture => {
             set({ picture })
           }}

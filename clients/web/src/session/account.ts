@@ -1,6 +1,11 @@
 import type { Catbird, Options } from '@catbird/client'
-import type { PublicProfileChange } from '@catbird/client/atproto'
+import type { CurrentProfile, PublicProfileChange } from '@catbird/client/atproto'
 import type { Pending } from './confirm.js'
+
+export interface OwnProfileStore {
+  get: () => Promise<CurrentProfile>
+  set: (change: PublicProfileChange) => Promise<void>
+}
 
 /** A signed-in account, from OAuth or from the demo. */
 export interface Account {
@@ -19,8 +24,8 @@ export interface Account {
   options: () => Promise<Options>
   /** Returns the address of the page where the user signs other devices out and changes the password. */
   securityPage?: () => Promise<string>
-  /** Publishes the name and the picture. It is missing if the app's OAuth metadata lacks the scopes. */
-  setProfile?: (change: PublicProfileChange) => Promise<void>
+  /** The public name and picture. It is missing if the app's OAuth metadata lacks the scopes to change them. */
+  profile?: OwnProfileStore
   /** Starts a new session of the same account. If that succeeds, the app continues with `pending`. */
   signInAgain: (pending?: Pending) => Promise<void>
   /** Ends the session at the account's own server, with which this browser could become a new device. */

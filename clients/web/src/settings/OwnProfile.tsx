@@ -1,18 +1,25 @@
 // The account's public name and picture. Import it only on demand.
-import type { PublicProfileChange } from '@catbird/client/atproto'
+import { prepareProfilePicture } from '@catbird/client'
+import type { CurrentProfile, PublicProfileChange } from '@catbird/client/atproto'
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
-import { useSession } from '../session/session.js'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { OwnProfileStore } from '../session/account.js'
 import { useShell } from '../session/shell.js'
 import { codeOf } from '../text/errors.js'
 import { t } from '../text/translate.js'
-import { Form } from '../ui/Form.js'
-import { useAction } from '../ui/hooks.js'
+import { Form, Problem } from '../ui/Form.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog, Overlays } from '../ui/index.js'
 import { PictureField } from '../ui/PictureField.js'
 import { Screen } from '../ui/Screen.js'
 
 type Save = (change: PublicProfileChange) => Promise<unknown>
+
+interface Props {
+  other?: ComponentChildren
+  save: Save
+  onDone: () => void
+}
 
 function explain(cause: unknown): never {
   const text =
@@ -23,17 +30,27 @@ function explain(cause: unknown): never {
 }
 
 /** It saves only what the user has changed, because other apps share the profile. */
-function Fields(props: { current?: PublicProfileChange; other?: ComponentChildren; save: Save; onDone: () => void }) {
+function Fields({ current, ...props }: Props & { current: CurrentProfile }) {
   const [change, setChange] = useState<PublicProfileChange>({})
-  const { displayName = '', picture } = { ...props.current, ...change }
+  const { displayName = '', picture } = { ...current, ...change }
+  const exists = Boolean(current.displayName) || current.hasPicture
+  // The form appears after its screen or dialog has placed the focus.
+  const field = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => field.current?.focus(), [])
   const submit = async () => {
-    if (Object.keys(change).length === 0 || (await props.save(change).catch(explain)) !== false) props.onDone()
+    const changed = {
+      ...(displayName !== (current.displayName ?? '') && { displayName }),
+      ...(change.picture !== undefined && { picture }),
+    }
+    if (Object.keys(changed).length === 0 || (await props.save(changed).catch(explain)) !== false) props.onDone()
   }
   return (
     <Form action={useAction()} label={t('Save')} other={props.other} onSubmit={submit}>
+      {exists && <p>{t('This is your current profile. What you change here replaces it, also on Bluesky.')}</p>}
       <label class="field">
         {t('Name')}
         <input
+          ref={field}
           dir="auto"
           autocomplete="name"
           maxLength={64}
@@ -46,21 +63,55 @@ function Fields(props: { current?: PublicProfileChange; other?: ComponentChildre
       <PictureField
         name={displayName}
         picture={picture}
+        prepare={prepareProfilePicture}
         onChange={picture => {
           setChange(before => ({ ...before, picture }))
         }}
       />
+      {current.hasPicture && picture === undefined && (
+        <p>{t('Your current picture cannot be shown here. It stays unless you choose another.')}</p>
+      )}
       <p>{t('Everybody on the internet can see both, also in apps such as Bluesky.')}</p>
     </Form>
   )
 }
 
-/** Follows a sign-up. It comes before the app, because other devices remember a missing name for an hour. */
-export function FirstProfile({ save, onDone }: { save: Save; onDone: () => void }) {
+/** Shows no form until it knows what the form would replace. */
+function Editor({ load, ...props }: Props & { load: OwnProfileStore['get'] }) {
+  const { value, error, reload } = useLoaded(load, [])
+  if (value) return <Fields current={value} {...props} />
+  return (
+    <div class="stack">
+      {error === undefined ? (
+        <p class="waiting" role="status">
+          <span class="spinner" />
+          {t('Loading…')}
+        </p>
+      ) : (
+        <Problem text={t('Your current name and picture cannot be loaded. Check your connection, and try again.')} />
+      )}
+      <div class="dialog-actions">
+        {props.other}
+        {error !== undefined && (
+          <button type="button" class="primary" onClick={reload}>
+            {t('Try again')}
+          </button>
+        )}
+      </div>
+    </div>
+  )
+}
+
+/**
+ * Follows “Create an account”, which can also end with a sign-in to an existing one. It comes before the app, because
+ * other devices remember a missing name for an hour.
+ */
+export function FirstProfile({ profile, onDone }: { profile: OwnProfileStore; onDone: () => void }) {
   return (
     <Screen title={t('Your name and picture')}>
-      <Fields
-        save={save}
+      <Editor
+        load={profile.get}
+        save={profile.set}
         onDone={onDone}
         other={
           <button type="button" onClick={onDone}>
@@ -73,14 +124,13 @@ export function FirstProfile({ save, onDone }: { save: Save; onDone: () => void 
   )
 }
 
-export function OwnProfile() {
-  const { me, personOf } = useSession()
+export function OwnProfile({ load }: { load: OwnProfileStore['get'] }) {
   const { perform, hide } = useShell()
   const save: Save = ({ displayName, picture }) =>
     perform('setProfile', { displayName, jpeg: picture && [...picture.data] })
   return (
     <Dialog title={t('Your name and picture')} onClose={hide}>
-      <Fields current={personOf(me.did)} save={save} onDone={hide} />
+      <Editor load={load} save={save} onDone={hide} />
     </Dialog>
   )
 }

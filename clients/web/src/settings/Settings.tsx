@@ -7,6 +7,7 @@ import { FileSpace } from '../media/FileSpace.js'
 import { NotificationSettings } from '../notifications/Notifications.js'
 import { OwnLink } from '../people/OwnLink.js'
 import { Face, Who } from '../people/Person.js'
+import type { OwnProfileStore } from '../session/account.js'
 import { loadDevices, useDevices } from '../session/devices.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
@@ -27,10 +28,11 @@ export function Settings({ onBack }: { onBack: () => void }) {
   const { account, show, perform } = useShell()
   const { value: devices, error } = useDevices()
   const backup = useBackupComponents()
-  const editProfile = () => {
+  const { profile } = account
+  const editProfile = (load: OwnProfileStore['get']) => () => {
     import('./OwnProfile.js').then(
       ({ OwnProfile }) => {
-        show(<OwnProfile />)
+        show(<OwnProfile load={load} />)
       },
       () => {
         toast(cannotLoad())
@@ -57,13 +59,13 @@ export function Settings({ onBack }: { onBack: () => void }) {
             </strong>
           </div>
         </div>
-        {account.setProfile && (
+        {profile && (
           <ul class="card">
             <Item
               label={t('Change')}
               title={t('Your name and picture')}
               text={t('Both are public.')}
-              onClick={editProfile}
+              onClick={editProfile(profile.get)}
             />
           </ul>
         )}

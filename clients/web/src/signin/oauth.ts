@@ -12,7 +12,14 @@ import {
   type BrowserOAuthClientOptions,
 } from '@atproto/oauth-client-browser'
 import { CatbirdError } from '@catbird/client'
-import { oauthScope, openWithAgent, optionsFor, PROFILE_SCOPE, setPublicProfile } from '@catbird/client/atproto'
+import {
+  getPublicProfile,
+  oauthScope,
+  openWithAgent,
+  optionsFor,
+  PROFILE_SCOPE,
+  setPublicProfile,
+} from '@catbird/client/atproto'
 import type { Account } from '../session/account.js'
 import type { Pending } from '../session/confirm.js'
 import { describe, pdsTooOld } from '../text/errors.js'
@@ -249,7 +256,7 @@ export class OAuth {
         return new URL('/account', metadata.issuer).href
       },
       ...(PROFILE_SCOPES.every(one => this.scopes.includes(one)) && {
-        setProfile: change => setPublicProfile(agent, change),
+        profile: { get: () => getPublicProfile(did, this.config), set: change => setPublicProfile(agent, change) },
       }),
       signInAgain: pending => this.signIn(did, { did, pending }),
       endPdsSession: () => this.revoke(did),

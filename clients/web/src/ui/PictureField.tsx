@@ -1,4 +1,4 @@
-import { prepareGroupPicture, type Picture } from '@catbird/client'
+import type { Picture } from '@catbird/client'
 import { useRef } from 'preact/hooks'
 import { t } from '../text/translate.js'
 import { Avatar, toast } from './index.js'
@@ -6,16 +6,17 @@ import { Avatar, toast } from './index.js'
 interface Props {
   name: string
   picture?: Picture | null
+  prepare: (file: Blob) => Promise<Picture>
   onChange: (picture: Picture | null) => void
 }
 
 /** Chooses or removes the picture of a group or an account. */
-export function PictureField({ name, picture, onChange }: Props) {
+export function PictureField({ name, picture, prepare, onChange }: Props) {
   const chooser = useRef<HTMLInputElement>(null)
   const choose = async (input: HTMLInputElement) => {
     const [file] = input.files ?? []
     input.value = ''
-    if (file) onChange(await prepareGroupPicture(file))
+    if (file) onChange(await prepare(file))
   }
   return (
     <div class="details-picture">

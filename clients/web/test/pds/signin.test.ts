@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { chatLink, memoryStore, type Catbird } from '@catbird/client'
-import { openWithAgent } from '@catbird/client/atproto'
+import { getPublicProfile, openWithAgent } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { serveApp } from '../../../typescript/test/pds/app.js'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
@@ -12,6 +12,7 @@ import { launch } from '../../../typescript/test/support/browser.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { heading, list, openSettings, press, problem, row, signOut, signUp, submit } from '../actions.js'
 import { drawPicture, message } from '../chat-support.js'
+import { photo, SECRET } from '../samples.js'
 import { screenshots, watchedContext } from '../support.js'
 import { becomes, observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
 
@@ -240,6 +241,72 @@ test('a visitor creates an account, and returns signed in to the link', async ()
   await list(page).locator('.avatar img').waitFor()
   await heading(page, 'bob.test')
   assert.equal(page.url(), link)
+  const did = await page.evaluate(() => localStorage.getItem('catbird/account'))
+  assert.deepEqual(await sizeOf(page, await avatarOf(did!)), [600, 600])
+  await page.context().close()
+})
+
+const PROFILE = { collection: 'app.bsky.actor.profile', rkey: 'self' }
+
+async function avatarOf(did: string): Promise<Buffer> {
+  return Buffer.from((await getPublicProfile(did, network.options)).picture!.data)
+}
+
+const sizeOf = (page: Page, picture: Buffer) =>
+  page.evaluate(async base64 => {
+    const { width, height } = await createImageBitmap(new Blob([Uint8Array.from(atob(base64), c => c.charCodeAt(0))]))
+    return [width, height]
+  }, picture.toString('base64'))
+
+test('“Create an account” with a sign-in to an existing one shows its profile, and keeps what is not changed', async () => {
+  const hana = await network.createAccount('hana')
+  const page = await visit()
+  const uploaded = await hana.agent.fetchHandler('/xrpc/com.atproto.repo.uploadBlob', {
+    method: 'POST',
+    headers: { 'content-type': 'image/png' },
+    body: new Uint8Array(await drawPicture(page)),
+  })
+  const { blob } = (await uploaded.json()) as { blob: object }
+  // The app would neither show nor accept this name.
+  const record = { $type: PROFILE.collection, displayName: 'hana.test ', avatar: blob, banner: blob, other: [{ a: 1 }] }
+  await hana.agent.call('com.atproto.repo.putRecord', {}, { repo: hana.did, ...PROFILE, record })
+  const stored = async () => {
+    const query = new URLSearchParams({ repo: hana.did, ...PROFILE }).toString()
+    const response = await hana.agent.fetchHandler(`/xrpc/com.atproto.repo.getRecord?${query}`, {})
+    return ((await response.json()) as { value: typeof record }).value
+  }
+
+  await page.route(/getRecord.*actor\.profile/, route => route.abort())
+  await press(page, 'Create an account')
+  await page
+    .getByRole('button', { name: /^(back|cancel|sign in)$/i })
+    .first()
+    .click()
+  await page
+    .getByRole('button', { name: /^sign in$/i })
+    .first()
+    .click()
+  await page.locator('input[name=username]').fill(hana.handle)
+  await approveOAuth(page, hana.password)
+  await problem(page, 'cannot be loaded')
+  assert.equal(await page.getByRole('button', { name: 'Save' }).count(), 0)
+  await screenshots(page, 'first-profile-unread')
+
+  await page.unrouteAll()
+  await press(page, 'Try again')
+  await page.getByText('replaces it, also on Bluesky').waitFor()
+  await page.locator('.avatar img').waitFor()
+  assert.equal(await page.getByLabel('Name').inputValue(), record.displayName)
+  await screenshots(page, 'first-profile-existing')
+  const before = await page.locator('.avatar img').getAttribute('src')
+  await page.locator('[type=file]').setInputFiles(await photo(page, 2400, 1800))
+  await page.locator(`.avatar img:not([src="${before!}"])`).waitFor()
+  await page.getByLabel('Name').fill('Hana')
+  await submit(page, 'Name', record.displayName)
+  await list(page).waitFor()
+  assert.deepEqual({ ...(await stored()), avatar: blob }, record)
+  const avatar = await avatarOf(hana.did)
+  assert.deepEqual([await sizeOf(page, avatar), avatar.includes(SECRET)], [[1000, 1000], false])
   await page.context().close()
 })
 
@@ -254,14 +321,17 @@ test('changing the name takes a sign-in with more scopes, and keeps the rest of 
   await list(page).waitFor()
   await openSettings(page)
   await press(page, /^Change/)
-  await page.getByRole('dialog').waitFor()
+  await page.getByText('replaces it, also on Bluesky').waitFor()
+  await page.locator('dialog [type=file]').setInputFiles(await photo(page, 1200, 1600))
+  await page.locator('dialog .avatar img').waitFor()
   await screenshots(page, 'own-profile')
   await submit(page, 'Name', 'Gina Rossi')
   await press(page, 'Sign in')
   await approveOAuth(page, gina.password)
   await list(page).getByText('Gina Rossi').waitFor()
   const { data } = await gina.agent.call<{ value: object }>('com.atproto.repo.getRecord', key)
-  assert.deepEqual(data.value, { ...record, displayName: 'Gina Rossi' })
+  assert.deepEqual({ ...data.value, avatar: undefined }, { ...record, displayName: 'Gina Rossi', avatar: undefined })
+  assert.deepEqual(await sizeOf(page, await avatarOf(gina.did)), [1000, 1000])
   await page.context().close()
 })
 
