@@ -10,6 +10,7 @@ import { buildLanguages, translationsFor } from './build-languages.js'
 
 const CLIENT = resolve('../typescript')
 const { exports } = JSON.parse(await readFile(`${CLIENT}/package.json`, 'utf8'))
+const OAUTH_LIBRARY = './oauthlibrary.js'
 const OLDEST = JSON.parse(await readFile('browsers.json', 'utf8'))
 
 /** Resolves @catbird/client to the built package, and only through its public entry points. */
@@ -66,7 +67,8 @@ async function importsOfLateEntry() {
  * service workers, so it is a script that sets a global. The plugin resolves imports of these packages to that global.
  */
 async function buildLibraries(names, outdir) {
-  const imports = names.map((name, i) => `import * as library${i} from '${name}'`)
+  const sourceOf = name => (name === OAUTH_LIBRARY ? resolve('src/signin', name) : name)
+  const imports = names.map((name, i) => `import * as library${i} from ${JSON.stringify(sourceOf(name))}`)
   const entries = names.map((name, i) => `'${name}': library${i}`)
   for (const [i, [path, used]] of [...(await importsOfLateEntry())].entries()) {
     imports.push(`import * as used${i} from '${path}'`)
@@ -181,7 +183,7 @@ async function licensesOf(files) {
 }
 
 const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push', 'intl-messageformat']
-const SIGN_IN = ['@catbird/client/atproto', '@atproto/oauth-client-browser']
+const SIGN_IN = ['@catbird/client/atproto', OAUTH_LIBRARY]
 
 // Accounts choose their own servers, so the app must be able to reach any HTTPS host.
 const bundled = await buildPage('src/main.tsx', 'src/worker/main.ts', 'dist', "'self' https: wss:", [

@@ -1,16 +1,3 @@
-import {
-  atprotoLoopbackClientMetadata,
-  BrowserOAuthClient,
-  isAtprotoDid,
-  OAuthCallbackError,
-  oauthClientMetadataSchema,
-  OAuthResolverError,
-  OAuthResponseError,
-  TokenInvalidError,
-  TokenRefreshError,
-  TokenRevokedError,
-  type BrowserOAuthClientOptions,
-} from '@atproto/oauth-client-browser'
 import { CatbirdError } from '@catbird/client'
 import {
   getPublicProfile,
@@ -26,6 +13,19 @@ import { describe, pdsTooOld } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { fetchObject, type Config, type Source } from './config.js'
 import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
+import {
+  atprotoLoopbackClientMetadata,
+  BrowserOAuthClient,
+  isAtprotoDid,
+  OAuthCallbackError,
+  oauthClientMetadataSchema,
+  OAuthResolverError,
+  OAuthResponseError,
+  TokenInvalidError,
+  TokenRefreshError,
+  TokenRevokedError,
+  type BrowserOAuthClientOptions,
+} from './oauthlibrary.js'
 import { deviceOptions } from './stores.js'
 
 const ACCOUNT_KEY = 'catbird/account'
