@@ -28,11 +28,8 @@ archives:
   - id: programs
     name_template: "catbird_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
     wrap_in_directory: true
-    builds_info: &executable {owner: root, group: root, mode: 0755, mtime: "{{ .Env.RELEASE_TIME }}"}
+    builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .Env.RELEASE_TIME }}"}
     files:
-      - src: .tools/release-files/catbird-load
-        strip_parent: true
-        info: *executable
       - src: .tools/release-files/documents
         dst: .
         info: &document {owner: root, group: root, mode: 0644, mtime: "{{ .Env.RELEASE_TIME }}"}

@@ -28,8 +28,7 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     version="${VERSION:-$(sh tools/version.sh partial)}" && test -n "$version" && \
     GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false -tags=webapp \
     -ldflags "-s -w -X catbird/server/telemetry.version=$version" \
-    -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl && \
-    ln -s catbirdctl /rootfs/usr/local/bin/catbird-load
+    -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl
 
 # The binaries need CA certificates, a user, DATA_DIR for the embedded database, BACKUP_DIR, and /tmp for `dev`.
 RUN mkdir -p /rootfs/etc/ssl/certs /rootfs/data /rootfs/backups && mkdir -m 1777 /rootfs/tmp \

@@ -38,10 +38,9 @@ run: build demo ## Run a cluster in one process and show what clients notice whe
 demo:
 	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/demo ./test/demo
 
-build: ## Build catbird-server, catbirdctl and catbird-load into bin/
+build: ## Build catbird-server and catbirdctl into bin/
 	@mkdir -p $(BIN)
 	CGO_ENABLED=0 go build -trimpath $(if $(TAGS),-tags=$(TAGS)) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/...
-	ln -sf catbirdctl $(BIN)/catbird-load
 
 .PHONY: build-with-app
 build-with-app: web ## Build them with the chat app inside catbird-server, as in a release (needs Node)

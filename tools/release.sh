@@ -34,7 +34,6 @@ files=.tools/release-files
 rm -rf $files
 sh tools/release-documents.sh $files/documents "$VERSION"
 cp -R tools/site/dist $files/documents/manual
-ln -s catbirdctl $files/catbird-load
 
 config=.goreleaser.yaml
 if [ -n "${THIS_PLATFORM:-}" ]; then

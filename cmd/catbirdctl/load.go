@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"runtime/debug"
@@ -45,15 +44,7 @@ type loadCmd struct {
 	HTML      string `name:"html" placeholder:"FILE" help:"Also write the report as an HTML page with plots."`
 	Events    string `name:"events" placeholder:"FILE" help:"Events to mark in the plots: JSON lines {\"time\":…,\"text\":…}. The file may grow during the load."`
 	Quiet     bool   `name:"quiet" short:"q" help:"Do not show progress."`
-
-	jsonCopy io.Writer // if not nil, it also receives the report, as JSON
 }
-
-// loadError reports that a load with valid flags could not run.
-type loadError struct{ error }
-
-// Unwrap returns the cause.
-func (e loadError) Unwrap() error { return e.error }
 
 // loadFlags maps the fields of workload.Config to their flags.
 var loadFlags = map[string]string{
@@ -90,7 +81,7 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 		err = fmt.Errorf("%w; check that SERVICE_DID and JWT_SECRET are those of the server", err)
 	}
 	if err != nil {
-		return loadError{err}
+		return err
 	}
 	report.Tool = telemetry.Version()
 	write := report.Write
@@ -99,11 +90,6 @@ func (c *loadCmd) Run(ctx context.Context, t *tool) (err error) {
 	}
 	if err := write(printable.NewWriter(t.out)); err != nil {
 		return err
-	}
-	if c.jsonCopy != nil {
-		if err := report.WriteJSON(printable.NewWriter(c.jsonCopy)); err != nil {
-			return err
-		}
 	}
 	if page != nil {
 		if err := report.WriteHTML(page); err != nil {

@@ -14,7 +14,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -102,11 +101,7 @@ type tool struct {
 }
 
 func main() {
-	command := run
-	if filepath.Base(os.Args[0]) == loadAlias {
-		command = runLoadAlias
-	}
-	os.Exit(command(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, tty: "/dev/tty"}, os.Exit))
+	os.Exit(run(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, tty: "/dev/tty"}, os.Exit))
 }
 
 // run runs the command in args and returns the exit code. It calls exit after --help.

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 )
 
 // The daily user of docs/sizing.md.
@@ -42,8 +41,6 @@ func EverydayAccounts(conversations, members int) []string {
 // presence tracks which accounts have the app open. Each opening closes the app that has been open longest.
 type presence struct {
 	convos map[string]*convo // by id; never changes
-	// release05 is set if the server is of release 0.5 or older. Apps then make the requests of that release.
-	release05 bool
 
 	mu   sync.Mutex
 	open []*app // oldest first
@@ -63,11 +60,7 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 			e.chat.accounts[did].received[c.ID] = c.ledger.position().seq
 		}
 	}
-	_, err := e.chat.accounts[e.cfg.DIDs[0]].as.GetDeviceState(ctx)
-	if p.release05 = catbird.NameOf(err) == conversation.MethodNotFound; err != nil && !p.release05 {
-		return err
-	}
-	err = e.forEachAccount(ctx, func(ctx context.Context, did string) error {
+	err := e.forEachAccount(ctx, func(ctx context.Context, did string) error {
 		a := e.chat.accounts[did]
 		listed, err := a.as.GetConvos(ctx, pageSize, "")
 		for _, view := range listed.Conversations {

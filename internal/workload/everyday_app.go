@@ -54,33 +54,17 @@ func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app
 		return nil, err
 	}
 	var requests errgroup.Group
-	requests.SetLimit(appConcurrency)
 	requests.Go(func() error { return e.catchUp(ctx, p) })
-	if e.chat.presence.release05 {
-		readLists05(ctx, as, &requests)
-	} else {
-		requests.Go(func() error { return errorOf(as.GetDeviceState(ctx)) })
-	}
+	requests.Go(func() error {
+		_, err := as.GetDeviceState(ctx)
+		return err
+	})
 	if err := requests.Wait(); err != nil {
 		p.close()
 		return nil, err
 	}
 	return p, nil
 }
-
-// readLists05 starts the requests that the app of release 0.5 makes in the place of getDeviceState.
-func readLists05(ctx context.Context, as *catbird.Caller, requests *errgroup.Group) {
-	for range 4 {
-		requests.Go(func() error { return errorOf(as.GetDeviceDetails(ctx)) })
-	}
-	for range 2 {
-		requests.Go(func() error { return errorOf(as.GetHistoryRequests(ctx)) })
-	}
-	requests.Go(func() error { return errorOf(as.ListKeyPackages(ctx)) })
-	requests.Go(func() error { return errorOf(as.GetAllWelcomes(ctx, pageSize, "")) })
-}
-
-func errorOf[T any](_ T, err error) error { return err }
 
 // connectApp subscribes, and handles events until the app or the engine is closed.
 func (e *Engine) connectApp(ctx context.Context, p *app) (err error) {

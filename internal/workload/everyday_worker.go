@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 )
@@ -82,17 +80,14 @@ func (w *worker) next(load *pushGate) (n catbird.Notification, ok bool) {
 }
 
 func (e *Engine) runWorker(ctx context.Context, a *account) {
-	w, answer := &a.worker, e.answerPush
-	if e.chat.presence.release05 {
-		answer = e.answerPush05
-	}
+	w := &a.worker
 	for n, ok := w.next(&e.pushes); ok; n, ok = w.next(&e.pushes) {
 		// The app closes the notifications of what it has read.
 		w.shown = slices.DeleteFunc(withoutConvo(w.shown, n.ConvoID), func(s catbird.Notification) bool { return s.Seq <= a.position(s.ConvoID) })
 		now := time.Now()
 		o := Operation{Op: AnswerPush, Convo: n.ConvoID, DID: a.as.DID(), Seq: n.Seq, Due: now, Sent: now}
 		limited, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
-		o.Err = answer(limited, a, n)
+		o.Err = e.answerPush(limited, a, n)
 		cancel()
 		w.shown = append(w.shown, n)
 		e.finish(&o)
@@ -122,48 +117,9 @@ func (e *Engine) answerPush(ctx context.Context, a *account, n catbird.Notificat
 // peek reads the log from the last entry that the app has.
 func (a *account) peek(ctx context.Context, as *catbird.Caller, convo string) error {
 	since := max(1, a.position(convo)-1) // real conversations are older than a run, so few devices are at their start
-	return ignoreUnreadable(as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true}))
-}
-
-// ignoreUnreadable drops the error of an account that has left, or has yet to accept.
-func ignoreUnreadable(_ catbird.Messages, err error) error {
-	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted {
+	_, err := as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true})
+	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted { // it has left, or has yet to accept
 		return nil
 	}
 	return err
-}
-
-// answerPush05 makes the requests of release 0.5, which signs in once for the push, and once for the other notifications.
-func (e *Engine) answerPush05(ctx context.Context, a *account, n catbird.Notification) error {
-	visit := func(shown []catbird.Notification, then func(*catbird.Caller) error) error {
-		as, err := e.newSession(a, rand.Int())
-		if err != nil || len(shown) == 0 {
-			return err
-		}
-		if _, err := as.GetDeviceDetails(ctx); err != nil {
-			return err
-		}
-		var checks errgroup.Group
-		for _, s := range shown {
-			checks.Go(func() error { return findMessage(ctx, as, s) })
-		}
-		if err := checks.Wait(); err != nil {
-			return err
-		}
-		if err := then(as); err != nil {
-			return err
-		}
-		return as.DeleteSession(ctx)
-	}
-	if err := visit([]catbird.Notification{n}, func(as *catbird.Caller) error { return a.peek(ctx, as, n.ConvoID) }); err != nil {
-		return err
-	}
-	return visit(a.worker.shown, func(*catbird.Caller) error { return nil })
-}
-
-func findMessage(ctx context.Context, as *catbird.Caller, n catbird.Notification) error {
-	if _, found, err := as.GetConvo(ctx, n.ConvoID); !found {
-		return err
-	}
-	return ignoreUnreadable(as.GetMessages(ctx, catbird.GetMessages{ConvoID: n.ConvoID, Limit: 1, SinceSeq: new(max(0, n.Seq-1)), KeepUnread: true}))
 }

@@ -64,8 +64,8 @@ func (s *suite) close() error {
 }
 
 const (
-	// lastRelease is the commit of release 0.5.
-	lastRelease = "a819d140"
+	// lastRelease is the commit of release 0.6.
+	lastRelease = "eee38e57"
 	// keptShare is how much of its speed a figure must keep that has not reached its goal.
 	keptShare = .85
 )
@@ -149,7 +149,8 @@ func (s *suite) startServer(ctx context.Context, url, dir string, settings ...st
 
 // send runs catbirdctl load, which also verifies that all messages are stored.
 func (s *suite) send(ctx context.Context, url string, l sendLoad, d time.Duration) (sample, error) {
-	text, err := s.runLoadGenerator(ctx, cmp.Or(l.binaries, s.dir), url, "--quiet",
+	text, err := commandOutput(ctx, "", []string{"JWT_SECRET=" + harness.Secret}, filepath.Join(cmp.Or(l.binaries, s.dir), "catbirdctl"),
+		"load", "--json", "--url="+url, "--quiet",
 		"--duration="+d.String(), "--clients=64", "--mix=sendMessage=1", "--size=1024", "--verify-timeout=1h",
 		"--conversations="+strconv.Itoa(l.conversations), "--members="+strconv.Itoa(l.members))
 	if err != nil {
@@ -164,21 +165,6 @@ func (s *suite) send(ctx context.Context, url string, l sendLoad, d time.Duratio
 		out.firstErr = r.Errors[0].Example
 	}
 	return out, nil
-}
-
-// runLoadGenerator runs the load generator in dir and returns its report. In early commits, the
-// generator is a separate binary, catbird-load.
-func (s *suite) runLoadGenerator(ctx context.Context, dir, url string, flags ...string) ([]byte, error) {
-	env := []string{"JWT_SECRET=" + harness.Secret}
-	separate, err := exec.LookPath(filepath.Join(dir, "catbird-load"))
-	if err != nil {
-		return commandOutput(ctx, "", env, filepath.Join(dir, "catbirdctl"), append([]string{"load", "--json", "--url=" + url}, flags...)...)
-	}
-	report := s.path("report.json")
-	if _, err := commandOutput(ctx, "", env, separate, append(flags, "--json="+report, url)...); err != nil {
-		return nil, err
-	}
-	return os.ReadFile(report)
 }
 
 // newDatabase creates a database. The caller must call drop.

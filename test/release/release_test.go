@@ -123,10 +123,6 @@ func checkSums(t *testing.T, dist map[string]string, names ...string) {
 
 func checkArchive(t *testing.T, directory, version string, documents map[string]string) {
 	files := readTree(t, directory)
-	if link, err := os.Readlink(filepath.Join(directory, "catbird-load")); link != "catbirdctl" {
-		t.Errorf("catbird-load is a link to %q: %v", link, err)
-	}
-	delete(files, "catbird-load")
 	for name := range files {
 		want := os.FileMode(0o644)
 		if slices.Contains(commands, name) {
