@@ -60,16 +60,14 @@ test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Red
 
 test-more: test-more-code test-web test-chart ## Run the slower tests: faults, hostile input, the commands, the chat app and the chart
 
-.PHONY: test-more test-more-code test-clusters test-packages test-more-clusters test-more-packages demo-race cc
+.PHONY: test-more test-more-code test-packages test-more-packages demo-race cc
 test-more-code: cc
 	@$(SERVERS) $(MAKE) -sj2 test-client-more test-more-packages
 
 test_tier = selected=$$(go run $(GOTESTFLAGS) ./test/tier/select $(1) $(PACKAGES)) && $(TEST) $(GOTESTFLAGS) -short $$selected
-test-clusters: test-packages
 test-packages: demo-race
 	$(call test_tier,test)
 
-test-more-clusters: test-more-packages
 test-more-packages: demo-race
 	$(call test_tier,more)
 
@@ -85,14 +83,14 @@ cc:
 
 # These programs start PostgreSQL and Redis with their own settings. withservers only installs what is missing.
 .PHONY: install-servers
-bench bench-client soak chaos test-chaos test-chaos-planned: install-servers
+bench bench-client test-bench soak chaos test-chaos test-chaos-planned: install-servers
 install-servers:
 	@CGO_ENABLED=0 go run -trimpath ./test/withservers -- true
 
 # Each of these targets can run alone.
 LONG_TESTS := lint site model test-chart test-kubernetes test-pods test-client-long test-web test-simulation test-dishonest test-pds \
 	test-week test-host test-systemd test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
-	test-browsers test-phones test-runtimes soak
+	test-browsers test-phones test-runtimes test-bench soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
 
 .PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
@@ -118,7 +116,7 @@ test-chaos-planned:
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
 WEB := PACKAGE=web $(NPM)
-.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation test-dishonest bench-client mlscheck
+.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation test-dishonest bench-client test-bench
 
 # Build the TypeScript client.
 client:
@@ -171,10 +169,6 @@ test-systemd: this-release
 	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" \
 		go test -count=1 -timeout 1h -run '$(RUN)' -exec 'sh isolate.sh' ./test/systemd
 
-# The TypeScript benchmarks use package mls through this program.
-mlscheck:
-	@CGO_ENABLED=0 go build -trimpath -o $(BIN)/mlscheck ./test/mlscheck
-
 chat: web demo ## Run three nodes and an encrypted web chat on 127.0.0.1
 	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
 
@@ -211,15 +205,15 @@ test-simulation: client demo
 test-dishonest: client-js
 	@MANY_SEEDS=1 $(NPM) run --silent test:dishonest
 
-# Measure the client beside the released one, and the web chat (FIGURES="memory stored cpu join invitation validation upload timeline catchup disk page search list scan live": only those).
-bench-client: web mlscheck demo
+# Measure the client beside release 0.6, and the chat app (FIGURES="list scan": only those).
+bench-client: web demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
-	go run ./test/bench --base=21f0b9e list-pages
 
-# make bench runs this as client-catchup.
-.PHONY: bench-catchup
-bench-catchup: client-js demo
-	@FIGURES=catchup $(NPM) run --silent bench
+# Run each benchmark for a moment, to check that it works.
+test-bench: cc web demo
+	$(SERVERS) $(LONG_TEST) ./test/bench
+	go run ./test/bench --brief
+	@BRIEF=1 NEED_CHROMIUM=1 $(NPM) run --silent bench
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
 test-chart: cc $(TOOLS)/staticcheck

@@ -69,7 +69,7 @@ var restrictedImports = []struct {
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
 	{"github.com/aws/aws-sdk-go-v2/...", []string{"persistence/blob/awschain"}, "AWS's SDK only finds credentials"},
 	{"github.com/redis/...", []string{"persistence/redis/...", "test/..."}, "Redis is used in one place"},
-	{"github.com/gin-gonic/gin/...", []string{"router", "router/admin", "test/bench/..."}, "gin serves the client API and the admin API"},
+	{"github.com/gin-gonic/gin/...", []string{"router", "router/admin"}, "gin serves the client API and the admin API"},
 	{"github.com/alecthomas/kong/...", []string{"cmd/...", "server/config/...", "test/...", "tools/..."}, "flags are read in one place"},
 	{"go.opentelemetry.io/otel/sdk/...", []string{"server/telemetry/..."}, "spans are exported in one place"},
 	{"go.opentelemetry.io/otel/exporters/...", []string{"server/telemetry/..."}, "spans are exported in one place"},

@@ -11,63 +11,51 @@ import (
 
 // benchmark is one named measurement.
 type benchmark struct {
-	name  string
-	alias string // also selects it; "" if there is none
-	run   func(*suite, context.Context) ([]result, error)
+	name string
+	run  func(*suite, context.Context) ([]result, error)
 }
 
 var benchmarks = []benchmark{
-	{"capacity-one", "", (*suite).capacityOne},
-	{"capacity-sqlite", "", capacityOf(layout{nodes: 1, embedded: true}, atMost(1), atMost(.3))},
-	{"capacity-three", "", capacityOf(layout{nodes: 3, delay: databaseDelay}, atMost(1.1), atMost(.5))},
-	{"overload", "", (*suite).overload},
-	{"rollout", "", (*suite).rolloutSteps},
-	{"chat-one", "", chatOn(1)},
-	{"chat-three", "", chatOn(3)},
-	{"chat-online", "", (*suite).chatOnline},
-	{"send-many", "P1", (*suite).sendToMany},
-	{"send-one", "P2", (*suite).sendToOne},
-	{"send-latency", "", onCluster((*suite).sendLatency, "a")},
-	{"append", "P3", (*suite).appendThroughActors},
-	{"epoch-local", "P4", (*suite).epochInProcess},
-	{"epoch-http", "P5", (*suite).epochOverHTTP},
-	{"epoch-forwarded", "P6", onCluster((*suite).epochThroughNonOwner, "a", "b")},
-	{"actor-memory", "P7", (*suite).memoryPerActor},
-	{"idle-traffic", "P8", onCluster((*suite).idleTraffic, "a")},
-	{"rolling-restart", "P9", onCluster((*suite).rollingRestart, "a", "b", "c")},
-	{"crash-recovery", "P10", onCluster((*suite).crashRecovery, "a", "b", "c")},
-	{"ring", "P11", (*suite).largeRing},
-	{"storage", "P12", (*suite).storageSize},
-	{"list-cpu", "P13", (*suite).getConvosCPU},
-	{"fan-out", "P14", (*suite).fanOut},
-	{"event-latency", "P15", onCluster((*suite).eventLatency, "a")},
-	{"publishing", "P16", (*suite).publishingCost},
-	{"list-pages", "P17", (*suite).listingBuffers},
-	{"cluster-send", "P18", (*suite).threeNodes},
-	{"cluster-events", "P19", (*suite).threeNodesWithSubscribers},
-	{"cleanup", "", (*suite).cleanupUnderLoad},
-	{"protected-send", "", (*suite).protectedSend},
-	{"protected-memory", "", (*suite).protectedMemory},
-	{"buffers", "", growthTest("TestBuffers|Test.*Cover.*", "every route and job, at one size and at ten times that size", "no more than its own work")},
-	{"member-changes", "", growthTest("TestChangeOfMembers", "a join with 300 members online / 30", "<= 15")},
-	{"client-catchup", "", (*suite).clientCatchUp},
-	{"growth-members", "", (*suite).growMembers},
-	{"growth-conversations", "", (*suite).growConvos},
-	{"growth-messages", "", (*suite).growMessages},
-	{"growth-chat", "", (*suite).growChat},
+	{"capacity-one", (*suite).capacityOne},
+	{"capacity-sqlite", capacityOf(layout{nodes: 1, embedded: true}, atMost(1), atMost(.3))},
+	{"capacity-three", capacityOf(layout{nodes: 3, delay: databaseDelay}, atMost(1.1), atMost(.5))},
+	{"overload", (*suite).overload},
+	{"rollout", (*suite).rolloutSteps},
+	{"chat-one", chatOn(1)},
+	{"chat-three", chatOn(3)},
+	{"chat-online", (*suite).chatOnline},
+	{"send-many", (*suite).sendToMany},
+	{"send-one", (*suite).sendToOne},
+	{"send-latency", onCluster((*suite).sendLatency, "a")},
+	{"actor-memory", (*suite).memoryPerActor},
+	{"idle-traffic", onCluster((*suite).idleTraffic, "a")},
+	{"rolling-restart", onCluster((*suite).rollingRestart, "a", "b", "c")},
+	{"crash-recovery", onCluster((*suite).crashRecovery, "a", "b", "c")},
+	{"ring", (*suite).largeRing},
+	{"storage", (*suite).storageSize},
+	{"fan-out", (*suite).fanOut},
+	{"event-latency", onCluster((*suite).eventLatency, "a")},
+	{"list-pages", (*suite).listingBuffers},
+	{"cluster-send", (*suite).threeNodes},
+	{"cluster-events", (*suite).threeNodesWithSubscribers},
+	{"cleanup", (*suite).cleanupUnderLoad},
+	{"growth-members", (*suite).growMembers},
+	{"growth-conversations", (*suite).growConvos},
+	{"growth-messages", (*suite).growMessages},
+	{"growth-chat", (*suite).growChat},
 }
 
-// selectBenchmarks returns the benchmarks with these names or aliases. The first word of a name,
+// selectBenchmarks returns the benchmarks with these names. The first word of a name,
 // such as "send", selects all that start with it. An empty list selects all except the growth
-// benchmarks, which are slow.
+// benchmarks, which are slow unless the run is brief.
 func selectBenchmarks(names []string) (selected []benchmark, err error) {
 	if len(names) == 0 {
-		return slices.DeleteFunc(slices.Clone(benchmarks), func(b benchmark) bool { return strings.HasPrefix(b.name, "growth-") }), nil
+		return slices.DeleteFunc(slices.Clone(benchmarks), func(b benchmark) bool { return !brief && strings.HasPrefix(b.name, "growth-") }), nil
 	}
 	for _, name := range names {
 		before := len(selected)
 		for _, b := range benchmarks {
-			if b.name == name || b.alias != "" && b.alias == name || strings.HasPrefix(b.name, name+"-") {
+			if b.name == name || strings.HasPrefix(b.name, name+"-") {
 				selected = append(selected, b)
 			}
 		}

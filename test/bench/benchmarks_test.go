@@ -11,7 +11,6 @@ import (
 func TestSelectBenchmarks(t *testing.T) {
 	for args, want := range map[string][]string{
 		"ring send-one": {"ring", "send-one"},
-		"P1 P19":        {"send-many", "cluster-events"},
 		"send":          {"send-many", "send-one", "send-latency"},
 		"growth":        {"growth-members", "growth-conversations", "growth-messages", "growth-chat"},
 		"chat":          {"chat-one", "chat-three", "chat-online"},
@@ -21,12 +20,7 @@ func TestSelectBenchmarks(t *testing.T) {
 			t.Errorf("%s: got %v, %v; want %v", args, selected, err, want)
 		}
 	}
-	for i := 1; i <= 19; i++ {
-		if selected, err := selectBenchmarks([]string{fmt.Sprint("P", i)}); len(selected) != 1 {
-			t.Errorf("P%d: got %v, %v; want one benchmark", i, selected, err)
-		}
-	}
-	for _, name := range []string{"", "P0", "sen"} {
+	for _, name := range []string{"", "P1", "sen"} {
 		if _, err := selectBenchmarks([]string{name}); err == nil || !strings.Contains(err.Error(), "send-many") {
 			t.Errorf("%q: got %v, want an error that lists the names", name, err)
 		}
@@ -39,7 +33,7 @@ func TestManualListsEveryBenchmark(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, b := range benchmarks {
-		if row := fmt.Sprintf("| `%s` | %s |", b.name, b.alias); !strings.Contains(string(manual), row) {
+		if row := fmt.Sprintf("| `%s` |", b.name); !strings.Contains(string(manual), row) {
 			t.Errorf("docs/performance.md has no row that starts with %s", row)
 		}
 	}

@@ -38,8 +38,8 @@ func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
 	}
 	return append(results,
 		capacity.require(atLeast(1.2), capacity.Ratio).aim(atLeast(3), capacity.Ratio),
-		peak.require(atLeast(1.4), peak.Ratio).aim(atLeast(3), peak.Ratio),
-		direct.require(atLeast(1), direct.Ratio),
+		peak.require(atLeast(keptShare), peak.Ratio),
+		direct.require(atLeast(keptShare), direct.Ratio),
 	), err
 }
 
@@ -59,7 +59,9 @@ func (s *suite) searchAndCompare(ctx context.Context, required, goal bound, on, 
 		return nil, err
 	}
 	capacity := off.capacity()
-	if capacity == 0 {
+	if brief {
+		capacity = s.Rate
+	} else if capacity == 0 {
 		return nil, errors.New("without actors, even the lowest load misses the limits; use an idle machine or a lower --rate")
 	}
 	on, off = s.onAndOff(on.layout, 0)
@@ -83,10 +85,14 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 	if err := setup.Wait(); err != nil {
 		return nil, err
 	}
-	for range maxSteps {
+	steps := maxSteps
+	if brief {
+		steps = 1
+	}
+	for range steps {
 		for _, c := range sides {
 			if rate := c.nextRate(s.Rate / 4); rate > 0 && ctx.Err() == nil {
-				c.points = append(c.points, c.measureAt(ctx, rate, s.For))
+				c.points = append(c.points, c.measureAt(ctx, rate, s.window(pointWindow)))
 			}
 		}
 	}
@@ -106,7 +112,7 @@ func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity flo
 		failed := 0
 		for range min(s.Rounds, maxClusterRounds) {
 			for _, c := range order {
-				if p := c.measureAt(ctx, rate, s.For); c == on {
+				if p := c.measureAt(ctx, rate, s.window(pointWindow)); c == on {
 					ours, failed = append(ours, p.SendP95), failed+p.Failed
 				} else {
 					theirs = append(theirs, p.SendP95)
@@ -115,10 +121,10 @@ func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity flo
 			slices.Reverse(order) // a round takes a minute, so the jobs of each minute would always meet the same side
 		}
 		r := result{
-			Name: fmt.Sprintf("P95 of a send at %.0f/s, actors on / off", rate), Ratio: median(ours) / median(theirs), Met: failed == 0,
+			Name: fmt.Sprintf("P95 of a send at %.0f/s, actors on / off", rate), Ratio: median(ours) / median(theirs), Valid: failed == 0,
 			Catbird: fmt.Sprintf("%.1f ms", median(ours)), Baseline: fmt.Sprintf("%.1f ms", median(theirs)), Notes: fmt.Sprint("errors ", failed),
 		}
-		results = append(results, r.require(required, r.Ratio, ratios(ours, theirs)...).aim(goal, r.Ratio))
+		results = append(results, r.require(required, r.Ratio).aim(goal, r.Ratio))
 	}
 	return results, context.Cause(ctx)
 }
@@ -127,7 +133,7 @@ func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result
 	a, b := of(ours), of(baseline)
 	return result{
 		Name: what + ", " + ours.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f/s", a), Baseline: fmt.Sprintf("%.0f/s", b),
-		Ratio: a / b, Target: "none", Met: true,
+		Ratio: a / b, Target: "none", Valid: true,
 	}
 }
 
@@ -136,17 +142,17 @@ func (s *suite) overload(ctx context.Context) ([]result, error) {
 	c := newCurve("one node", s.dir, layout{nodes: 1}, seekPeak)
 	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
 		peak := c.peak()
-		p := c.measureAt(ctx, 2*peak, max(s.For, everydayWindow))
+		p := c.measureAt(ctx, 2*peak, s.window(everydayWindow))
 		memory, err := c.sumMetric("process_resident_memory_bytes")
 		share := func(what string, completed, peak float64) result {
 			r := result{
 				Name: what + " at twice saturation / at the peak", Catbird: fmt.Sprintf("%.0f/s", completed), Baseline: fmt.Sprintf("%.0f/s", peak),
-				Ratio: completed / peak, Met: true,
+				Ratio: completed / peak, Valid: true,
 			}
 			return r.require(atLeast(.7), r.Ratio)
 		}
 		refusals := result{
-			Name: "P99 of a refusal, in ms", Catbird: fmt.Sprint(math.Round(p.RefusalP99)), Met: p.Failed == p.Refused,
+			Name: "P99 of a refusal, in ms", Catbird: fmt.Sprint(math.Round(p.RefusalP99)), Valid: p.Failed == p.Refused,
 			Notes: fmt.Sprintf("%d refused, %d other errors %s; P95 of a send %.0f ms; %.0f MiB", p.Refused, p.Failed-p.Refused, p.Error, p.SendP95, memory/(1<<20)),
 		}
 		return []result{

@@ -45,6 +45,9 @@ func (p *point) fallsShort() bool {
 }
 
 func (p *point) isWithinLimits() bool {
+	if brief {
+		return p.Messages > 0
+	}
 	return p.Messages > 0 && p.Openings > 0 && p.SendP95 < maxSendP95 && p.OpeningP95 < maxOpeningP95 && float64(p.Failed) < maxErrorShare*p.Operations
 }
 
@@ -67,7 +70,7 @@ const (
 )
 
 func newCurve(name, dir string, l layout, seeks sought) *curve {
-	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: chatConversations, attempts: 1}}
+	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: reduced(chatConversations), attempts: 1}}
 }
 
 // capacity returns the highest rate that was within the limits, or 0.
@@ -119,12 +122,11 @@ func (c *curve) isBeyond(p *point) bool {
 
 // measureAt runs the load, and prints the result. The measurement begins once notifications are under way.
 func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) point {
-	d = max(d, pointWindow)
-	c.engine.Adjust(warmUp+d, operationsFor(rate))
+	c.engine.Adjust(shortened(warmUp)+d, operationsFor(rate))
 	var load sync.WaitGroup
 	load.Go(func() { c.engine.Load(ctx) })
 	defer load.Wait()
-	ctxwait.Sleep(ctx, warmUp)
+	ctxwait.Sleep(ctx, shortened(warmUp))
 	c.takeSample(0)
 	start := time.Now()
 	ctxwait.Sleep(ctx, d)

@@ -83,7 +83,7 @@ func (c *chatSide) result() result {
 			c.median(func(s chatSample) float64 { return s.cost.notifications }))
 	}
 	return result{
-		Name: c.name, Catbird: samples{rates: c.values(perSecond)}.String(), Target: "none", Met: failed == 0,
+		Name: c.name, Catbird: samples{rates: c.values(perSecond)}.String(), Target: "none", Valid: failed == 0,
 		Notes: fmt.Sprintf("delay p50 %.1f ms, p99 %.1f ms; per message: %s; errors %d %s",
 			c.median(medianDelay), c.median(func(s chatSample) float64 { return s.P99 }), cost, failed, first),
 	}
@@ -94,12 +94,12 @@ func (c *chatSide) against(baseline *chatSide, what string, of figure) result {
 	a, b := c.median(of), baseline.median(of)
 	return result{
 		Name: what + ", " + c.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f", a), Baseline: fmt.Sprintf("%.0f", b), Ratio: a / b,
-		Target: "none", Met: true,
+		Target: "none", Valid: true,
 	}
 }
 
 // mustKeep is like against, with a requirement for the ratio.
 func (c *chatSide) mustKeep(b bound, baseline *chatSide, what string, of figure) result {
 	r := c.against(baseline, what, of)
-	return r.require(b, r.Ratio, ratios(c.values(of), baseline.values(of))...)
+	return r.require(b, r.Ratio)
 }

@@ -78,7 +78,7 @@ func (c *chatCluster) deliverPushes(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if phones := c.phones.Load(); phones != nil {
 		for _, n := range body.Notifications {
-			time.AfterFunc(rand.N(pushInterval), func() { phones.Push(n.DID, n.Notification) })
+			time.AfterFunc(rand.N(shortened(pushInterval)), func() { phones.Push(n.DID, n.Notification) })
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (c *chatCluster) start(ctx context.Context, dir string, l layout) (err erro
 	c.env = slices.Concat([]string{
 		"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=bench", "S3_SECRET_ACCESS_KEY=bench",
 		"PUSH_WEBHOOK_URL=" + webhook.URL, "PUSH_WEBHOOK_SECRET=" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
-		"RATE_LIMIT_RPS=50", "CONVERSATION_QUOTA=10000", // the defaults
+		rateLimit(), "CONVERSATION_QUOTA=10000", // the defaults
 	}, database, l.settings)
 	if err := c.bed.startNodes(ctx, c.env, nodeNames[:l.nodes]); err != nil {
 		return err
@@ -287,16 +287,16 @@ func redisCPU(ctx context.Context, address string) (float64, error) {
 // sizes returns what docs/sizing.md needs besides the cost of a message.
 func (c *chatCluster) sizes(ctx context.Context) ([]result, error) {
 	var commit, group float64
-	err := c.db.QueryRow(ctx, `SELECT (SELECT avg(octet_length(ciphertext))::float8 FROM messages WHERE message_type = 'commit' AND epoch > 1),
+	err := c.db.QueryRow(ctx, `SELECT (SELECT coalesce(avg(octet_length(ciphertext)), 0)::float8 FROM messages WHERE message_type = 'commit' AND epoch > 1),
 		(SELECT avg(octet_length(info) + octet_length(tree))::float8 FROM catbird_groups)`).Scan(&commit, &group)
 	if err != nil {
 		return nil, fmt.Errorf("read the size of commits: %w", err)
 	}
 	memory, err := c.sumMetric("process_resident_memory_bytes")
 	return []result{
-		{Name: "commit", Catbird: fmt.Sprintf("%.0f B", commit), Target: "none", Met: true},
-		{Name: "stored group", Catbird: fmt.Sprintf("%.0f B", group), Target: "none", Met: true},
-		{Name: "memory of one node", Catbird: fmt.Sprintf("%.0f MiB", memory/(1<<20)/float64(len(c.bed.Nodes()))), Target: "none", Met: true},
+		{Name: "commit", Catbird: fmt.Sprintf("%.0f B", commit), Target: "none", Valid: true},
+		{Name: "stored group", Catbird: fmt.Sprintf("%.0f B", group), Target: "none", Valid: true},
+		{Name: "memory of one node", Catbird: fmt.Sprintf("%.0f MiB", memory/(1<<20)/float64(len(c.bed.Nodes()))), Target: "none", Valid: true},
 	}, err
 }
 

@@ -49,8 +49,8 @@ type everyday struct {
 // chatOn returns a benchmark that measures what a message costs on this many nodes, with actors and without.
 func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}, conversations: chatConversations}
-		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout, conversations: chatConversations}
+		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}, conversations: reduced(chatConversations)}
+		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout, conversations: reduced(chatConversations)}
 		if s.Base == "" {
 			other.name, other.dir, other.layout.settings = "actors off", s.dir, []string{actorsOff}
 		}
@@ -63,11 +63,12 @@ func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 
 // growChat compares the cost of a message in a large and a small installation.
 func (s *suite) growChat(ctx context.Context) ([]result, error) {
-	if err := checkFreeSpace(largeMessages * storedBytes); err != nil {
+	stored := reduced(largeMessages/storedConvos) * reduced(storedConvos)
+	if err := checkFreeSpace(stored * storedBytes); err != nil {
 		return nil, err
 	}
-	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, conversations: largeConversations, stored: largeMessages}
-	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}, conversations: chatConversations}
+	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, conversations: reduced(largeConversations), stored: stored}
+	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}, conversations: reduced(chatConversations)}
 	results, err := s.runEveryday(ctx, large, small)
 	if err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	for range min(s.Rounds, maxClusterRounds) {
 		for _, side := range sides {
 			fmt.Fprintln(os.Stderr, " ", side.name)
-			if err := side.measure(ctx, s.Rate, max(s.For, everydayWindow)); err != nil {
+			if err := side.measure(ctx, s.Rate, s.window(everydayWindow)); err != nil {
 				return nil, err
 			}
 		}
@@ -100,7 +101,7 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	for _, side := range sides {
 		r := side.result()
 		if side.median(perSecond) < .9*s.Rate {
-			r.Met, r.Notes = false, r.Notes+"; this machine needs a lower --rate"
+			r.Missed, r.Notes = true, r.Notes+"; this machine needs a lower --rate"
 		}
 		results = append(results, r)
 	}
@@ -122,8 +123,8 @@ func (e *everyday) start(ctx context.Context, rate float64) error {
 	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: everydayClients, Attempts: e.attempts}); err != nil {
 		return err
 	}
-	ctxwait.Sleep(ctx, warmUp) // or the first round would answer the notifications of the setup
-	return e.openIdle(ctx, workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn)
+	ctxwait.Sleep(ctx, shortened(warmUp)) // or the first round would answer the notifications of the setup
+	return e.openIdle(ctx, reduced(workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn))
 }
 
 // openIdle opens subscriptions that receive only heartbeats. The accounts of the load are far fewer than the
@@ -131,8 +132,8 @@ func (e *everyday) start(ctx context.Context, rate float64) error {
 func (e *everyday) openIdle(ctx context.Context, n int) error {
 	start := time.Now()
 	for i := range n {
-		ctxwait.Sleep(ctx, time.Until(start.Add(heartbeatPeriod*time.Duration(i)/time.Duration(n))))
-		conn, err := e.engine.Client().As("did:plc:idle"+strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
+		ctxwait.Sleep(ctx, time.Until(start.Add(shortened(heartbeatPeriod)*time.Duration(i)/time.Duration(n))))
+		conn, err := e.engine.Client().As("did:plc:idle" + strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
 		if err != nil {
 			return fmt.Errorf("open idle subscription %d of %d: %w", i+1, n, err)
 		}
@@ -156,11 +157,11 @@ func operationsFor(messages float64) float64 {
 
 // measure adds a round after a warmUp. It prints the most expensive statements.
 func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
-	e.engine.Adjust(warmUp+d+time.Second, operationsFor(rate))
+	e.engine.Adjust(shortened(warmUp)+d+time.Second, operationsFor(rate))
 	var load sync.WaitGroup
 	load.Go(func() { e.engine.Load(ctx) })
 	defer load.Wait()
-	ctxwait.Sleep(ctx, warmUp)
+	ctxwait.Sleep(ctx, shortened(warmUp))
 	if _, err := e.db.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {
 		return fmt.Errorf("reset the statistics: %w", err)
 	}

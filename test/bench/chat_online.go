@@ -43,7 +43,7 @@ func (s *suite) chatOnline(ctx context.Context) (results []result, err error) {
 				return err
 			}
 			return clusters[i].prepare(ctx, workload.Config{
-				Conversations: chatConversations, DIDs: workload.SimulatedAccounts(chatConversations, chatMembers), Clients: 64,
+				Conversations: reduced(chatConversations), DIDs: workload.SimulatedAccounts(reduced(chatConversations), chatMembers), Clients: 64,
 			})
 		})
 	}
@@ -58,7 +58,7 @@ func (s *suite) chatOnline(ctx context.Context) (results []result, err error) {
 	for range min(s.Rounds, maxClusterRounds) {
 		order = append(order, sides...)
 	}
-	if err := runOnlineRounds(ctx, order, max(s.For, chatTail)); err != nil {
+	if err := runOnlineRounds(ctx, order, s.window(chatTail)); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(clusters[0].verify(ctx), clusters[1].verify(ctx)); err != nil {

@@ -22,13 +22,17 @@ const (
 // cleanupUnderLoad measures how fast one node deletes a backlog of expired messages while it is
 // under full load.
 func (s *suite) cleanupUnderLoad(ctx context.Context) (results []result, err error) {
+	const round = 2 * (backlogLoad + cleanupLimit)
 	c := &clusterSide{}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err = c.start(ctx, s.path("catbird-server"), 1, clusterLoad{members: 3, round: 2 * (backlogLoad + cleanupLimit)}); err != nil {
+	if err = c.start(ctx, s.path("catbird-server"), 1, clusterLoad{members: 3, round: round}); err != nil {
 		return nil, err
 	}
 	if _, err = c.db.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(cleanupLock)); err != nil {
 		return nil, fmt.Errorf("pause the cleanup: %w", err)
+	}
+	if brief { // most of it is the wait for the next cleanup
+		c.engine.Adjust(round, s.Rate)
 	}
 	var load sync.WaitGroup
 	load.Go(func() { c.engine.Load(ctx) })
@@ -40,7 +44,7 @@ func (s *suite) cleanupUnderLoad(ctx context.Context) (results []result, err err
 	if err != nil {
 		return nil, err
 	}
-	ctxwait.Sleep(ctx, backlogLoad)
+	ctxwait.Sleep(ctx, shortened(backlogLoad))
 	end, err := c.awaitDeleted(ctx, 0)
 	if err != nil {
 		return nil, err
@@ -65,7 +69,7 @@ func cleanupResult(before, during cleanupSample) result {
 	perMessage := before.databaseMillis * 1e3 / before.sent
 	return result{
 		Name: "messages deleted under full load / messages arriving without a cleanup", Ratio: deleted / arrived,
-		Catbird: fmt.Sprintf("%.0f/s", deleted), Baseline: fmt.Sprintf("%.0f/s", arrived), Met: true,
+		Catbird: fmt.Sprintf("%.0f/s", deleted), Baseline: fmt.Sprintf("%.0f/s", arrived), Valid: true,
 		Notes: fmt.Sprintf("%.0f/s arrived meanwhile; PostgreSQL's CPU: %.0f µs to store, %.0f µs to delete",
 			during.sent/during.seconds, perMessage, (during.databaseMillis*1e3-during.sent*perMessage)/during.deleted),
 	}.require(atLeast(1), deleted/arrived)

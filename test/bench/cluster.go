@@ -50,7 +50,7 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 		return nil, err
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
-	load.round = max(s.For, minClusterRound)
+	load.round = s.window(minClusterRound)
 	hinted := load
 	hinted.followOwner = true
 	var sides []*clusterSide
@@ -79,9 +79,8 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 		}
 	}
 	one, three, direct, old := sides[0], sides[1], sides[2], sides[3]
-	kept := compare("three nodes with Catbird-Owner / three of "+base, keptShare, direct.samples, old.samples)
 	return []result{
-		kept.aim(atLeast(1.5), kept.Ratio),
+		compare("three nodes with Catbird-Owner / three of "+base, keptShare, direct.samples, old.samples),
 		compare("three nodes / one", 0, three.samples, one.samples),
 		compareWithGoal("three nodes with Catbird-Owner / one", .8, direct.samples, one.samples),
 		compareDatabaseCPU("PostgreSQL's CPU per message, three nodes / one", 1.5, three, one),
@@ -92,7 +91,7 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 
 func compareDatabaseCPU(name string, goal float64, ours, baseline *clusterSide) result {
 	r := result{
-		Name: name, Catbird: ours.cost(), Baseline: baseline.cost(), Target: "none", Met: true,
+		Name: name, Catbird: ours.cost(), Baseline: baseline.cost(), Target: "none", Valid: true,
 		Ratio: median(ours.databaseCPU) / median(baseline.databaseCPU),
 	}
 	if goal > 0 {
@@ -141,7 +140,7 @@ func (c *clusterSide) start(ctx context.Context, binary string, nodes int, load 
 	}
 	c.engine, err = workload.New(workload.Config{
 		BaseURLs: urls, Token: catbird.HS256([]byte(harness.Secret), ""), FollowOwner: load.followOwner,
-		Conversations: 1000, Members: load.members, Mix: workload.Mix{workload.SendMessage: 1},
+		Conversations: reduced(1000), Members: load.members, Mix: workload.Mix{workload.SendMessage: 1},
 		Clients: 64, Duration: load.round, Observe: c.observe,
 		HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load
 	})

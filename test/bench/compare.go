@@ -40,6 +40,9 @@ func (s samples) String() string {
 func (s *suite) alternate(ctx context.Context, sides ...side) ([]samples, error) {
 	all := make([]samples, len(sides))
 	for round := range s.Rounds + 1 {
+		if round == 0 && brief {
+			continue
+		}
 		for i, run := range sides {
 			d := s.For
 			if round == 0 {
@@ -61,16 +64,17 @@ func (s *suite) alternate(ctx context.Context, sides ...side) ([]samples, error)
 }
 
 // compare returns a result with the ratio of the median rates, which must be at least target. It also fails if ours
-// has errors. A target of 0 accepts any ratio.
+// has errors, or a side has done nothing. A target of 0 accepts any ratio.
 func compare(name string, target float64, ours, baseline samples) result {
 	r := result{
-		Name: name, Catbird: ours.String(), Baseline: baseline.String(), Ratio: median(ours.rates) / median(baseline.rates), Met: ours.errors == 0,
+		Name: name, Catbird: ours.String(), Baseline: baseline.String(), Ratio: median(ours.rates) / median(baseline.rates),
+		Valid:  ours.errors == 0 && median(ours.rates) > 0 && median(baseline.rates) > 0,
 		Target: "none", Notes: fmt.Sprintf("errors %d and %d %s%s", ours.errors, baseline.errors, ours.firstErr, baseline.firstErr),
 	}
 	if target == 0 {
 		return r
 	}
-	return r.require(atLeast(target), r.Ratio, ratios(ours.rates, baseline.rates)...)
+	return r.require(atLeast(target), r.Ratio)
 }
 
 // compareWithGoal is like compare for a ratio that need not be reached.

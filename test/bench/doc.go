@@ -3,5 +3,5 @@
 // the machine than absolute numbers do.
 //
 // The table in benchmarks.go lists the benchmarks, and docs/performance.md describes them. The
-// command starts its own PostgreSQL and Redis.
+// command starts its own PostgreSQL and Redis. With --brief, it only checks that each benchmark works.
 package main

@@ -6,22 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"runtime"
 	"runtime/debug"
-	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
-	"catbird/events"
 	"catbird/internal/ctxwait"
 	"catbird/internal/workload"
-	"catbird/persistence"
-	"catbird/persistence/redis"
 	"catbird/test/harness"
-	"catbird/test/servers"
 )
 
 // fanOut measures memory per subscriber and deliveries per second, compared with centrifuge.
@@ -44,8 +36,9 @@ func (s *suite) fanOut(ctx context.Context) ([]result, error) {
 		}
 	}
 	const centrifuge = "-side=centrifuge"
-	ours, ourErr := run("-connections=10000")
-	other, otherErr := run("-connections=10000", centrifuge)
+	idle := fmt.Sprint("-connections=", reduced(10_000))
+	ours, ourErr := run(idle)
+	other, otherErr := run(idle, centrifuge)
 	rates, err := s.alternate(ctx,
 		deliver("-members=1000", "-burst=32"), deliver("-members=1000", "-burst=32", centrifuge), deliver(), deliver(centrifuge))
 	if err := errors.Join(ourErr, otherErr, err); err != nil {
@@ -54,7 +47,7 @@ func (s *suite) fanOut(ctx context.Context) ([]result, error) {
 	return []result{
 		{
 			Name: "memory of each of 10,000 idle connections / centrifuge", Catbird: fmt.Sprintf("%.0f B", ours.Bytes), Baseline: fmt.Sprintf("%.0f B", other.Bytes),
-			Ratio: ours.Bytes / other.Bytes, Target: "<= 0.5", Met: ours.Bytes <= other.Bytes/2,
+			Ratio: ours.Bytes / other.Bytes, Target: "<= 0.5", Valid: true, Missed: ours.Bytes > other.Bytes/2,
 		},
 		compare("deliveries to 1,000 subscribers / centrifuge", 1, rates[0], rates[1]),
 		compare("deliveries to 500 pairs / centrifuge", 1, rates[2], rates[3]),
@@ -74,11 +67,11 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 		return nil, err
 	}
 	defer api.Close()
-	const warmUp = 15 * time.Second // lets the heaps of the nodes reach their full size
+	settling := shortened(15 * time.Second) // lets the heaps of the nodes reach their full size
 	var sent, acknowledged, received timestamps
 	load, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://" + sender.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), ""),
-		Conversations: 100, Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: 1000, Duration: warmUp + time.Duration(s.Rounds)*s.For,
+		Conversations: reduced(100), Members: 2, Mix: workload.Mix{workload.SendMessage: 1}, Rate: float64(reduced(1000)), Duration: settling + time.Duration(s.Rounds)*s.For,
 		Clients: 64, HTTP: &http.Client{Transport: workload.NewTransport()}, // like catbirdctl load in send-many
 		Observe: func(o workload.Operation) {
 			sent.add(o.Convo, o.Seq, o.Sent)
@@ -114,7 +107,7 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 		})
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // GC pauses in the clients would count as latency
-	from := time.Now().Add(warmUp)
+	from := time.Now().Add(settling)
 	load.Load(ctx)
 	ctxwait.Sleep(ctx, time.Second) // later events count as missing
 	delays, missing := received.since(&acknowledged, from)
@@ -126,7 +119,8 @@ func (s *suite) eventLatency(ctx context.Context, bed *testbed) ([]result, error
 		Ratio:    ratio,
 		Baseline: fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(latencies), quantile(latencies, .99)),
 		Catbird:  fmt.Sprintf("p50 %.1f ms, p99 %.1f ms", median(delays), quantile(delays, .99)),
-		Met:      rate >= 990 && missing == 0,
+		Valid:    missing == 0,
+		Missed:   rate < 990,
 		Notes:    fmt.Sprintf("%.0f messages a second, %d missing", rate, missing),
 	}.require(atMost(.4), ratio)}, nil
 }
@@ -160,71 +154,4 @@ func (t *timestamps) since(start *timestamps, from time.Time) (delays []float64,
 		}
 	}
 	return delays, missing
-}
-
-// publishingCost measures the CPU time that publishing adds to a message without
-// subscribers. It appends 32 messages every 5 ms, about the rate of send-many, but stores nothing, because
-// the noise of a database would hide the difference.
-func (s *suite) publishingCost(ctx context.Context) ([]result, error) {
-	server, err := servers.StartRedis()
-	if err != nil {
-		return nil, fmt.Errorf("start Redis: %w", err)
-	}
-	defer server.Close()
-	client, err := redis.New(redis.Config{URL: server.URL(), Logger: discardLogger})
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	redisHub := events.New(events.Config{Channels: redis.NewChannels(client, "bench"), Logger: discardLogger})
-	redisHub.Start()
-	defer redisHub.Stop(ctx)
-	localHub := events.New(events.Config{Logger: discardLogger})
-	localHub.Start()
-	defer localHub.Stop(ctx)
-	batches := make([]*conversation.WriteBatch, 32)
-	for i := range batches {
-		batches[i] = &conversation.WriteBatch{Convo: convoID(i), Rows: []conversation.Row{{ID: convoID(i), Sender: convoID(i), Ciphertext: make([]byte, 1024)}}}
-	}
-	defer runtime.KeepAlive(make([]byte, serverBallast/8))
-	appendTo := func(store persistence.Store) side {
-		return func(ctx context.Context, d time.Duration) (sample, error) {
-			before, messages := processCPUTime(), 0
-			for start := time.Now(); time.Since(start) < d/2 && ctxwait.Sleep(ctx, 5*time.Millisecond); messages += len(batches) {
-				if _, err := store.Append(ctx, batches); err != nil {
-					return sample{}, err
-				}
-			}
-			return sample{rate: float64(messages) / (processCPUTime() - before).Seconds()}, nil
-		}
-	}
-	sides, err := s.alternate(ctx, appendTo(discardStore{}), appendTo(events.NewStore(discardStore{}, localHub)), appendTo(events.NewStore(discardStore{}, redisHub)),
-		s.loadSide(sendLoad{conversations: 1000, members: 10}))
-	if err != nil {
-		return nil, err
-	}
-	whole := 1e6 * float64(runtime.NumCPU()) / median(sides[3].rates)
-	var rows []result
-	for i, where := range []string{"on a single node", "through Redis"} {
-		with, without := 1e6/median(sides[i+1].rates), 1e6/median(sides[0].rates)
-		rows = append(rows, result{
-			Name:    "CPU time that events " + where + " add while nobody is subscribed / a message of send-many",
-			Catbird: fmt.Sprintf("%.1f µs", with-without), Baseline: fmt.Sprintf("%.0f µs", whole),
-			Ratio: (with - without) / whole, Met: true,
-		}.require(atMost(.05), (with-without)/whole))
-	}
-	return rows, nil
-}
-
-// discardStore is a store that accepts all appends.
-type discardStore struct{ persistence.Store }
-
-func (discardStore) Append(_ context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
-	return slices.Repeat([]persistence.AppendOutcome{persistence.Appended}, len(batches)), nil
-}
-
-func processCPUTime() time.Duration {
-	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

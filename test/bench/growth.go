@@ -43,7 +43,7 @@ func (s *suite) growMembers(ctx context.Context) ([]result, error) {
 func (s *suite) growConvos(ctx context.Context) ([]result, error) {
 	var sides [2]samples
 	for i, count := range []int{1000, 100_000} {
-		got, err := s.runLoad(ctx, sendLoad{conversations: count, members: 10}, 30*time.Second)
+		got, err := s.runLoad(ctx, sendLoad{conversations: count, members: 10}, s.window(30*time.Second))
 		if err != nil {
 			return nil, err
 		}
@@ -69,6 +69,7 @@ func (s *suite) growMessages(ctx context.Context) ([]result, error) {
 // 30 days. The database is kept, so that later runs with the same TEST_DATABASE_URL can reuse it.
 func (s *suite) loadOnStoredMessages(ctx context.Context, count int) (sendLoad, error) {
 	name := fmt.Sprintf("catbird_bench_%d", count)
+	count = reduced(count/storedConvos) * reduced(storedConvos)
 	url, err := s.databaseURL(name)
 	if err != nil {
 		return sendLoad{}, err
@@ -104,7 +105,8 @@ func (s *suite) fillDatabase(ctx context.Context, url string, count int) error {
 
 // storeMessages adds conversations with count messages to a migrated database.
 func storeMessages(ctx context.Context, url string, count int) error {
-	if err := execSQL(ctx, url, storeConvosSQL, storedConvos, count/storedConvos); err != nil {
+	convos := reduced(storedConvos)
+	if err := execSQL(ctx, url, storeConvosSQL, convos, count/convos); err != nil {
 		return err
 	}
 	const chunk = 100_000
@@ -112,7 +114,7 @@ func storeMessages(ctx context.Context, url string, count int) error {
 		if from%(10*chunk) == 0 {
 			fmt.Fprintf(os.Stderr, "storing messages: %d of %d\n", from, count)
 		}
-		if err := execSQL(ctx, url, storeMessagesSQL, from, min(from+chunk, count)-1, count, storedConvos); err != nil {
+		if err := execSQL(ctx, url, storeMessagesSQL, from, min(from+chunk, count)-1, count, convos); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ const idleDuration = 70 * time.Second
 // idleTraffic measures the Redis commands and database statements of a node with active
 // conversations but without requests.
 func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
-	const active = 100_000
+	active := reduced(100_000)
 	ids, err := c.insertConvos(ctx, active)
 	if err != nil {
 		return nil, err
@@ -41,12 +41,12 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 		return nil, err
 	}
 	defer traffic.close(ctx)
-	c.Balancer.Remove("a")            // readiness probes cause database statements
-	ctxwait.Sleep(ctx, 5*time.Second) // wait for unread counts and leases to be written
+	c.Balancer.Remove("a")                       // readiness probes cause database statements
+	ctxwait.Sleep(ctx, shortened(5*time.Second)) // wait for unread counts and leases to be written
 	if err := traffic.begin(ctx); err != nil {
 		return nil, err
 	}
-	ctxwait.Sleep(ctx, idleDuration)
+	ctxwait.Sleep(ctx, shortened(idleDuration))
 	commands, statements, top, err := traffic.end(ctx)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	return []result{{
 		Name: "idle node: Redis commands and database statements", Target: "< 10/s each",
 		Catbird: fmt.Sprintf("%.1f/s", perSecond(commands)), Baseline: fmt.Sprintf("%.1f/s", perSecond(statements)),
-		Met:   perSecond(commands) < 10 && perSecond(statements) < 10 && actors >= float64(active),
+		Valid: actors >= float64(active), Missed: perSecond(commands) >= 10 || perSecond(statements) >= 10,
 		Notes: fmt.Sprintf("%.0f active actors, over %v; most frequent statement: %s", actors, idleDuration, top),
 	}}, nil
 }

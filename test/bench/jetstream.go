@@ -82,7 +82,7 @@ func (c *jetStreamChat) start(ctx context.Context, binary, positions string) (er
 	if err := c.server.start(ctx, binary); err != nil {
 		return err
 	}
-	c.clients = exec.CommandContext(ctx, binary, "chat", "-url", c.server.URL, "-positions", positions)
+	c.clients = exec.CommandContext(ctx, binary, "chat", "-url", c.server.URL, "-positions", positions, fmt.Sprint("-conversations=", reduced(chatConversations)))
 	c.clients.Stderr = os.Stderr
 	if c.rounds, err = c.clients.StdinPipe(); err != nil {
 		return err
@@ -126,7 +126,8 @@ func (js jetStream) run(ctx context.Context, d time.Duration) (out sample, err e
 	if err := server.start(ctx, js.binary); err != nil {
 		return out, err
 	}
-	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", server.URL, "-duration", d.String(), "-rate", fmt.Sprint(js.rate))
+	text, err := commandOutput(ctx, "", nil, js.binary, "load", "-url", server.URL, "-duration", d.String(), "-rate", fmt.Sprint(js.rate),
+		fmt.Sprint("-subjects=", reduced(chatConversations)))
 	if err != nil {
 		return out, err
 	}

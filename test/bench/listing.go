@@ -51,7 +51,7 @@ func (s *suite) listingBuffers(ctx context.Context) ([]result, error) {
 	}
 	r := result{
 		Name: "PostgreSQL buffers to list 500 and 5,000 conversations", Catbird: ours.String(), Baseline: "-",
-		Target: "<= 15 x apart", Met: ours.growth() <= 15,
+		Target: "<= 15 x apart", Valid: true, Missed: ours.growth() > 15,
 	}
 	if s.baseDir != "" {
 		err = s.withClient(ctx, postgres.URL(), s.baseDir, func(api *catbird.Client) (err error) {
@@ -85,7 +85,7 @@ func fillListings(ctx context.Context, api *catbird.Client, db *pgx.Conn) error 
 	work, workCtx := errgroup.WithContext(ctx)
 	work.SetLimit(8)
 	for _, size := range listingSizes {
-		for i := range size {
+		for i := range reduced(size) {
 			work.Go(func() error {
 				_, err := api.As("did:plc:creator").CreateConvo(workCtx, catbird.CreateConvo{
 					GroupID: fmt.Sprintf("%016x%016x", i, size), CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519",
@@ -112,7 +112,7 @@ func measureListings(ctx context.Context, api *catbird.Client, db *pgx.Conn) (co
 		if _, err := db.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {
 			return cost, err
 		}
-		if err := listAll(ctx, api.As(listingReader(size)), size); err != nil {
+		if err := listAll(ctx, api.As(listingReader(size)), reduced(size)); err != nil {
 			return cost, err
 		}
 		err := db.QueryRow(ctx, `SELECT sum(shared_blks_hit + shared_blks_read)::float8 FROM pg_stat_statements WHERE query LIKE '% members %'`).Scan(&cost[i])

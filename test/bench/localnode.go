@@ -5,23 +5,15 @@ import (
 	"errors"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
-
 	catbird "catbird/clients/go"
-	"catbird/internal/workload"
 	"catbird/test/harness"
 	"catbird/test/servers"
 )
-
-// serverBallast is the size of catbird-server's GC ballast. Benchmarks that run a node in this
-// process allocate the same ballast.
-const serverBallast = 128 << 20
 
 // localNode is a node in this process, with its own PostgreSQL.
 type localNode struct {
 	cluster  *harness.Cluster
 	postgres *servers.Server
-	address  string // of the client API
 	api      *catbird.Client
 }
 
@@ -37,7 +29,6 @@ func startLocalNode(ctx context.Context) (*localNode, error) {
 	}})}
 	started, err := n.cluster.Start(ctx, harness.NodeConfig{Name: "bench"})
 	if err == nil {
-		n.address = started.ClientAddr()
 		n.api, err = catbird.New(catbird.Config{BaseURLs: []string{started.URL}, Token: reusableToken})
 	}
 	if err != nil {
@@ -57,17 +48,3 @@ func (n *localNode) close() error {
 // reusableToken returns a service token for did. Nodes accept it repeatedly and for any method if
 // they run with ENFORCE_JTI=false and ENFORCE_LXM=false.
 func reusableToken(did, _ string) (string, error) { return harness.Token(harness.Secret, did) }
-
-// createGroups creates count conversations with the given number of members.
-func createGroups(ctx context.Context, api *catbird.Client, count, members int) ([]*workload.Group, error) {
-	groups := make([]*workload.Group, count)
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(8)
-	for i := range groups {
-		work.Go(func() (err error) {
-			groups[i], err = workload.CreateGroup(ctx, api, members)
-			return err
-		})
-	}
-	return groups, work.Wait()
-}

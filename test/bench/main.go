@@ -15,7 +15,7 @@ import (
 )
 
 type commands struct {
-	Bench options     `cmd:"" name:"run" default:"withargs" help:"Run benchmarks and compare the results with their requirements and goals. Exits with 1 if a requirement is missed by more than its noise."`
+	Bench options     `cmd:"" name:"run" default:"withargs" help:"Run benchmarks and compare the results with their requirements and goals. Exits with 1 if a median misses its requirement."`
 	Soak  soakCommand `cmd:"" help:"Run a cluster at full load and check that its resource usage does not grow. Exits with 1 if it does."`
 }
 
@@ -47,7 +47,8 @@ type options struct {
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Number of conversations in memory for actor-memory."`
 	Base    string        `placeholder:"COMMIT" help:"Compare with the server and the load generator of this commit, instead of the last release."`
-	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as send-many ring. P1 to P19 also work. Default: all except growth."`
+	Brief   bool          `help:"Only check that the benchmarks work: run each for a moment with little data, and ignore its figures. The default then includes growth."`
+	Names   []string      `arg:"" optional:"" name:"benchmarks" help:"Benchmarks to run, such as send-many ring. Default: all except growth."`
 }
 
 // Run runs the selected benchmarks and sets passed if all of them meet their requirements.
@@ -63,8 +64,13 @@ func (o *options) Run(ctx context.Context, passed *bool) error {
 		}
 		defer pprof.StopCPUProfile()
 	}
+	if brief = o.Brief; brief {
+		o.Rounds, o.For, o.Rate = 1, briefRound, briefRate
+	}
 	results, err := runBenchmarks(ctx, *o)
-	if len(results) > 0 { // print partial results after an error, because measuring is slow
+	if brief {
+		*passed = printInvalid(os.Stdout, results)
+	} else if len(results) > 0 { // print partial results after an error, because measuring is slow
 		*passed = printResults(os.Stdout, results)
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 // rollingRestart measures a rolling restart under load, with active conversations in memory.
 func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) {
 	const active = 10_000
-	ids, err := c.insertConvos(ctx, active-loadConvos)
+	ids, err := c.insertConvos(ctx, reduced(active-loadConvos))
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 		return nil, err
 	}
 	defer stop()
-	ctxwait.Sleep(ctx, 8*time.Second)
+	ctxwait.Sleep(ctx, shortened(8*time.Second))
 	began := time.Now()
 	slowest, moved := time.Duration(0), 0
 	for _, name := range c.Names() {
@@ -41,7 +41,7 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 		ctxwait.Sleep(ctx, time.Second)
 	}
 	ended := time.Now()
-	ctxwait.Sleep(ctx, 2*time.Second)
+	ctxwait.Sleep(ctx, shortened(2*time.Second))
 	requests, err := stop()
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func (*suite) rollingRestart(ctx context.Context, c *testbed) ([]result, error) 
 	return []result{result{
 		Name: "rolling restart of 3 nodes, p99 during / before", Ratio: ratio,
 		Catbird: fmt.Sprintf("p99 %.1f ms", slow), Baseline: fmt.Sprintf("p99 %.1f ms", usual),
-		Met: failed == 0,
+		Valid: failed == 0,
 		Notes: fmt.Sprintf("%d active, %d requests, %d failed %s; slowest handoff of one node %v (at most %d moved), loading all %v",
 			active, len(requests), failed, firstErr, slowest.Round(time.Millisecond), moved, loading.Round(time.Millisecond)),
 	}.require(atMost(5), ratio), result{
-		Name: "slowest handoff / loading all", Ratio: slowest.Seconds() / loading.Seconds(), Met: true,
+		Name: "slowest handoff / loading all", Ratio: slowest.Seconds() / loading.Seconds(), Valid: true,
 	}.require(atMost(.3), slowest.Seconds()/loading.Seconds())}, nil
 }
 
@@ -81,12 +81,12 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 		return nil, err
 	}
 	defer stop()
-	ctxwait.Sleep(ctx, 5*time.Second)
+	ctxwait.Sleep(ctx, shortened(5*time.Second))
 	at := time.Now()
 	if _, err := c.Kill("b"); err != nil {
 		return nil, err
 	}
-	ctxwait.Sleep(ctx, leaseTTL+8*time.Second)
+	ctxwait.Sleep(ctx, leaseTTL+shortened(8*time.Second))
 	requests, err := stop()
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (*suite) crashRecovery(ctx context.Context, c *testbed) ([]result, error) {
 	return []result{{
 		Name: "last failed or slow (1 s) request after SIGKILL", Ratio: last.Seconds() / leaseTTL.Seconds(),
 		Target: "within LEASE_TTL + 1 s", Catbird: last.Round(time.Millisecond).String(), Baseline: leaseTTL.String(),
-		Met:   last <= leaseTTL+time.Second,
+		Valid: failed < len(requests), Missed: last > leaseTTL+time.Second,
 		Notes: fmt.Sprintf("%d requests, %d failed, %d failed or slow", len(requests), failed, failedOrSlow),
 	}}, nil
 }

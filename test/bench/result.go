@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -15,11 +16,10 @@ type result struct {
 	Baseline string
 	Ratio    float64 // 0 if there is none
 	Target   string  // the requirement, or "none"
-	Met      bool    // false fails the run
-	// Close is set if the figure misses the requirement, but by less than its noise.
-	Close bool
-	Goal  string // "" if there is none; missing it fails nothing
-	Notes string
+	Missed   bool    // the figure misses the requirement
+	Valid    bool    // false if a request has failed, or a check of the data
+	Goal     string  // "" if there is none; missing it fails nothing
+	Notes    string
 }
 
 // bound is a limit for a figure.
@@ -40,18 +40,9 @@ func (b bound) String() string {
 	return fmt.Sprintf(">= %.3g", b.limit)
 }
 
-// timeNoise is how much a ratio of times varies between runs.
-const timeNoise = .2
-
-// require returns r with a requirement for its figure. rounds are the figure in each round: it fails only
-// if all of them miss b. A figure from a single round may miss b by timeNoise.
-func (r result) require(b bound, figure float64, rounds ...float64) result {
-	if len(rounds) < 2 {
-		rounds = []float64{figure * (1 - timeNoise), figure * (1 + timeNoise)}
-	}
-	r.Target = b.String()
-	r.Close = !b.holds(figure) && slices.ContainsFunc(rounds, b.holds)
-	r.Met = r.Met && (b.holds(figure) || r.Close)
+// require returns r with a requirement for its figure, which is the median if there are several rounds.
+func (r result) require(b bound, figure float64) result {
+	r.Target, r.Missed = b.String(), r.Missed || !b.holds(figure)
 	return r
 }
 
@@ -63,15 +54,6 @@ func (r result) aim(b bound, figure float64) result {
 	return r
 }
 
-// ratios divides the figures of each round.
-func ratios(ours, baseline []float64) []float64 {
-	out := make([]float64, min(len(ours), len(baseline)))
-	for i := range out {
-		out[i] = ours[i] / baseline[i]
-	}
-	return out
-}
-
 // printResults writes a table and reports whether all requirements were met.
 func printResults(w io.Writer, results []result) (met bool) {
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
@@ -80,10 +62,8 @@ func printResults(w io.Writer, results []result) (met bool) {
 	for _, r := range results {
 		outcome := "pass"
 		switch {
-		case !r.Met:
+		case !r.Valid || r.Missed:
 			outcome, met = "fail", false
-		case r.Close:
-			outcome = "within noise"
 		case r.Target == "none":
 			outcome = ""
 		}
@@ -91,6 +71,18 @@ func printResults(w io.Writer, results []result) (met bool) {
 	}
 	t.Flush()
 	return met
+}
+
+// printInvalid writes the results that have errors or have measured nothing, and reports whether there are none.
+func printInvalid(w io.Writer, results []result) (valid bool) {
+	valid = true
+	for _, r := range results {
+		if !r.Valid || math.IsNaN(r.Ratio) || math.IsInf(r.Ratio, 0) {
+			valid = false
+			fmt.Fprintf(w, "%s: %s against %s; %s\n", r.Name, r.Catbird, r.Baseline, r.Notes)
+		}
+	}
+	return valid
 }
 
 func formatRatio(v float64) string {
@@ -101,7 +93,13 @@ func formatRatio(v float64) string {
 }
 
 // median returns the median of values, or 0 if there are none.
-func median(values []float64) float64 { return quantile(values, .5) }
+func median(values []float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}
 
 // quantile returns the q-quantile of values, or 0 if there are none. q is between 0 and 1.
 func quantile(values []float64, q float64) float64 {

@@ -1,29 +1,37 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
 
-func TestOnlyAClearMissOfARequirementFails(t *testing.T) {
-	ok := result{Target: "none", Met: true}
+func TestVerdicts(t *testing.T) {
+	ok := result{Target: "none", Valid: true}
+	rounds := func(rates ...float64) result {
+		return compare("", .85, samples{rates: rates}, samples{rates: []float64{100}})
+	}
 	for name, c := range map[string]struct {
-		row     result
-		met     bool
-		printed string
+		row           result
+		passes, works bool
+		printed       string
 	}{
-		"met":                          {ok.require(atLeast(.85), .9, .8, .9, 1), true, "pass"},
-		"met in one round":             {ok.require(atLeast(.85), .8, .7, .8, .9), true, "within noise"},
-		"missed in every round":        {ok.require(atLeast(.85), .83, .82, .83, .84), false, "fail"},
-		"one round, near the limit":    {ok.require(atMost(.35), .4), true, "within noise"},
-		"one round, far from it":       {ok.require(atMost(.35), .5), false, "fail"},
-		"met, but a request failed":    {result{}.require(atLeast(.85), 1), false, "fail"},
-		"only the goal is missed":      {ok.require(atMost(.35), .3).aim(atMost(.15), .3), true, "<= 0.15, missed"},
-		"a goal without a requirement": {ok.aim(atLeast(1.5), 1.2), true, ">= 1.5, missed"},
+		"the median meets it":          {rounds(70, 90, 100), true, true, "pass"},
+		"only the best round meets it": {rounds(70, 80, 90), false, true, "fail"},
+		"the better of two meets it":   {rounds(70, 90), false, true, "fail"},
+		"one figure, near the limit":   {ok.require(atMost(.35), .36), false, true, "fail"},
+		"met, but a request failed":    {result{}.require(atLeast(.85), 1), false, false, "fail"},
+		"nothing was sent":             {rounds(0), false, false, "fail"},
+		"the baseline sent nothing":    {compare("", .85, samples{rates: []float64{1}}, samples{rates: []float64{0}}), false, false, "fail"},
+		"only the goal is missed":      {ok.require(atMost(.35), .3).aim(atMost(.15), .3), true, true, "<= 0.15, missed"},
+		"a goal without a requirement": {ok.aim(atLeast(1.5), 1.2), true, true, ">= 1.5, missed"},
 	} {
 		var table strings.Builder
-		if met := printResults(&table, []result{c.row}); met != c.met || !strings.Contains(table.String(), c.printed) {
-			t.Errorf("%s: got %v, want %v and %q in\n%s", name, met, c.met, c.printed, &table)
+		if passes := printResults(&table, []result{c.row}); passes != c.passes || !strings.Contains(table.String(), c.printed) {
+			t.Errorf("%s: got %v, want %v and %q in\n%s", name, passes, c.passes, c.printed, &table)
+		}
+		if works := printInvalid(io.Discard, []result{c.row}); works != c.works {
+			t.Errorf("%s, in a brief run: got %v, want %v", name, works, c.works)
 		}
 	}
 }

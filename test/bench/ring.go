@@ -123,7 +123,7 @@ func (l partitionLoad) moved(before, after []string) float64 {
 
 // largeRing measures the balance of a ring of 1,000 nodes, and the time to change it.
 func (*suite) largeRing(context.Context) ([]result, error) {
-	r, err := measureRing(1000, 10_000_000)
+	r, err := measureRing(reduced(1000), reduced(1000)*10_000)
 	if err != nil {
 		return nil, err
 	}
@@ -132,8 +132,8 @@ func (*suite) largeRing(context.Context) ([]result, error) {
 		Name: "ring of 1,000 nodes, 10,000,000 conversations", Ratio: r.MaxLoad, Target: "<= 1.25, < 1.5",
 		Catbird:  fmt.Sprintf("busiest node %.3f of the mean", r.MaxLoad),
 		Baseline: fmt.Sprintf("a join moves %.2f of the ideal", r.Moved),
-		Met:      r.MaxLoad <= 1.25 && r.Moved < 1.5,
+		Valid:    true, Missed: r.MaxLoad > 1.25 || r.Moved >= 1.5,
 		Notes: fmt.Sprintf("worst join %.2f, a change %v (slowest %v), built in %v", r.WorstMoved, r.Change.Round(time.Millisecond),
 			r.WorstChange.Round(time.Millisecond), r.Build.Round(10*time.Millisecond)),
-	}, result{Name: "a change / a new ring", Catbird: fmt.Sprintf("%.4f", change), Met: true}.require(atMost(.005), change)}, nil
+	}, result{Name: "a change / a new ring", Catbird: fmt.Sprintf("%.4f", change), Valid: true}.require(atMost(.005), change)}, nil
 }

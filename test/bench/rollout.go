@@ -31,8 +31,8 @@ type rollout struct {
 // rolloutSteps checks the success criteria of docs/migration.md at each step, from the nodes' own metrics.
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
-	settings := []string{actorsOff, "DRAIN_DELAY=" + chartPause.String()}
-	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}, conversations: chatConversations}}
+	settings := []string{actorsOff, "DRAIN_DELAY=" + shortened(chartPause).String()}
+	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}, conversations: reduced(chatConversations)}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
 	r.balanced = &http.Client{Transport: transport}
@@ -43,7 +43,7 @@ func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) 
 	r.engine.Adjust(time.Hour, operationsFor(s.Rate/4)) // a restart needs spare CPU, and all three nodes share this machine
 	var load sync.WaitGroup
 	load.Go(func() { r.engine.Load(ctx) })
-	results, err = r.run(ctx, max(s.For, everydayWindow))
+	results, err = r.run(ctx, s.window(everydayWindow))
 	r.engine.Stop()
 	load.Wait()
 	return results, errors.Join(err, r.verify(ctx))
@@ -56,7 +56,7 @@ type rolloutStep struct {
 }
 
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
-	ctxwait.Sleep(ctx, warmUp)
+	ctxwait.Sleep(ctx, shortened(warmUp))
 	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
 		return nil, err
 	}
@@ -79,8 +79,8 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 	for i := firstTurn; i < len(p95); i += 2 {
 		turns = append(turns, 2*p95[i]/(p95[i-1]+p95[i+1]))
 	}
-	ratio := result{Name: "P95 at 100 % / actors off, before and after", Ratio: median(turns), Met: true}
-	return append(results, ratio.require(atMost(1), ratio.Ratio, turns...)), nil
+	ratio := result{Name: "P95 at 100 % / actors off, before and after", Ratio: median(turns), Valid: true}
+	return append(results, ratio.require(atMost(1), ratio.Ratio)), nil
 }
 
 // take applies a step to one node after the other.
@@ -88,7 +88,7 @@ func (r *rollout) take(ctx context.Context, step rolloutStep) (err error) {
 	for _, n := range r.bed.Nodes() {
 		if step.restart {
 			err = r.restart(ctx, n)
-			ctxwait.Sleep(ctx, chartPause)
+			ctxwait.Sleep(ctx, shortened(chartPause))
 		} else {
 			_, err = r.bed.Admin(n.Name).SetFlags(ctx, new(step.percent > 0), &step.percent)
 		}
@@ -113,8 +113,8 @@ func (r *rollout) check(ctx context.Context, step string, hasActors bool) (row r
 	}
 	return result{
 		Name: step + ", P95 in ms", Catbird: fmt.Sprintf("%.1f", p95), Target: fmt.Sprint("< ", maxSendP95),
-		Met: p95 < maxSendP95 && integrity.DuplicateEpochs.Count == 0 && hasActors == (actors > 0) &&
-			max(got.errors, float64(clients.Failed)) < maxErrorShare*got.requests,
+		Valid:  integrity.DuplicateEpochs.Count == 0 && max(got.errors, float64(clients.Failed)) < maxErrorShare*got.requests,
+		Missed: !(p95 < maxSendP95) || hasActors != (actors > 0),
 		Notes: fmt.Sprintf("%d duplicate epochs, %.0f errors in %.0f requests, %.0f actors; clients: P95 of a send %.1f ms, %d errors %s",
 			integrity.DuplicateEpochs.Count, got.errors, got.requests, actors, clients.SendP95, clients.Failed, clients.Error),
 	}, p95, errors.Join(err, meterErr, actorsErr, duringErr)

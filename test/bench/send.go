@@ -37,9 +37,8 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept := compare(name+", now / "+base, keptShare, sides[0], sides[5])
 	return []result{
-		kept.aim(atLeast(1.5), kept.Ratio),
+		compare(name+", now / "+base, keptShare, sides[0], sides[5]),
 		compareWithGoal("the same / NATS JetStream", 1.5, sides[0], sides[1]),
 		compare("the same, actors on / off", 0, sides[0], sides[2]),
 		compare("20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),

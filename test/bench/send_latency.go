@@ -21,10 +21,10 @@ func (s *suite) sendLatency(ctx context.Context, c *testbed) ([]result, error) {
 	}
 	var mu sync.Mutex
 	var latencies, ours, theirs []float64
-	failed, window := 0, max(s.For, pointWindow)
+	failed, window := 0, s.window(pointWindow)
 	e, err := workload.New(workload.Config{
 		BaseURLs: []string{c.Nodes()[0].URL}, Token: catbird.HS256([]byte(harness.Secret), ""), HTTP: &http.Client{Transport: workload.NewTransport()},
-		Conversations: chatConversations, Members: chatMembers, DIDs: workload.EverydayAccounts(chatConversations, chatMembers),
+		Conversations: reduced(chatConversations), Members: chatMembers, DIDs: workload.EverydayAccounts(reduced(chatConversations), chatMembers),
 		Mix: workload.Mix{workload.SendMessage: 1}, Rate: s.Rate, Duration: window,
 		Observe: func(o workload.Operation) {
 			mu.Lock()
@@ -57,7 +57,7 @@ func (s *suite) sendLatency(ctx context.Context, c *testbed) ([]result, error) {
 		ours, theirs, failed = append(ours, quantile(latencies, .95)), append(theirs, other.p95), failed+other.errors
 	}
 	r := result{
-		Name: fmt.Sprintf("P95 of a send at %.0f/s / NATS JetStream", s.Rate), Ratio: median(ours) / median(theirs), Target: "none", Met: failed == 0,
+		Name: fmt.Sprintf("P95 of a send at %.0f/s / NATS JetStream", s.Rate), Ratio: median(ours) / median(theirs), Target: "none", Valid: failed == 0,
 		Catbird: fmt.Sprintf("%.1f ms", median(ours)), Baseline: fmt.Sprintf("%.1f ms", median(theirs)), Notes: fmt.Sprint("errors ", failed),
 	}
 	return []result{r.aim(atMost(1), r.Ratio)}, nil

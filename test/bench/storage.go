@@ -13,11 +13,8 @@ import (
 	"catbird/internal/workload"
 )
 
-// The amount of data that storageSize stores.
 const (
-	storageGroups       = 1200
 	storageMembers      = 10
-	storageMessages     = 10_000
 	storageMessageBytes = 1024
 )
 
@@ -34,7 +31,7 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 		return nil, fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
 	defer db.Close(ctx)
-	groups := make([]workload.Group, storageGroups)
+	groups, messages := make([]workload.Group, reduced(1200)), reduced(10_000)
 	for i := range groups { // the lengths of ids and DIDs affect the result
 		g := &groups[i]
 		g.ID = fmt.Sprintf("%020x", i)
@@ -51,7 +48,7 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 	}
 	start := time.Now()
 	body := make([]byte, storageMessageBytes)
-	for i := range storageMessages {
+	for i := range messages {
 		_, _ = rand.Read(body) // never fails
 		g := groups[i%len(groups)]
 		_, err := n.api.As(g.Members[i%len(g.Members)]).SendMessage(ctx, catbird.SendMessage{
@@ -66,15 +63,15 @@ func (*suite) storageSize(ctx context.Context) (results []result, err error) {
 		return nil, err
 	}
 	per := func(s map[string]int64, table string, n int) int64 { return s[table] / int64(n) }
-	records := (after["catbird_requests"] - before["catbird_requests"]) / storageMessages
-	size := per(after, "messages", storageMessages) + records
+	records := (after["catbird_requests"] - before["catbird_requests"]) / int64(messages)
+	size := per(after, "messages", messages) + records
 	return []result{{
 		Name:    "bytes of a message of 1 KiB with its idempotency key",
 		Catbird: fmt.Sprint(size),
 		Baseline: fmt.Sprintf("a conversation %d, a member %d, its idempotency record %d",
-			per(before, "conversations", storageGroups), per(before, "members", storageGroups*storageMembers), per(before, "catbird_requests", storageGroups)),
-		Met: size <= 1620, Target: "<= 1620",
-		Notes: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", storageMessages, storageGroups, storageMembers, time.Since(start).Round(time.Second)),
+			per(before, "conversations", len(groups)), per(before, "members", len(groups)*storageMembers), per(before, "catbird_requests", len(groups))),
+		Valid: true, Missed: size > 1620, Target: "<= 1620",
+		Notes: fmt.Sprintf("%d messages, %d conversations of %d, stored in %s", messages, len(groups), storageMembers, time.Since(start).Round(time.Second)),
 	}}, nil
 }
 

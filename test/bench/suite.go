@@ -37,7 +37,10 @@ func startSuite(ctx context.Context, o options) (*suite, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &suite{options: o, dir: dir, postgres: os.Getenv("TEST_DATABASE_URL")}
+	s := &suite{options: o, dir: dir}
+	if !brief { // or later runs would reuse its small databases
+		s.postgres = os.Getenv("TEST_DATABASE_URL")
+	}
 	err = s.build(ctx, "", dir+"/", "catbird/cmd/...")
 	if err == nil && o.Base != "" {
 		s.baseDir = s.path("base")
@@ -66,7 +69,7 @@ func (s *suite) close() error {
 const (
 	// lastRelease is the commit of release 0.6.
 	lastRelease = "eee38e57"
-	// keptShare is how much of its speed a figure must keep that has not reached its goal.
+	// keptShare is how much of the baseline's speed a figure must keep.
 	keptShare = .85
 )
 
@@ -138,7 +141,7 @@ func (s *suite) startServer(ctx context.Context, url, dir string, settings ...st
 	}
 	const name = "bench"
 	nodes := harness.NewCluster(harness.Config{Program: filepath.Join(cmp.Or(dir, s.dir), "catbird-server"), Env: []string{
-		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true",
+		"DATABASE_URL=" + url, "ENABLE_ACTOR_SYSTEM=true", rateLimit(),
 	}})
 	node, err = nodes.Start(ctx, harness.NodeConfig{Name: name, Env: settings})
 	return node, func() error {
@@ -152,7 +155,7 @@ func (s *suite) send(ctx context.Context, url string, l sendLoad, d time.Duratio
 	text, err := commandOutput(ctx, "", []string{"JWT_SECRET=" + harness.Secret}, filepath.Join(cmp.Or(l.binaries, s.dir), "catbirdctl"),
 		"load", "--json", "--url="+url, "--quiet",
 		"--duration="+d.String(), "--clients=64", "--mix=sendMessage=1", "--size=1024", "--verify-timeout=1h",
-		"--conversations="+strconv.Itoa(l.conversations), "--members="+strconv.Itoa(l.members))
+		"--conversations="+strconv.Itoa(reduced(l.conversations)), "--members="+strconv.Itoa(reduced(l.members)))
 	if err != nil {
 		return sample{}, err
 	}

@@ -131,7 +131,7 @@ func (c *testbed) startLoad(ctx context.Context, clients int) (stop func() ([]wo
 	var requests []workload.Operation
 	e, err := workload.New(workload.Config{
 		BaseURLs: []string{"http://balancer"}, HTTP: &http.Client{Transport: c.Balancer}, Token: catbird.HS256([]byte(harness.Secret), ""),
-		Conversations: loadConvos, Members: 10, Mix: workload.Mix{workload.SendMessage: 1}, MessageBytes: 256,
+		Conversations: reduced(loadConvos), Members: 10, Mix: workload.Mix{workload.SendMessage: 1}, MessageBytes: 256,
 		Clients: clients, Attempts: 1, Duration: 10 * time.Minute,
 		Observe: func(o workload.Operation) {
 			mu.Lock()

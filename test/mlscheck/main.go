@@ -1,4 +1,4 @@
-// Command mlscheck lets the TypeScript tests and benchmarks pass their commits to package mls.
+// Command mlscheck lets the TypeScript tests pass their commits to package mls.
 //
 // It reads one JSON request per line from standard input, and writes one JSON response per line. A
 // request without a commit sets the group. A request with a commit advances the group, if the commit
@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"syscall"
 	"time"
 
 	"catbird/mls"
@@ -22,16 +21,11 @@ import (
 type request struct {
 	GroupInfo []byte `json:"groupInfo"`
 	Commit    []byte `json:"commit"`
-	// Stored loads the GroupInfo as a server loads its own copy, without verifying the tree.
-	Stored bool `json:"stored"`
-	// Repeat is the number of times to validate the commit, for a measurement. The default is 1.
-	Repeat int `json:"repeat"`
 }
 
 type response struct {
-	Error string  `json:"error,omitempty"`
-	Epoch uint64  `json:"epoch"`
-	CPUMs float64 `json:"cpuMs"` // of one validation, including garbage collection
+	Error string `json:"error,omitempty"`
+	Epoch uint64 `json:"epoch"`
 }
 
 func main() {
@@ -40,9 +34,13 @@ func main() {
 		err = serve(os.Stdin, os.Stdout, new(server).read)
 	} else {
 		var group *mls.Group
-		err = serve(os.Stdin, os.Stdout, func(r request) (result response) {
-			group, result = measure(group, r)
-			return result
+		err = serve(os.Stdin, os.Stdout, func(r request) response {
+			next, err := validate(group, r)
+			if err != nil {
+				return response{Error: err.Error()}
+			}
+			group = next
+			return response{Epoch: group.Epoch()}
 		})
 	}
 	if err != nil {
@@ -65,19 +63,6 @@ func serve[Request, Response any](in io.Reader, out io.Writer, handle func(Reque
 	return nil
 }
 
-// measure returns the next group, or the same one if the request is refused.
-func measure(group *mls.Group, r request) (*mls.Group, response) {
-	var next *mls.Group
-	count, start := max(r.Repeat, 1), cpuTime()
-	for range count {
-		var err error
-		if next, err = validate(group, r); err != nil {
-			return group, response{Error: err.Error()}
-		}
-	}
-	return next, response{Epoch: next.Epoch(), CPUMs: (cpuTime() - start).Seconds() * 1000 / float64(count)}
-}
-
 func validate(group *mls.Group, r request) (*mls.Group, error) {
 	info, err := mls.ParseGroupInfo(r.GroupInfo)
 	if err != nil {
@@ -87,8 +72,6 @@ func validate(group *mls.Group, r request) (*mls.Group, error) {
 		return nil, err
 	}
 	switch {
-	case r.Commit == nil && r.Stored:
-		return mls.RestoreGroup(info, nil)
 	case r.Commit == nil:
 		return mls.NewGroup(info, nil)
 	case group == nil:
@@ -99,12 +82,4 @@ func validate(group *mls.Group, r request) (*mls.Group, error) {
 		return nil, err
 	}
 	return next, next.VerifyGroupInfo(info)
-}
-
-func cpuTime() time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		panic(err) // only for invalid arguments
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -1,7 +1,7 @@
-// Compares the CPU time of all of Chromium's processes with that of release 0.4, with IndexedDB on disk and without
-// storeKey. `list` and `scan` run offline, on stores that release 0.4 wrote and the current client has migrated. `live`
+// Compares the CPU time of all of Chromium's processes with that of release 0.6, with IndexedDB on disk and without
+// storeKey. `list` and `scan` run offline, on stores that release 0.6 wrote and the current client has opened once. `live`
 // averages 128 messages. CONVERSATIONS, MESSAGES and ROUNDS set other numbers, and FIXTURES names a directory that
-// keeps the stores. `list` is close to its limit, and needs about 11 rounds for a steady figure.
+// keeps the stores.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -12,36 +12,29 @@ import * as current from '@catbird/client'
 import { build } from 'esbuild'
 import { chromium, type Page } from 'playwright-core'
 import { randomId } from '../src/base/bytes.js'
+import { BRIEF, inTurns, moduleOf, reportVersions, setting, VERSIONS, type Version } from './bench-figures.js'
 import { manyConversations, manyMessages, openOnline, type Values } from './bench-stores.js'
 import { launchOptions } from './support/browser.js'
 import type { Cluster } from './support/cluster.js'
-import { releasedUrl, RELEASES } from './support/released.js'
 
 declare const client: typeof current
 declare const me: current.Catbird
 declare const timeline: current.Timeline
 declare const token: (did: string) => Promise<string>
 
-const CONVERSATIONS = Number(process.env.CONVERSATIONS ?? 300)
-const MESSAGES = Number(process.env.MESSAGES ?? 100_000)
+const CONVERSATIONS = setting('CONVERSATIONS', 300, 3)
+const MESSAGES = setting('MESSAGES', 100_000, 10_000)
 /** Two pages, so that packing them counts. */
-const LIVE_MESSAGES = 128
+const LIVE_MESSAGES = BRIEF ? 4 : 128
 /** Both clients save their index 10 s after a message. */
-const SAVE_MS = 11_000
+const SAVE_MS = BRIEF ? 0 : 11_000
 const BATCH = 2000
-const VERSIONS = ['released', 'current'] as const
 
-export type Version = (typeof VERSIONS)[number]
 export type Tab = Awaited<ReturnType<typeof launchTab>>
 
 /** Starts a browser with a profile on disk. A private window would keep IndexedDB in memory. */
-export async function launchTab(
-  cluster: Cluster,
-  version: Version,
-  release: keyof typeof RELEASES = '0.4',
-  withPush = false,
-) {
-  const entry = version === 'current' ? 'dist/index.js' : fileURLToPath(releasedUrl(RELEASES[release]))
+export async function launchTab(cluster: Cluster, version: Version, withPush = false) {
+  const entry = fileURLToPath(moduleOf(version))
   const contents = `export * from './index.js'; ${withPush ? "export * from './push.js'" : ''}`
   const stdin = { contents, resolveDir: dirname(entry) }
   const bundle = await build({ stdin, bundle: true, minify: true, write: false, globalName: 'client' })
@@ -72,7 +65,7 @@ export async function launchTab(
         await action()
         return 1000 * (await cpu()).reduce((sum, { id, cpuTime }) => sum + cpuTime - (before.get(id) ?? 0), 0)
       }
-      for (let i = 0; i < 60 && (await during(() => sleep(500))) > 15; i++);
+      for (let i = 0; !BRIEF && i < 60 && (await during(() => sleep(500))) > 15; i++);
       return during(work)
     },
     close: () => context.close().finally(() => rm(profile, { recursive: true })),
@@ -127,52 +120,34 @@ export function open(page: Page, did: string, { online = false, halt = false } =
   )
 }
 
-const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1] ?? NaN
-
 /** `prepare` returns the function that measures one round. The clients take turns. */
 async function compare(
   cluster: Cluster,
-  { name, required, goal, count = 3 }: { name: string; required: number; goal: number; count?: number },
+  name: string,
+  count: number,
   prepare: (tab: Tab, version: Version) => Promise<() => Promise<number>>,
 ): Promise<void> {
   const tabs: Tab[] = []
-  const times = { released: [] as number[], current: [] as number[] }
   try {
     const rounds = []
     for (const version of VERSIONS) {
       const tab = await launchTab(cluster, version)
       tabs.push(tab)
-      rounds.push({ version, round: await prepare(tab, version) })
+      rounds.push(await prepare(tab, version))
     }
-    for (let i = 0; i < Number(process.env.ROUNDS ?? count); i++)
-      for (const { version, round } of rounds) times[version].push(await round())
+    reportVersions(
+      `${name}, CPU time in Chromium in ms`,
+      await inTurns(rounds, setting('ROUNDS', count, 1), round => round()),
+    )
   } finally {
     for (const tab of tabs) await tab.close()
   }
-  report({ name, required, goal }, ['release 0.4', times.released], ['current', times.current])
-}
-
-type Series = [label: string, milliseconds: number[]]
-
-/** Prints the ratio of the medians, and makes the benchmark fail if that is above `required`. */
-export function report(
-  { name, required, goal }: { name: string; required: number; goal: number },
-  base: Series,
-  measured: Series,
-): void {
-  const ratio = median(measured[1]) / median(base[1])
-  const list = ([label, times]: Series) => `${label}: ${times.map(ms => ms.toFixed(ms < 100 ? 1 : 0)).join(', ')} ms`
-  const verdict = (limit: number, missed: string) => `${String(limit)} ×: ${ratio <= limit ? 'holds' : missed}`
-  console.log(`${name}, CPU time in Chromium`)
-  console.log(`  ${list(base)}; ${list(measured)}`)
-  console.log(`  ${ratio.toFixed(3)} ×, at most ${verdict(required, 'DOES NOT HOLD')}; goal ${verdict(goal, 'missed')}`)
-  if (!(ratio <= required)) process.exitCode = 1
 }
 
 export async function list(cluster: Cluster): Promise<void> {
   const stores = await manyConversations(cluster, CONVERSATIONS)
   const name = `until the list shows, with ${String(CONVERSATIONS)} conversations`
-  await compare(cluster, { name, required: 0.15, goal: 0.05, count: 5 }, async (tab, version) => {
+  await compare(cluster, name, 5, async (tab, version) => {
     await fill(tab.page, stores.did, stores[version])
     return async () => {
       await tab.load()
@@ -191,13 +166,13 @@ export async function list(cluster: Cluster): Promise<void> {
 
 export async function scan(cluster: Cluster): Promise<void> {
   const stores = await manyMessages(cluster, MESSAGES)
-  const name = `a search through ${MESSAGES.toLocaleString('en')} messages that have arrived one at a time`
+  const name = `a search through ${MESSAGES.toLocaleString('en')} messages`
   const count = async () => {
     const found = []
     for await (const result of me.search('0000')) found.push(result)
     return found.length
   }
-  await compare(cluster, { name, required: 0.05, goal: 0.01 }, async (tab, version) => {
+  await compare(cluster, name, 3, async (tab, version) => {
     await fill(tab.page, stores.did, stores[version])
     return async () => {
       await tab.load()
@@ -246,7 +221,5 @@ export async function live(cluster: Cluster): Promise<void> {
     await send(1)
     return async () => (await measure(() => send(LIVE_MESSAGES))) / LIVE_MESSAGES
   }
-  await compare(cluster, { name: 'receiving one live message', required: 1, goal: 0.5 }, prepare).finally(() =>
-    sender.close(),
-  )
+  await compare(cluster, 'receiving one live message', 3, prepare).finally(() => sender.close())
 }

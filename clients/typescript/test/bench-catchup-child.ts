@@ -1,7 +1,6 @@
-// Opens a store with one version of the client, waits until a conversation has enough unread messages, and prints the cost.
+// Opens a store with one version of the client, waits until a conversation has enough unread messages, and reports its CPU time.
 import { once } from 'node:events'
 import type * as node from '@catbird/client/node'
-import type { Options } from '@catbird/client'
 import { DevServer } from './support/dev.js'
 import { importClient } from './support/released.js'
 
@@ -15,27 +14,15 @@ export interface Job {
   unread: number
 }
 
-export interface Cost {
-  cpuMs: number
-  ms: number
-  writes: number
-}
-
 const [job] = (await once(process, 'message')) as [Job]
 const { Catbird } = await importClient(job.module)
 const { fileStore } = (await import(new URL('node.js', job.module).href)) as typeof node
 const token = () => new DevServer(job.service).token(job.did)
 await token() // Loads Node's HTTP client.
 
-let writes = 0
-const store: Options['store'] = {
-  async open() {
-    const opened = await fileStore(job.directory).open()
-    return { ...opened, set: (key, value) => (writes++, opened.set(key, value)) }
-  },
-}
+const store = fileStore(job.directory)
 const identity = { verify: () => Promise.resolve(true) }
-const [before, start] = [process.cpuUsage(), performance.now()]
+const before = process.cpuUsage()
 const client = await Catbird.open({ service: job.service, did: job.did, deviceId: 'laptop', token, store, identity })
 await new Promise<void>(resolve => {
   client.on('change', ({ id, info }) => {
@@ -44,5 +31,4 @@ await new Promise<void>(resolve => {
 })
 await client.close()
 const { user, system } = process.cpuUsage(before)
-const cost: Cost = { cpuMs: (user + system) / 1000, ms: performance.now() - start, writes }
-process.send?.(cost, () => process.exit())
+process.send?.((user + system) / 1000, () => process.exit())

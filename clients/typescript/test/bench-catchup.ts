@@ -1,20 +1,20 @@
-// Measures the CPU time for a backlog of messages: releases 0.3 and 0.4 beside the current client, in the same conversation.
+// Measures the CPU time for a backlog of messages: release 0.6 beside the current client, in the same conversation.
 // Each opens its fileStore in a new process, and runs until all 5,000 (MESSAGES) count as unread.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { Catbird, memoryStore, type Options } from '@catbird/client'
 import type * as node from '@catbird/client/node'
 import { randomId } from '../src/base/bytes.js'
-import type { Cost, Job } from './bench-catchup-child.js'
+import type { Job } from './bench-catchup-child.js'
+import { inTurns, moduleOf, reportVersions, setting, VERSIONS } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { importClient } from './support/released.js'
 
-const MESSAGES = Number(process.env.MESSAGES ?? 5000)
-const ROUNDS = Number(process.env.ROUNDS ?? 3)
+const MESSAGES = setting('MESSAGES', 5000, 50)
+const ROUNDS = setting('ROUNDS', 3, 1)
 const TIMEOUT_MS = 600_000
 const TEXT = 'Climbing on Thursday? The weather looks good, and I can bring the rope.'
 
@@ -29,10 +29,9 @@ async function until(client: Catbird, condition: () => boolean): Promise<void> {
 }
 
 /** Returns a job for each version. Their devices have joined a conversation, and have then missed MESSAGES. */
-export async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
-  const modules = [releasedUrl(RELEASES['0.3']), releasedUrl(RELEASES['0.4']), pathToFileURL('dist/index.js').href]
+async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
   const readers = await Promise.all(
-    modules.map(async module => {
+    VERSIONS.map(moduleOf).map(async module => {
       const { fileStore } = (await import(new URL('node.js', module).href)) as typeof node
       const directory = join(root, randomId())
       const client = await (await importClient(module)).Catbird.open(optionsFor(cluster, fileStore(directory)))
@@ -53,14 +52,14 @@ export async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
   return readers.map(({ module, directory, client }) => ({ ...shared, module, directory, did: client.did }))
 }
 
-/** Runs a job in a new process, on a copy of its store. */
-async function measure(job: Job): Promise<Cost> {
+/** Runs a job in a new process, on a copy of its store. Returns its CPU time in milliseconds. */
+async function measure(job: Job): Promise<number> {
   const directory = `${job.directory}-${randomId()}`
   cpSync(job.directory, directory, { recursive: true })
   const child = fork('build/test/bench-catchup-child.js')
   try {
     child.send({ ...job, directory })
-    const [cost] = (await once(child, 'message', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [Cost]
+    const [cost] = (await once(child, 'message', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [number]
     return cost
   } finally {
     child.kill()
@@ -70,22 +69,8 @@ async function measure(job: Job): Promise<Cost> {
 export async function catchup(cluster: Cluster): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'catbird-catchup-'))
   try {
-    const sides = (await prepare(cluster, root)).map(job => ({ job, costs: [] as Cost[] }))
-    for (let round = 0; round < ROUNDS; round++) for (const { job, costs } of sides) costs.push(await measure(job))
-    console.log(`catching up on ${String(MESSAGES)} messages with fileStore, median of ${String(ROUNDS)} rounds`)
-    const [oldest = [], last = [], current = []] = sides.map(({ costs }, i) => {
-      const times = costs.map(cost => Math.round(cost.cpuMs))
-      const name = ['release 0.3', 'release 0.4'][i] ?? 'current'
-      console.log(`  ${name}: ${times.join(', ')} ms of CPU time, ${String(costs[0]?.writes)} writes`)
-      return times
-    })
-    const median = (times: number[]) => [...times].sort((a, b) => a - b)[ROUNDS >> 1] ?? NaN
-    const ratio = (times: number[]) => (median(current) / median(times)).toFixed(3)
-    const rounds = current.map((time, i) => time / (last[i] ?? NaN))
-    // test/bench reads these two lines.
-    console.log(`  ${ratio(oldest)} × release 0.3`)
-    console.log(`  ${ratio(last)} × release 0.4, in rounds: ${rounds.map(r => r.toFixed(3)).join(' ')}`)
-    if (!rounds.some(r => r <= 1 / 0.9)) process.exitCode = 1
+    const times = await inTurns(await prepare(cluster, root), ROUNDS, measure)
+    reportVersions(`catching up on ${String(MESSAGES)} messages with fileStore, CPU time in ms`, times)
   } finally {
     rmSync(root, { recursive: true, force: true })
   }

@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import { tsMls, type Engine, type Group } from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
+import { BRIEF, moduleOf } from './bench-figures.js'
 import { Puppets } from './support/largegroup.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { importClient } from './support/released.js'
 
-const COMMITS = 30
+const COMMITS = BRIEF ? 2 : 30
 
 async function newDevice(engine: Engine) {
   const signer = await engine.createSigner(`did:plc:${randomId().slice(0, 24)}`, 'laptop')
@@ -33,11 +34,11 @@ async function readerWith(engine: Engine) {
 export async function commit(): Promise<void> {
   // Importing core-crypto adds globals, which the other figures must not see.
   const [{ createOpenMlsMember }, { GROUP_ID }] = [await import('./mls/openmls.js'), await import('./mls/support.js')]
-  const [engine, released] = [await tsMls(), await (await importClient(releasedUrl(RELEASES['0.5']))).tsMls()]
-  for (const size of [16, 200, 512]) {
+  const [engine, released] = [await tsMls(), await (await importClient(moduleOf('release 0.6'))).tsMls()]
+  for (const size of BRIEF ? [16] : [16, 200, 512]) {
     const wire = await createOpenMlsMember()
     const readers = {
-      'release 0.5': await readerWith(released),
+      'release 0.6': await readerWith(released),
       current: await readerWith(engine),
       'core-crypto': wire,
     }

@@ -6,11 +6,13 @@ import { join } from 'node:path'
 import { Catbird, memoryStore, sqliteStore, type Store } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { randomId } from '../src/base/bytes.js'
+import { atMost, setting } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
 import { testDriver } from './support/sqlite.js'
 
-const MESSAGES = Number(process.env.MESSAGES ?? 1000)
-const BLOCK_BYTES = 4096
+const MESSAGES = setting('MESSAGES', 1000, 20)
+/** Half of the block that a file for each message would take. */
+const MAX_KIB = 2
 const TEXT = 'Climbing on Thursday? I can bring the longer rope.'
 
 /** Returns the allocated bytes, as du does. */
@@ -46,10 +48,9 @@ export async function disk(cluster: Cluster): Promise<void> {
     }
     console.log(`receiving ${MESSAGES} messages of ${TEXT.length} characters, one at a time`)
     for (const [name, { bytes, ms }] of Object.entries(costs))
-      console.log(`  ${name}: ${(bytes / 1024).toFixed(2)} KiB of disk and ${ms.toFixed(1)} ms for each`)
-    const holds = Object.values(costs).every(({ bytes }) => bytes <= BLOCK_BYTES / 2)
-    console.log(`  at most half of the block that a file for each would take: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
-    if (!holds) process.exitCode = 1
+      console.log(
+        `  ${name}: ${ms.toFixed(1)} ms and ${(bytes / 1024).toFixed(2)} KiB of disk for each, ${atMost(MAX_KIB, bytes / 1024)}`,
+      )
   } finally {
     rmSync(root, { recursive: true, force: true })
   }

@@ -1,25 +1,27 @@
-// Compares the CPU time of Chromium in a group of 200 with that of release 0.5, as bench-browser.ts does. Each release
-// has its own group, with its own rate of key updates. Every round starts in a new page, from a copy of the same store.
+// Compares the CPU time of Chromium in a group of 200 with that of release 0.6, as bench-browser.ts does. Each version
+// has its own group. Every round starts in a new page, from a copy of the same store.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import * as current from '@catbird/client'
+import type * as current from '@catbird/client'
 import type * as push from '@catbird/client/push'
 import { randomId } from '../src/base/bytes.js'
 import { stretchFor } from '../src/state/rotation.js'
-import { fill, launchTab, open, report, type Tab, type Version } from './bench-browser.js'
+import { fill, launchTab, open, type Tab } from './bench-browser.js'
+import { BRIEF, inTurns, moduleOf, report, reportVersions, setting, VERSIONS, type Version } from './bench-figures.js'
 import { openOnline, type Values } from './bench-stores.js'
 import type { Cluster } from './support/cluster.js'
 import { largeGroup } from './support/largegroup.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { importClient } from './support/released.js'
 
 declare const client: typeof current & typeof push
 declare const me: current.Catbird
 declare const token: (did: string) => Promise<string>
 
-const ROUNDS = Number(process.env.ROUNDS ?? 3)
-const MESSAGES_PER_DAY = 100
+const ROUNDS = setting('ROUNDS', 3, 1)
+const [LARGE, LARGEST] = BRIEF ? [5, 10] : [200, 1000]
+const MESSAGES_PER_DAY = BRIEF ? 3 : 100
 const WRITERS = 60
-/** The mean time between a device's key updates in release 0.5, and in a small group. */
+/** The mean time between a device's key updates in a small group. */
 const INTERVAL_DAYS = 5
 
 type Posted = push.PushFields & { text: string }
@@ -37,14 +39,14 @@ class Absentee {
   ) {}
 
   static async start(cluster: Cluster, version: Version, size: number): Promise<Absentee> {
-    const client = version === 'current' ? current : await importClient(releasedUrl(RELEASES['0.5']))
+    const client = await importClient(moduleOf(version))
     const [did, values] = [`did:plc:${randomId()}`, new Map<string, Uint8Array>()]
     const device = { did, values, open: () => openOnline(client, cluster, did, values) }
     const creator = await device.open()
     const group = await largeGroup(cluster, creator, size).finally(() => creator.close())
     await group.updateKeys(size - 1) // Each member's update after its welcome fills the tree.
-    const days = INTERVAL_DAYS * (version === 'current' ? stretchFor(size) : 1)
-    return new Absentee(await launchTab(cluster, version, '0.5', true), device, group, size / days)
+    const days = INTERVAL_DAYS * stretchFor(size)
+    return new Absentee(await launchTab(cluster, version, true), device, group, size / days)
   }
 
   /** Brings the store up to date. */
@@ -135,35 +137,27 @@ class Absentee {
   }
 }
 
-/** Measures the members in turns. */
-async function inTurns(
-  members: Absentee[],
-  round: (member: Absentee) => Promise<number>,
-  rounds = ROUNDS,
-): Promise<number[][]> {
-  const times = members.map((): number[] => [])
-  for (let i = 0; i < rounds; i++) for (const [at, member] of members.entries()) times[at]?.push(await round(member))
-  return times
-}
-
 export async function large(cluster: Cluster): Promise<void> {
   const pair: Absentee[] = []
-  const compare = (name: string, required: number, goal: number, [released = [], now = []]: number[][]) => {
-    report({ name: `${name}, with 200 members`, required, goal }, ['release 0.5', released], ['current', now])
+  const compare = async (name: string, rounds: number, measure: (member: Absentee) => Promise<number>) => {
+    reportVersions(
+      `${name}, with ${String(LARGE)} members, CPU time in Chromium in ms`,
+      await inTurns(pair, rounds, measure),
+    )
   }
   try {
-    for (const version of ['released', 'current'] as const) pair.push(await Absentee.start(cluster, version, 200))
+    for (const version of VERSIONS) pair.push(await Absentee.start(cluster, version, LARGE))
     for (const member of pair) await member.visit().then(() => member.pass(7, 1))
-    const first = await inTurns(pair, member => member.notification(false))
-    compare('the first notification after a week with only key updates', 0.15, 0.05, first)
+    await compare('the first notification after a week with only key updates', ROUNDS, member =>
+      member.notification(false),
+    )
 
     for (const member of pair) await member.visit().then(() => member.pass(1))
-    // Release 0.5 keeps nothing from an earlier notification. This figure is short, and so needs more rounds.
-    const last = await inTurns(pair, member => member.notification(member !== pair[0]), 3 * ROUNDS)
-    compare('the last notification of a lively day', 0.05, 0.02, last)
+    // This figure is short, and so needs more rounds.
+    await compare('the last notification of a lively day', BRIEF ? 1 : 3 * ROUNDS, member => member.notification(true))
 
     for (const member of pair) await member.pass(6)
-    compare('opening the app after a lively week', 0.2, 0.05, await inTurns(pair, member => member.opening()))
+    await compare('opening the app after a lively week', ROUNDS, member => member.opening())
   } finally {
     for (const { tab } of pair) await tab.close()
   }
@@ -172,11 +166,11 @@ export async function large(cluster: Cluster): Promise<void> {
 export async function largest(cluster: Cluster): Promise<void> {
   const pair: Absentee[] = []
   try {
-    for (const size of [200, 1000]) pair.push(await Absentee.start(cluster, 'current', size))
+    for (const size of [LARGE, LARGEST]) pair.push(await Absentee.start(cluster, 'current', size))
     for (const member of pair) await member.visit().then(() => member.pass(7))
-    const [base = [], measured = []] = await inTurns(pair, member => member.opening())
-    const figure = { name: 'opening the app after a lively week', required: 4, goal: 1.5 }
-    report(figure, ['200 members', base], ['1,000 members', measured])
+    const [base = [], measured = []] = await inTurns(pair, ROUNDS, member => member.opening())
+    const name = 'opening the app after a lively week, CPU time in Chromium in ms'
+    report(name, [`${String(LARGE)} members`, base], [`${String(LARGEST)} members`, measured], 4)
   } finally {
     for (const { tab } of pair) await tab.close()
   }

@@ -4,10 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
 import type { Page } from 'playwright-core'
 import { Deferred } from '../src/base/async.js'
+import { BRIEF } from './bench-figures.js'
 import { launch, openChat, send } from './support/browser.js'
 import { Cluster } from './support/cluster.js'
 
 const PAUSE_MS = 500
+const [LOADS, MESSAGES] = BRIEF ? [1, 2] : [9, 100]
 
 async function measure(name: string, count: number, sample: () => Promise<number>) {
   const samples: number[] = []
@@ -35,7 +37,7 @@ export async function page(): Promise<void> {
     const bobUrl = `${cluster.url}/?user=bob`
     const alice = await openChat(context, cluster.url)
     await (await openChat(context, bobUrl)).close()
-    await measure('load to ready, known device', 9, async () => readyTime(await openChat(context, bobUrl)))
+    await measure('load to ready, known device', LOADS, async () => readyTime(await openChat(context, bobUrl)))
 
     const bob = await openChat(context, bobUrl)
     let shown = new Deferred<number>()
@@ -51,7 +53,7 @@ export async function page(): Promise<void> {
     })
     let sent = 0
     await alice.evaluate(`addEventListener('keydown', () => (window.pressed = Date.now()))`)
-    await measure('Enter to the DOM of the other window', 100, async () => {
+    await measure('Enter to the DOM of the other window', MESSAGES, async () => {
       shown = new Deferred()
       // The window follows new messages only while somebody is at it, and has the time to read them.
       await bob.keyboard.press('Shift')
@@ -62,7 +64,7 @@ export async function page(): Promise<void> {
       clearTimeout(timer)
       return shownAt - (await alice.evaluate<number>('pressed'))
     })
-    await measure('load to ready, new device', 9, async () =>
+    await measure('load to ready, new device', LOADS, async () =>
       readyTime(await openChat(await browser.newContext(), bobUrl)),
     )
   } finally {

@@ -5,13 +5,14 @@ import { decode, encode } from '@msgpack/msgpack'
 import type { Catbird } from '@catbird/client'
 import type { Page } from 'playwright-core'
 import { TEXT_ROWS } from '../src/messages/rows.js'
+import { atMost, setting } from './bench-figures.js'
 import { receive } from './bench-timeline.js'
 import { launch } from './support/browser.js'
 import { Cluster } from './support/cluster.js'
 
 declare const me: Catbird
 
-const MESSAGES = Number(process.env.MESSAGES ?? 100_000)
+const MESSAGES = setting('MESSAGES', 100_000, 10_000)
 const BATCH = 5000
 const PAGE = 64
 const TIMEOUT_MS = 900_000
@@ -91,10 +92,10 @@ async function measure(page: Page) {
   await page.getByRole('searchbox').fill(QUERY)
   await page.getByRole('textbox', { name: 'Message', exact: true }).focus()
   let halfway = 0
-  while (!(await watched.evaluate(times => times.end))) {
+  do {
     await page.keyboard.type('abcd', { delay: 150 })
     if (!halfway && (await page.locator('.results a').count()) > MESSAGES / 20_000) halfway = await heap()
-  }
+  } while (!(await watched.evaluate(times => times.end)))
   const { start, first, end, keys } = await watched.jsonValue()
   const found = await results.count()
   if (found !== Math.floor(MESSAGES / 10_000)) throw new Error(`the search has found ${found} messages`)
@@ -107,9 +108,8 @@ async function report(page: Page): Promise<void> {
   console.log(`searching ${MESSAGES.toLocaleString('en')} messages in the chat app`)
   const figures = await measure(page)
   for (const [i, [name, target]] of Object.entries(TARGETS).entries()) {
-    const holds = figures[i]! <= target
-    console.log(`  ${name}: ${figures[i]!.toFixed(1)}, at most ${target}: ${holds ? 'holds' : 'DOES NOT HOLD'}`)
-    if (!holds) process.exitCode = 1
+    const figure = figures[i] ?? NaN
+    console.log(`  ${name}: ${figure.toFixed(1)}, ${atMost(target, figure)}`)
   }
   await page.evaluate(() => me.close())
 }

@@ -1,13 +1,14 @@
-// The stores that bench-browser.ts measures. Release 0.4 writes them, and the current client takes over a copy.
+// The stores that bench-browser.ts measures. Release 0.6 writes them, and the current client takes over a copy.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { decode, encode } from '@msgpack/msgpack'
 import * as current from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
+import { moduleOf } from './bench-figures.js'
 import { receive } from './bench-timeline.js'
 import type { Cluster } from './support/cluster.js'
 import { storeWith } from './support/crashes.js'
-import { importClient, releasedUrl, RELEASES } from './support/released.js'
+import { importClient } from './support/released.js'
 
 const identity = { verify: () => Promise.resolve(true) }
 /** A client that has written nothing for this long has finished its background work. */
@@ -34,7 +35,7 @@ async function settle(client: Client, did: string, values: Values): Promise<Valu
   return values
 }
 
-/** Returns the store of each client. With FIXTURES, that of release 0.4 is kept in this directory for the next run. */
+/** Returns the store of each client. With FIXTURES, that of release 0.6 is kept in this directory for the next run. */
 async function both(name: string, fill: (client: Client, did: string, values: Values) => Promise<void>) {
   const did = `did:plc:${name}`
   const directory = process.env.FIXTURES
@@ -42,14 +43,14 @@ async function both(name: string, fill: (client: Client, did: string, values: Va
   const isKept = file !== undefined && existsSync(file)
   const values: Values = new Map(isKept ? (decode(readFileSync(file)) as [string, Uint8Array][]) : [])
   if (!isKept) {
-    const client = await importClient(releasedUrl(RELEASES['0.4']))
+    const client = await importClient(moduleOf('release 0.6'))
     await fill(client, did, values)
     await settle(client, did, values)
     if (directory) mkdirSync(directory, { recursive: true })
     if (file) writeFileSync(file, encode([...values]))
   }
   const copy = new Map(Array.from(values, ([key, bytes]) => [key, new Uint8Array(bytes)]))
-  return { did, released: values, current: await settle(current, did, copy) }
+  return { did, 'release 0.6': values, current: await settle(current, did, copy) }
 }
 
 /** Each conversation is a group of three accounts with two messages. */
@@ -71,7 +72,7 @@ export const manyConversations = (cluster: Cluster, count: number) =>
     await me.close()
   })
 
-/** Release 0.4 gives each message that arrives alone a record of its own. */
+/** All messages are in one conversation. */
 export const manyMessages = (cluster: Cluster, count: number) =>
   both(`messages-${String(count)}`, async (client, did, values) => {
     const me = await openOnline(client, cluster, did, values)

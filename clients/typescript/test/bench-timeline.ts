@@ -6,10 +6,11 @@ import { Catbird, type OpenStore, type Options } from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
 import { composeMessage } from '../src/content/compose.js'
 import type { Archived } from '../src/timeline/types.js'
+import { BRIEF, report, setting } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
 
-const [SMALL, LARGE] = [1000, 100_000]
-const ROUNDS = 21
+const [SMALL, LARGE] = BRIEF ? [500, 1000] : [1000, 100_000]
+const ROUNDS = setting('ROUNDS', 21, 1)
 const PAGE = 500
 const TARGET = 2
 
@@ -23,16 +24,12 @@ function message(convoId: string, seq: number, sender = `did:plc:${'a'.repeat(24
 /** Writes messages as the device would have received them, which is much faster than sending them. */
 export function receive(values: Map<string, Uint8Array>, id: string, count: number, sender?: string): void {
   for (let i = 0; i < count; i++) values.set(`message/${id}/${String(i)}`, encode(message(id, i + 1, sender)).slice())
-  const head = decode(values.get(`conversation/${id}`) ?? []) as {
-    inline: [string, Uint8Array][]
-    slots: string[] | Record<string, unknown>
-  }
+  const head = decode(values.get(`conversation/${id}`) ?? []) as { inline: [string, Uint8Array][] }
   const grow = (bytes: Uint8Array) => {
     const main = decode(bytes) as { info: object }
     return encode({ ...main, info: { ...main.info, messageCount: count } }).slice()
   }
-  // Release 0.4 has two keys for each part, and lists the one in use beside the name.
-  const key = `part/conversation/${id}/main${Array.isArray(head.slots) ? '' : `/${String(head.slots.main)}`}`
+  const key = `part/conversation/${id}/main`
   const outside = values.get(key)
   if (outside) values.set(key, grow(outside))
   const inline = head.inline.map(([name, bytes]) => [name, name === 'main' ? grow(bytes) : bytes])
@@ -85,22 +82,17 @@ async function prepare(cluster: Cluster, origin: Origin, count: number) {
   }
 }
 
-const median = (values: number[]) => values.sort((a, b) => a - b)[values.length >> 1] ?? NaN
-
 export async function timeline(cluster: Cluster): Promise<void> {
   for (const origin of ['received', 'imported'] as const) {
     const [openSmall, openLarge] = [await prepare(cluster, origin, SMALL), await prepare(cluster, origin, LARGE)]
     const rounds = []
     for (let i = 0; i < ROUNDS; i++) rounds.push({ small: await openSmall(), large: await openLarge() })
-    console.log(`opening a client and a timeline, 1,000 and 100,000 ${origin} messages`)
-    for (const field of ['ms', 'reads'] as const) {
-      const [small, large] = [median(rounds.map(r => r.small[field])), median(rounds.map(r => r.large[field]))]
-      const holds = large / small <= TARGET
-      const verdict = `at most ${String(TARGET)} ×: ${holds ? 'holds' : 'DOES NOT HOLD'}`
-      console.log(
-        `  ${field}: ${small.toFixed(1)} and ${large.toFixed(1)} (${(large / small).toFixed(2)} ×), ${verdict}`,
+    for (const field of ['ms', 'reads'] as const)
+      report(
+        `opening a client and a timeline of ${origin} messages, ${field}`,
+        [`${String(SMALL)} messages`, rounds.map(r => r.small[field])],
+        [`${String(LARGE)} messages`, rounds.map(r => r.large[field])],
+        TARGET,
       )
-      if (!holds) process.exitCode = 1
-    }
   }
 }

@@ -1,16 +1,29 @@
 // Measures what the client uploads when it adds one member, in a plain conversation and in a protected one.
 // It leaves out the welcome. LEAVES sets the size of the group.
 import assert from 'node:assert/strict'
-import { Catbird, memoryStore, type Options } from '@catbird/client'
-import { fromBase64, randomId } from '../src/base/bytes.js'
-import { registerAccounts } from './bench-group.js'
+import { Catbird, memoryStore, tsMls, type Options } from '@catbird/client'
+import { fromBase64, randomId, toBase64 } from '../src/base/bytes.js'
+import { atMost, setting } from './bench-figures.js'
 import { decodeAs } from './mls/support.js'
 import type { Cluster } from './support/cluster.js'
 
-const LEAVES = Number(process.env.LEAVES ?? 300)
-/** A quarter of the 163 kB of release 21f0b9e. */
-const MAX_BYTES = 163_000 / 4
+const LEAVES = setting('LEAVES', 300, 12)
+const DEVICES_PER_ACCOUNT = 10
+const MAX_BYTES = 40_750
 const PROTECTED_EXTENSION = 0xf0c1
+
+/** Registers this many devices, and returns their accounts. They use only the engine, which makes them cheap. */
+async function registerAccounts(cluster: Cluster, devices: number): Promise<string[]> {
+  const engine = await tsMls()
+  const dids = Array.from({ length: Math.ceil(devices / DEVICES_PER_ACCOUNT) }, () => `did:plc:${randomId()}`)
+  for (let i = 0; i < devices; i++) {
+    const [did = '', deviceId] = [dids[i % dids.length], `device-${String(i)}`]
+    const { message } = await engine.createKeyPackage(await engine.createSigner(did, deviceId))
+    const keyPackages = [{ keyPackage: toBase64(message), cipherSuite: engine.cipherSuite }]
+    await cluster.call(did, 'publishKeyPackages', { deviceId, keyPackages })
+  }
+  return dids
+}
 
 async function isProtected(cluster: Cluster, did: string, convoId: string) {
   const { groupInfo } = await cluster.call<{ groupInfo: string }>(did, 'getGroupInfo', { convoId })
@@ -53,11 +66,7 @@ async function uploadedBytes(cluster: Cluster, kind: 'plain' | 'protected') {
 export async function upload(cluster: Cluster): Promise<void> {
   const plain = await uploadedBytes(cluster, 'plain')
   const current = await uploadedBytes(cluster, 'protected')
-  const holds = current <= Math.min(MAX_BYTES, plain / 4)
   console.log(`bytes uploaded to add one member to ${String(LEAVES)} leaves, without the welcome`)
-  console.log(`  plain: ${plain.toLocaleString('en')}\n  protected: ${current.toLocaleString('en')}`)
-  console.log(
-    `  ${(current / plain).toFixed(3)} ×, at most a quarter, and at most ${MAX_BYTES.toLocaleString('en')}: ${holds ? 'holds' : 'DOES NOT HOLD'}`,
-  )
-  if (!holds) process.exitCode = 1
+  console.log(`  plain: ${plain.toLocaleString('en')}`)
+  console.log(`  protected: ${current.toLocaleString('en')}, ${atMost(Math.min(MAX_BYTES, plain / 4), current)}`)
 }

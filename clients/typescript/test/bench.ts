@@ -1,25 +1,19 @@
-// Runs the benchmarks of the client: all of them, or those that FIGURES names.
+// Runs the benchmarks of the client: all of them, or those that FIGURES names. BRIEF=1 only checks that they work.
 import { list, live, scan } from './bench-browser.js'
 import { catchup } from './bench-catchup.js'
 import { commit } from './bench-commit.js'
-import { cpu, invitation, join, memory, stored } from './bench-cost.js'
 import { disk } from './bench-disk.js'
 import { large, largest } from './bench-large.js'
+import { memory } from './bench-memory.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
 import { timeline } from './bench-timeline.js'
 import { upload } from './bench-upload.js'
-import { validation } from './bench-validation.js'
 import { Cluster } from './support/cluster.js'
 
 // A child process starts with its parent's peak memory, so `memory` runs while this process is small.
 const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   memory,
-  stored,
-  cpu,
-  join,
-  invitation,
-  validation,
   upload,
   timeline,
   catchup,

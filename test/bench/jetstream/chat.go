@@ -21,12 +21,11 @@ import (
 
 // The load of the benchmark chat.
 const (
-	conversations = 1000
-	members       = 10
-	accounts      = 2000
-	clients       = 64
-	messageBytes  = 1024
-	timeout       = 30 * time.Second
+	members                 = 10
+	accountsPerConversation = 2
+	clients                 = 64
+	messageBytes            = 1024
+	timeout                 = 30 * time.Second
 )
 
 // conversation is a subject with a consumer for each member.
@@ -45,7 +44,7 @@ type message struct {
 // chatClients are the connections of all accounts.
 type chatClients struct {
 	inMemory bool
-	convos   [conversations]conversation
+	convos   []conversation
 	serial   atomic.Uint64
 	pending  sync.Map // *message, by serial number
 
@@ -62,9 +61,9 @@ type chatResult struct {
 
 // chat creates the streams and the consumers. Each line of its input then names the seconds and the
 // rate of a round. With inMemory, a restart of the server loses the consumers' positions, but no message.
-func chat(ctx context.Context, url string, inMemory bool) error {
-	c := &chatClients{inMemory: inMemory}
-	conns := make([]jetstream.JetStream, accounts)
+func chat(ctx context.Context, url string, conversations int, inMemory bool) error {
+	c := &chatClients{inMemory: inMemory, convos: make([]conversation, conversations)}
+	conns := make([]jetstream.JetStream, accountsPerConversation*conversations)
 	for i := range conns {
 		conn, err := nats.Connect(url)
 		if err != nil {
@@ -80,7 +79,7 @@ func chat(ctx context.Context, url string, inMemory bool) error {
 	var wg sync.WaitGroup
 	for worker := range errs {
 		wg.Go(func() {
-			for i := next.Add(1) - 1; i < conversations && errs[worker] == nil; i = next.Add(1) - 1 {
+			for i := next.Add(1) - 1; i < int64(conversations) && errs[worker] == nil; i = next.Add(1) - 1 {
 				errs[worker] = c.create(ctx, int(i), conns)
 			}
 		})
@@ -111,7 +110,7 @@ func (c *chatClients) create(ctx context.Context, i int, conns []jetstream.JetSt
 		return err
 	}
 	for member := range members {
-		js := conns[(i*members+member)%accounts]
+		js := conns[(i*members+member)%len(conns)]
 		convo.senders[member] = js
 		consumer, err := js.CreatePushConsumer(ctx, stream, jetstream.ConsumerConfig{
 			Durable: "member" + strconv.Itoa(member), DeliverSubject: nats.NewInbox(), AckPolicy: jetstream.AckExplicitPolicy,
@@ -150,7 +149,7 @@ func (c *chatClients) receive(ctx context.Context, member int, received jetstrea
 func (c *chatClients) send(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	convo, serial := &c.convos[rand.IntN(conversations)], c.serial.Add(1)
+	convo, serial := &c.convos[rand.IntN(len(c.convos))], c.serial.Add(1)
 	m := &message{sender: rand.IntN(members), sent: time.Now(), acks: make(chan error, members)}
 	c.pending.Store(serial, m)
 	defer c.pending.Delete(serial)

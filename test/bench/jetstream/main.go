@@ -54,11 +54,12 @@ func run(args []string) error {
 	case "chat":
 		url := flags.String("url", "", "URL of the server")
 		positions := flags.String("positions", "file", "where the consumers keep their positions: file or memory")
+		conversations := flags.Int("conversations", 1000, "number of streams")
 		_ = flags.Parse(args[1:])
 		if *positions != "file" && *positions != "memory" {
 			return fmt.Errorf("-positions: %q is neither file nor memory", *positions)
 		}
-		return chat(ctx, *url, *positions == "memory")
+		return chat(ctx, *url, *conversations, *positions == "memory")
 	default:
 		return fmt.Errorf("unknown command %q", args[0])
 	}

@@ -7,8 +7,6 @@ const TIMEOUT_MS = 60_000
 interface Request {
   groupInfo: Uint8Array
   commit?: Uint8Array
-  stored?: boolean
-  repeat?: number
 }
 
 /** A process of test/mlscheck. */
@@ -39,8 +37,8 @@ export class MlsCheck {
 /** The server's package mls. It follows one group. */
 export class Validator extends MlsCheck {
   /** Sets the group or, with a commit, advances it. Throws the reason of a refusal. */
-  async check(request: Request): Promise<{ epoch: number; cpuMs: number }> {
-    const response = (await this.call(request)) as { error?: string; epoch: number; cpuMs: number }
+  async check(request: Request): Promise<{ epoch: number }> {
+    const response = (await this.call(request)) as { error?: string; epoch: number }
     if (response.error) throw new Error(`package mls refused: ${response.error}`)
     return response
   }
