@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Catbird, Options } from '@catbird/client'
 import { CatbirdError, fromData, toData } from '../src/base/errors.js'
-import { assertTexts, cluster, joined, methodOf, newDid, open, reaches, until } from './support/clients.js'
+import { assertTexts, cluster, fitting, joined, methodOf, newDid, open, reaches, until } from './support/clients.js'
 import { LONG, long } from './support/tier.js'
 
 const ids = (client: Catbird) => client.conversations().map(chat => chat.id)
 
 async function couple(t: TestContext, aliceOptions: Partial<Options> = {}) {
-  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t)])
+  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t, fitting(aliceOptions.protection))])
   const aliceChat = await alice.direct(bob.did)
   return { alice, bob, aliceChat, bobChat: await bob.direct(alice.did) }
 }
@@ -188,6 +188,7 @@ for (const protection of ['preferred', 'off'] as const) {
     const honest = (members: unknown) => (members as { did: string }[]).filter(({ did }) => did !== mallory.did)
     let convoId = ''
     const alice = await open(t, {
+      ...fitting(protection),
       fetch: editing((method, body) => {
         if (method === 'getDirect') body.convoId = convoId
         for (const view of (body.conversations ?? []) as Record<string, unknown>[])

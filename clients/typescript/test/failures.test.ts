@@ -12,6 +12,7 @@ import {
   cluster,
   deactivated,
   gapsOf,
+  fitting,
   identity,
   joined,
   methodOf,
@@ -72,7 +73,11 @@ test("a message that exceeds a proxy's limit is rejected in the end, and does no
 
 /** Returns a conversation in which Alice has written, and which Bob has not read yet. */
 async function unread(t: TestContext, bobIdentity: Identity = identity, protection?: 'off') {
-  const [alice, bob, carol] = await Promise.all([open(t, { protection }), open(t, { identity: bobIdentity }), open(t)])
+  const [alice, bob, carol] = await Promise.all([
+    open(t, { protection }),
+    open(t, { ...fitting(protection), identity: bobIdentity }),
+    open(t, fitting(protection)),
+  ])
   await bob.close()
   const aliceChat = await alice.create({ members: [bob.did, carol.did] })
   const carolChat = await joined(carol, aliceChat.id)

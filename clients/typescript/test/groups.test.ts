@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { Catbird, type Identity, type Signer } from '@catbird/client'
+import { Catbird, memoryStore, type Identity, type Signer } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { fromBase64, toBase64, toUtf8 } from '../src/base/bytes.js'
 import {
   assertTexts,
   cluster,
+  fitting,
   identity,
   joined,
   methodOf,
@@ -86,16 +87,16 @@ test('the profile reaches invitees, members and new devices, and never the serve
   })
 })
 
-test('a plain conversation becomes protected when it can, and an app can insist on that', async t => {
+test('a plain conversation becomes protected when it can, and by default gets no message before', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
   await aliceChat.send('plain')
   assert.deepEqual([aliceChat.info.protected, aliceChat.info.admins], [false, [alice.did]])
   await assert.rejects(aliceChat.setProfile({ name: 'x' }), { code: 'NotProtected' })
   await Promise.all([assertTexts(bobChat, 'plain'), alice.close()])
   await bob.close()
-  const careful = await open(t, { ...bob.options, protection: 'required' })
+  const careful = await open(t, { ...bob.options, protection: undefined })
   const chat = careful.conversation(id)
-  await assert.rejects(chat.send('refused'), { code: 'NotProtected' })
+  await assert.rejects(chat.send('refused'), { code: 'NotProtected', message: /protection: 'preferred'/ })
 
   const upgraded = (await open(t, { ...alice.options, protection: undefined })).conversation(id)
   await until(careful, 'change', () => chat.info.protected)
@@ -113,14 +114,17 @@ for (const protection of ['preferred', 'off'] as const) {
       verify: (device, store) => (looked.push(device.did), identity.verify(device, store)),
     }
     const watch: typeof fetch = (url, init) => (called.add(methodOf(url)), fetch(url, init))
-    const [alice, bob] = await Promise.all([open(t, { protection }), open(t, { identity: watched, fetch: watch })])
+    const [alice, bob] = await Promise.all([
+      open(t, { protection }),
+      open(t, { ...fitting(protection), identity: watched, fetch: watch }),
+    ])
     const [declined, aliceChat] = [
       await alice.create({ members: [bob.did] }),
       await alice.create({ members: [bob.did] }),
     ]
     for (const chat of [declined, aliceChat]) await chat.send('hello')
     // This device has no welcome, and would have to join by a commit.
-    const phone = await open(t, { did: bob.did, deviceId: 'phone', identity: watched, fetch: watch })
+    const phone = await open(t, { ...bob.options, deviceId: 'phone', store: memoryStore() })
     const chat = await reaches(phone, aliceChat.id, 'active')
     await (await reaches(bob, declined.id, 'active')).decline()
     if (protection !== 'off') await assert.rejects(chat.updateKeys(), { code: 'NotAccepted' })

@@ -6,7 +6,10 @@ import { recordLookups } from './support/lookups.js'
 /** Bob was offline while Alice invited him to a plain conversation and wrote to him. */
 async function invited(t: TestContext) {
   const { identity, lookups } = recordLookups()
-  const [alice, offline] = await Promise.all([open(t, { protection: 'off' }), open(t, { identity })])
+  const [alice, offline] = await Promise.all([
+    open(t, { protection: 'off' }),
+    open(t, { identity, protection: 'preferred' }),
+  ])
   await offline.close()
   const aliceChat = await alice.create({ members: [offline.did] })
   await aliceChat.send('hello')
@@ -51,7 +54,7 @@ test('the messages of an invitation appear in the order of the log, whoever has 
   await bobChat.accept()
   await assertTexts(bobChat, 'hello') // Bob has now verified Alice, but not Carol and Dave.
   await bob.close()
-  const [carol, dave] = await Promise.all([open(t), open(t)])
+  const [carol, dave] = await Promise.all([open(t, { protection: 'preferred' }), open(t, { protection: 'preferred' })])
   const second = await alice.create({ members: [bob.did, carol.did, dave.did] })
   const chats = [second, await joined(carol, second.id), await joined(dave, second.id)]
   const all = ['1', '2', '3', '4', '5', '6']

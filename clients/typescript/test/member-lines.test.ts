@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation, TimelineEntry } from '@catbird/client'
 import { disprovedAmong } from '../src/timeline/disproved.js'
-import { copyableStore, joined, methodOf, open, pair, unreachable, until } from './support/clients.js'
+import { copyableStore, fitting, joined, methodOf, open, pair, unreachable, until } from './support/clients.js'
 import { crashing, KINDS } from './support/crashes.js'
 import { recorded, RECORDINGS, replay } from './support/recording.js'
 import { showsMessages, when } from './support/timeline.js'
@@ -29,7 +29,7 @@ async function tells(chat: Conversation, accounts: Record<string, { did: string 
 for (const protection of ['required', 'off'] as const) {
   test(`a closed app shows each change of the members once, with its author (protection ${protection})`, async t => {
     const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection })
-    const [carol, dave] = [await open(t), await open(t)]
+    const [carol, dave] = [await open(t, fitting(protection)), await open(t, fitting(protection))]
     const all = { alice, bob, carol, dave }
     await aliceChat.post('one')
     await tells(bobChat, all, 'one')

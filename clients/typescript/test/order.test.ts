@@ -13,9 +13,9 @@ async function invitation(t: TestContext) {
   const store = copyableStore()
   const [alice, bob, carol, dave] = await Promise.all([
     open(t, { protection: 'off' }),
-    open(t, { store }),
-    open(t),
-    open(t),
+    open(t, { store, protection: 'preferred' }),
+    open(t, { protection: 'preferred' }),
+    open(t, { protection: 'preferred' }),
   ])
   const first = await alice.create({ members: [bob.did] })
   await first.send('hello')

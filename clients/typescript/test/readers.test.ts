@@ -408,7 +408,7 @@ test('a plain group and its upgrade give the server nothing where protection is 
   const { id } = await mallory.create({ members: [bob.did] })
   await cluster.call(bob.did, 'acceptConvo', { convoId: id })
   await bob.close()
-  const phone = await open(t, { did: bob.did, deviceId: 'phone', protection: 'required' })
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
   const chat = await reaches(phone, id, 'active')
   await assert.rejects(chat.send('secret'), { code: 'NotProtected' })
   await mallory.close()

@@ -73,8 +73,8 @@ function testRecording(recording: Recording) {
   test('the stores release their held messages, finish their pending changes and continue to chat', async t => {
     const fetch = await replay(recording)
     const clients = [
-      await open(t, { ...(await recorded(t, recording, 'alice')), fetch }),
-      await open(t, { ...(await recorded(t, recording, 'bob')), fetch }),
+      await open(t, { ...(await recorded(t, recording, 'alice')), fetch, protection: 'preferred' }),
+      await open(t, { ...(await recorded(t, recording, 'bob')), fetch, protection: 'preferred' }),
     ]
     const settled = [...TALK, 'held 1', 'held 2', 'queued']
     for (const me of clients) {

@@ -51,7 +51,7 @@ test('the stores of 21f0b9e open, finish their pending changes and continue to c
   }
   const chats = []
   for (const name of ['alice', 'bob', 'carol'] as const) {
-    const client = await open(t, { ...recorded(name), fetch: withRecordedTimes })
+    const client = await open(t, { ...recorded(name), fetch: withRecordedTimes, protection: 'preferred' })
     const chat = await reaches(client, convoId, 'active')
     await chat.send(name)
     assert.deepEqual([chat.info.name, client.errors], ['Frozen', []])

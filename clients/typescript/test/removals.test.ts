@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import type { Identity, Options } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
-import { cluster, identity, joined, methodOf, open, pair, reaches, until } from './support/clients.js'
+import { cluster, fitting, identity, joined, methodOf, open, pair, reaches, until } from './support/clients.js'
 import { engine, joinFromServer } from './support/mls.js'
 
 const isListed = async (caller: string, convoId: string, did: string) =>
@@ -107,7 +107,7 @@ for (const protection of ['preferred', 'off'] as const) {
       await carolChat.add(bob.did)
     }
     const { alice, bob, aliceChat, id } = await withLostRace(t, protection, () => (added ??= addAgain()))
-    const carol = await open(t)
+    const carol = await open(t, fitting(protection))
     await aliceChat.add(carol.did)
     const carolChat = await joined(carol, id)
     await aliceChat.remove(bob.did)

@@ -25,7 +25,7 @@ for (const answer of ['accept', 'post']) {
   test(`an earlier timer applies to the messages of a plain invitation, after ${answer}()`, async t => {
     const { aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
     const { store, held } = holdingStore()
-    const away = await open(t, { store })
+    const away = await open(t, { store, protection: 'preferred' })
     await away.close()
     await bobChat.setTimer(HOUR)
     await bobChat.leave()
@@ -58,7 +58,7 @@ test('an earlier timer applies to the messages that a new device has read withou
 test('an earlier timer of somebody who has left applies to a member that returns', async t => {
   const { aliceChat, bobChat, id } = await pair(t, { protection: 'off' })
   const network = new Network()
-  const carol = await open(t, { fetch: network.fetch })
+  const carol = await open(t, { fetch: network.fetch, protection: 'preferred' })
   await aliceChat.add(carol.did)
   const chat = await joined(carol, id)
   await chat.post('lasting')

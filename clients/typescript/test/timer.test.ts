@@ -9,6 +9,7 @@ import {
   cluster,
   copyableStore,
   gapsOf,
+  fitting,
   joined,
   methodOf,
   open,
@@ -67,7 +68,7 @@ for (const protection of ['preferred', 'off'] as const) {
     const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection })
     await bobChat.setTimer(HOUR)
     await bob.signOut()
-    const first = await open(t)
+    const first = await open(t, fitting(protection))
     await first.close()
     await aliceChat.add(first.did)
     await alice.signOut()

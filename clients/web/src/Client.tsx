@@ -61,7 +61,6 @@ export function Client({ account, problem, pending, onOpen }: Props) {
       readReceipts,
       acceptAsked: true,
       acceptSubgroups,
-      protection: 'required',
       passSlowUploads: true,
       renewPush,
     })

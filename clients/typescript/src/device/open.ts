@@ -52,7 +52,7 @@ export async function createContext(
     emit({ kind: 'signedOut', signedOut: api.session.signedOut, removed: api.session.removed })
   }
   const lookups = new Lookups(options.identity, { lifetime, records, report })
-  const { protection = 'preferred' } = options
+  const { protection = 'required' } = options
   const files = new KeptFiles(records, () => api.session.now(), options.fetchFilesUpTo ?? 0)
   const uploader = new Uploader(linkTo(api, options, lifetime), files, emit, options.passSlowUploads)
   const base = {

@@ -143,7 +143,7 @@ export function checkOptions(options: Options): Options {
     throw invalid('identity must be an Identity, such as repositoryIdentity()')
   if (typeof storeKey === 'string' || (storeKey instanceof Uint8Array && ![16, 24, 32].includes(storeKey.length)))
     throw invalid('storeKey must be 32 random bytes or an AES-GCM key')
-  const { protection = 'preferred', pushStore, renewPush } = options
+  const { protection = 'required', pushStore, renewPush } = options
   const isSame = pushStore === store || (store.sharedName !== undefined && pushStore?.sharedName === store.sharedName)
   if (isSame || (pushStore && typeof pushStore.open !== 'function'))
     throw invalid('pushStore must be a Store, and another one than store')

@@ -43,8 +43,8 @@ export interface Options {
   fetch?: typeof fetch
   /**
    * - `off`: creates only plain conversations, and upgrades none.
-   * - `preferred` (default): protects a conversation if all its devices support that.
-   * - `required`: also refuses to create or send to a plain one.
+   * - `preferred`: protects a conversation if all its devices support that.
+   * - `required` (default): also refuses to create or send to a plain one.
    * - `strict`: also takes no member without proof, unless the user accepts a pending invitation or approves it.
    */
   protection?: Protection

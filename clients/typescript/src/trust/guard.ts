@@ -285,7 +285,10 @@ export class Guard {
     if (!this.charter()) {
       if (isNeverPlain(this.state.current)) return notProtected('the conversation has lost its protection')
       const insists = this.context.protection === 'required' || this.context.protection === 'strict'
-      return insists ? notProtected('the conversation is plain until all its devices support protection') : undefined
+      if (!insists) return undefined
+      return notProtected(
+        "the conversation is plain until all its devices support protection. To write in it, pass protection: 'preferred'",
+      )
     }
     const { strangers, isComplete } = this.#check()
     if (!hasStarted(this.roster)) return unconfirmed('this device knows no members yet: accept the invitation first')

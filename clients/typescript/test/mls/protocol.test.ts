@@ -29,6 +29,8 @@ function lookUp({ host, pathname, searchParams }: URL) {
 }
 
 const client = (t: TestContext, did = newDid()) => open(t, { did, identity })
+/** OpenMLS takes part only in plain conversations. */
+const plainClient = (t: TestContext) => open(t, { identity, protection: 'preferred' })
 
 async function device<L extends Library>(
   t: TestContext,
@@ -67,7 +69,7 @@ test('the test devices import nothing from the client', () => {
 
 describe('a device on OpenMLS', () => {
   test('is invited, changes the members, and adds a device by external commit', async t => {
-    const [alice, bob, carol] = await Promise.all([client(t), device(t, OpenMls.open), client(t)])
+    const [alice, bob, carol] = await Promise.all([plainClient(t), device(t, OpenMls.open), plainClient(t)])
     const chat = await alice.create({ members: [bob.did] })
     await bob.accept(chat.id)
     await talk('invited', [[alice.did, chat]], [bob])
@@ -102,13 +104,13 @@ describe('a device on OpenMLS', () => {
     await alice.remove(bob.did)
     assert.deepEqual(await identities(alice), [`${alice.did}#phone`])
     // The groups of core-crypto require the credential type x509, which Catbird clients do not support.
-    await assert.rejects(alice.add((await client(t)).did), /Credentials are not acceptable/)
+    await assert.rejects(alice.add((await plainClient(t)).did), /Credentials are not acceptable/)
   })
 })
 
 // core-crypto cannot derive the key of typing indicators, so it shows only that its exporter is the same function.
 test('a test device exchanges typing indicators, and has the same exporter as OpenMLS', async t => {
-  const [alice, bob, carol] = await Promise.all([client(t), device(t, TsMls.open), device(t, OpenMls.open)])
+  const [alice, bob, carol] = await Promise.all([plainClient(t), device(t, TsMls.open), device(t, OpenMls.open)])
   const chat = await alice.create({ members: [bob.did, carol.did] })
   for (const invitee of [bob, carol]) await invitee.accept(chat.id)
   await talk('invited', [[alice.did, chat]], [bob, carol])

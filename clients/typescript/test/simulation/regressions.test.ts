@@ -291,7 +291,11 @@ test('a device that was without keys answers a request for the profile once it h
 })
 
 test('a deletion by the former admin of a plain conversation is no withheld message', async t => {
-  const [alice, bob, carol] = await Promise.all([open(t, { protection: 'off' }), open(t), open(t)])
+  const [alice, bob, carol] = await Promise.all([
+    open(t, { protection: 'off' }),
+    open(t, { protection: 'preferred' }),
+    open(t, { protection: 'preferred' }),
+  ])
   await carol.close()
   const aliceChat = await alice.create({ members: [bob.did, carol.did] })
   const bobChat = await joined(bob, aliceChat.id)

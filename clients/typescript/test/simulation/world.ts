@@ -31,7 +31,7 @@ export class World {
   /** Dave has no device at first. */
   readonly accounts = ['alice', 'bob', 'carol', 'dave'].map(name => new Account(name))
   readonly kind: (typeof KINDS)[number]
-  protection: 'off' | 'preferred'
+  protection: 'off' | 'preferred' | 'required'
   readonly hostile?: Hostile
   /** The accounts, including hostile ones. */
   readonly everybody: Account[]
@@ -73,7 +73,7 @@ export class World {
     readonly seed: number,
   ) {
     this.kind = KINDS[seed % KINDS.length]!
-    this.protection = this.kind === 'protected' ? 'preferred' : 'off'
+    this.protection = this.kind === 'protected' ? 'required' : 'off'
     if (seed % 5 === 0 || process.env.ATTACKS) this.hostile = new Hostile(this)
     this.everybody = [...this.accounts, ...(this.hostile?.accounts ?? [])]
   }

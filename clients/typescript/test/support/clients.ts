@@ -110,9 +110,13 @@ export async function joined(client: Catbird, id: string): Promise<Conversation>
   return chat
 }
 
+/** Returns the options with which a client can write in what a client with `protection` creates. */
+export const fitting = (protection: Options['protection']): Partial<Options> =>
+  protection === 'off' ? { protection: 'preferred' } : {}
+
 /** Returns two new accounts, and each one's view of their conversation. */
 export async function pair(t: TestContext, aliceOptions: Partial<Options> = {}) {
-  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t)])
+  const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t, fitting(aliceOptions.protection))])
   const aliceChat = await alice.create({ name: 'Climbing', members: [bob.did] })
   return { alice, bob, aliceChat, bobChat: await joined(bob, aliceChat.id), id: aliceChat.id }
 }

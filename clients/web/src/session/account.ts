@@ -15,10 +15,7 @@ export interface Account {
   /** The address at which the app shows this account. */
   url: string
   open: (
-    options: Pick<
-      Options,
-      'passSlowUploads' | 'readReceipts' | 'acceptAsked' | 'acceptSubgroups' | 'protection' | 'renewPush'
-    >,
+    options: Pick<Options, 'passSlowUploads' | 'readReceipts' | 'acceptAsked' | 'acceptSubgroups' | 'renewPush'>,
   ) => Promise<Catbird>
   /** Returns the options for managing devices and reading notifications, which need no open client. */
   options: () => Promise<Options>

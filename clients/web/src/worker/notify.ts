@@ -33,7 +33,6 @@ async function decrypt(
 ): Promise<(Alert & { seq?: number }) | undefined> {
   const options = {
     ...(await optionsOf(recipient)),
-    protection: 'required' as const,
     acceptAsked: true,
     acceptSubgroups: !recipient.askForGroups,
   }
