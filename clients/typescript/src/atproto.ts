@@ -37,7 +37,7 @@ export async function openWithAgent(agent: AtprotoAgent, options: AgentOptions):
 /** Returns the options for Catbird.open, Catbird.listDevices, Catbird.removeDevice and readNotification. */
 export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Promise<Options> {
   const did = signedInDid(agent)
-  const { serviceDid, plcDirectory, handleResolver, allowLocalhost, allowPrivate = false, ...rest } = { ...given }
+  const { serviceDid, plcDirectory, handleResolver, allowLocalhost, allowPrivate, ...rest } = { ...given }
   const options: Options = {
     ...rest,
     did,

@@ -80,26 +80,27 @@ test('a document cannot point the client at a private address', async t => {
       'http://pds.example',
       'https://pds.example',
     ]) {
-      const { verify, requested } = directory(hostedAt(url), { allowLocalhost, allowPrivate: false })
+      const { verify, requested } = directory(hostedAt(url), { allowLocalhost })
       const permitted = url === 'https://pds.example' || (allowLocalhost === true && local.includes(url))
       assert.deepEqual([await verify(), requested.length], [permitted, permitted ? 2 : 1], url)
     }
   }
-  const { verify, requested, fetch } = directory(hostedAt('https://pds.example'), { allowPrivate: false })
+  const { verify, requested, fetch } = directory(hostedAt('https://pds.example'))
   assert.deepEqual([await verify('did:web:localhost'), await verify('did:web:10.0.0.1'), requested], [false, false, []])
 
   t.mock.method(globalThis, 'fetch', fetch)
   t.mock.method(dns.promises, 'lookup', () => Promise.resolve([{ address: '10.0.0.1', family: 4 }]))
   await assert.rejects(
-    directory({}, { fetch: undefined, allowPrivate: false }).verify(),
-    /pds.example has the private address/,
+    directory({}, { fetch: undefined }).verify(),
+    /pds.example has the private address .* allowPrivate/,
   )
   assert.deepEqual(requested, ['https://plc.directory/did:plc:bob'])
 })
 
-test('repositoryIdentity reaches a private PDS over HTTPS by default, as in release 21f0b9e', async () => {
-  assert.equal(await directory(hostedAt('https://10.1.2.3')).verify(), true)
-  assert.equal(await directory(hostedAt('http://localhost:2583')).verify(), false)
+test('repositoryIdentity reaches a private PDS only with allowPrivate, and only over HTTPS', async () => {
+  assert.equal(await directory(hostedAt('https://10.1.2.3')).verify(), false)
+  assert.equal(await directory(hostedAt('https://10.1.2.3'), { allowPrivate: true }).verify(), true)
+  assert.equal(await directory(hostedAt('http://localhost:2583'), { allowPrivate: true }).verify(), false)
 })
 
 test('methods take handles, and keep their order', async t => {

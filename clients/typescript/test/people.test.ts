@@ -49,7 +49,6 @@ class Hosts {
 
   readonly #repository = repositoryIdentity({
     putRecord: () => Promise.resolve(),
-    allowPrivate: false,
     fetch: async (input, init) => {
       const url = new URL(input instanceof Request ? input.url : input)
       if (url.origin === 'https://plc.directory')

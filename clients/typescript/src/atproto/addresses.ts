@@ -49,6 +49,6 @@ export async function checkAddresses(hostname: string): Promise<void> {
   const found = await dns?.promises.lookup(hostname, { all: true }).catch(() => [])
   for (const { address, family } of found ?? []) {
     if (isPrivate(new URL(`https://${family === 6 ? `[${address}]` : address}`).hostname))
-      throw new Error(`${hostname} has the private address ${address}`)
+      throw new Error(`${hostname} has the private address ${address}, which needs allowPrivate`)
   }
 }

@@ -53,7 +53,7 @@ export class Documents {
   }: Omit<RepositoryOptions, 'putRecord'>) {
     checkPlatform({ fetch })
     this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
-    this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate !== false }
+    this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate === true }
     this.#fetch = fetch
     if (typeof handleResolver === 'function') this.#resolver = handleResolver
     else if (handleResolver !== undefined) {

@@ -31,7 +31,7 @@ export interface RepositoryOptions {
   handleResolver?: string | ((handle: string) => Promise<string | undefined>)
   /** For development: also contacts a PDS on localhost, even over HTTP. Default: false. */
   allowLocalhost?: boolean
-  /** Whether other accounts may name a private address, over HTTPS. Default: true, but false in openWithAgent. */
+  /** Whether other accounts may name a private address, over HTTPS. Default: false. */
   allowPrivate?: boolean
   /** Replaces the global fetch, and in Node the check that names do not resolve to private addresses. */
   fetch?: typeof fetch

@@ -24,7 +24,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
   const { signUpUrl, signUpNeedsLink } = oauth.config
   const link = readJoinLink(useRoute())
   const putRecord = () => Promise.reject(new Error('nobody is signed in'))
-  const identity = () => Promise.resolve(repositoryIdentity({ ...oauth.config, allowPrivate: false, putRecord }))
+  const identity = () => Promise.resolve(repositoryIdentity({ ...oauth.config, putRecord }))
   const stay = () => {
     setStays(true)
   }
