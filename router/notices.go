@@ -50,6 +50,11 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	if err != nil && conversation.CodeOf(err) != conversation.NotMember { // a former member may still delete
 		return out, err
 	}
+	if kind == conversation.NoticeTimer && !admin {
+		if err := rt.checkMaySetTimer(r, convo); err != nil {
+			return out, err
+		}
+	}
 	n := persistence.Notice{Sender: r.caller, Admin: admin, Data: in.Notice, CreatedAt: rt.now(), Late: in.Late}
 	out.Stamp = []byte{}
 	if kind == conversation.NoticeDeletion {
@@ -65,6 +70,20 @@ func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.Notic
 	_, err = rt.config.Store.PutNotice(r.ctx, convo, kind, n)
 	rt.countWrite(r, len(in.Notice), err)
 	return out, err
+}
+
+// checkMaySetTimer refuses the timer of a caller who is no admin, if only admins may edit the group. A device that
+// joins later cannot know the roles of the past, so it relies on this check.
+func (rt *Router) checkMaySetTimer(r *request, convo string) error {
+	roster, err := rt.config.Store.Roles(r.ctx, convo, r.caller)
+	if err != nil || !roster.Protected || roster.Direct {
+		return err
+	}
+	group, err := rt.config.Store.LoadGroup(r.ctx, convo)
+	if err == nil && group.Roles().Profile != conversation.AllMembers {
+		return conversation.NewError(conversation.NotAuthorized, "only an admin can set the timer of this group")
+	}
+	return err
 }
 
 // passOnNotice announces a deletion, and stores it again if a restore has lost it. It has passed the quota of its sender before.

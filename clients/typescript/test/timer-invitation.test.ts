@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Deferred } from '../src/base/async.js'
-import { copyableStore, joined, methodOf, open, pair, reaches } from './support/clients.js'
+import { ALL_MAY_EDIT, copyableStore, joined, methodOf, open, pair, reaches } from './support/clients.js'
 import { Network } from './support/files.js'
 import { showsTimed } from './support/timeline.js'
 
@@ -40,7 +40,7 @@ for (const answer of ['accept', 'post']) {
 }
 
 test('an earlier timer applies to the messages that a new device has read without a bookmark', async t => {
-  const { alice, aliceChat, bobChat, id } = await pair(t)
+  const { alice, aliceChat, bobChat, id } = await pair(t, {}, ALL_MAY_EDIT)
   await bobChat.setTimer(HOUR)
   await bobChat.leave()
   const noBookmark: typeof fetch = async (url, init) =>
@@ -77,7 +77,7 @@ test('an earlier timer of somebody who has left applies to a member that returns
 })
 
 test('an earlier timer applies to an invitation that is accepted after a restart, before it is listed', async t => {
-  const { aliceChat, bobChat, id } = await pair(t)
+  const { aliceChat, bobChat, id } = await pair(t, {}, ALL_MAY_EDIT)
   const carol = await open(t)
   await bobChat.setTimer(HOUR)
   await aliceChat.add(carol.did)

@@ -2,16 +2,18 @@
 // The timer for disappearing messages is a setting of the conversation.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { tsMls, type Conversation } from '@catbird/client'
+import { maySetTimer, tsMls, type Conversation } from '@catbird/client'
 import { toBase64 } from '../src/base/bytes.js'
 import { signNotice } from '../src/protection/notice.js'
 import {
+  ALL_MAY_EDIT,
   cluster,
   copyableStore,
-  gapsOf,
   fitting,
+  gapsOf,
   joined,
   methodOf,
+  newDid,
   open,
   pair,
   reaches,
@@ -20,6 +22,7 @@ import {
   type Client,
 } from './support/clients.js'
 import { Network, withServerClock } from './support/network.js'
+import { importClient, releasedUrl } from './support/released.js'
 import { recordsWith, showsTimed } from './support/timeline.js'
 
 const HOUR = 3600
@@ -28,7 +31,7 @@ const learns = (client: Client, chat: Conversation, seconds?: number) =>
   until(client, 'change', () => chat.info.timer === seconds)
 
 test('all members follow the timer, with post() and send(), until one turns it off', async t => {
-  const { bob, aliceChat, bobChat } = await pair(t)
+  const { bob, aliceChat, bobChat } = await pair(t, {}, ALL_MAY_EDIT)
   await Promise.all([aliceChat.post('before'), aliceChat.setTimer(HOUR), aliceChat.post('first')])
   await learns(bob, bobChat, HOUR)
   await bobChat.send('bytes')
@@ -42,6 +45,66 @@ test('all members follow the timer, with post() and send(), until one turns it o
   }
   for (const bad of [-1, NaN, '5', 1e10, undefined])
     await assert.rejects(bobChat.setTimer(bad as number), { code: 'InvalidRequest' })
+})
+
+test('only who may edit a protected group sets its timer, which then outlasts that right', async t => {
+  const network = new Network()
+  const [alice, bob] = await Promise.all([open(t), open(t, { fetch: network.fetch })])
+  const aliceChat = await alice.create({ members: [bob.did] })
+  const { id } = aliceChat
+  const bobChat = await joined(bob, id)
+  const refusal = { code: 'NotAuthorized' }
+  await Promise.all([assert.rejects(bobChat.setTimer(30), refusal), bobChat.post('lasting')])
+  const notice = { convoId: id, kind: 'timer', notice: { $bytes: 'AA' } }
+  await assert.rejects(cluster.call(bob.did, 'putNotice', notice), /only an admin can set the timer/)
+
+  await aliceChat.appoint(bob.did)
+  await until(bob, 'change', () => maySetTimer(bobChat.info, bob.did))
+  await bobChat.setTimer(HOUR)
+  network.cut()
+  const queued = assert.rejects(bobChat.setTimer(30), refusal)
+  await learns(bob, bobChat, 30)
+  await aliceChat.dismiss(bob.did)
+  network.mend()
+  await queued
+  await bobChat.post('timed')
+  for (const chat of [aliceChat, bobChat]) await showsTimed(chat, 'lasting', '[3600]', 'timed 3600')
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await learns(carol, await joined(carol, id), HOUR)
+
+  const direct = await alice.direct(bob.did)
+  await (await joined(bob, direct.id)).setTimer(HOUR)
+  await learns(alice, direct, HOUR)
+})
+
+test('devices ignore the timer that a program of release 0.6 sends without the right', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  await bob.close()
+  const released = await importClient(releasedUrl())
+  const did = newDid()
+  const program = await released.Catbird.open({
+    ...alice.options,
+    did,
+    token: () => cluster.token(did),
+    store: released.memoryStore(),
+    // The server would refuse the notice.
+    fetch: (url, init) =>
+      methodOf(url) === 'putNotice' ? Promise.resolve(Response.json({ stamp: '' })) : fetch(url, init),
+  })
+  t.after(() => program.close())
+  await aliceChat.add(did)
+  const chat = await joined(program, id)
+  await chat.post('first')
+  await chat.setTimer(30)
+  await until(alice, 'change', () => aliceChat.info.messageCount === 2)
+  await aliceChat.post('announcement')
+  await aliceChat.appoint(did)
+  await aliceChat.post('last')
+  for (const view of [aliceChat, (await open(t, bob.options)).conversation(id)]) {
+    await showsTimed(view, 'first', 'announcement', 'last')
+    assert.deepEqual([view.info.timer, gapsOf(view)], [undefined, []])
+  }
 })
 
 test('a message of send() leaves the devices and the server, and causes no gap', async t => {
@@ -65,7 +128,11 @@ test('a message of send() leaves the devices and the server, and causes no gap',
 
 for (const protection of ['preferred', 'off'] as const) {
   test(`new members and devices follow it while all others are away, with protection ${protection}`, async t => {
-    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection })
+    const { alice, bob, aliceChat, bobChat, id } = await pair(
+      t,
+      { protection },
+      protection === 'off' ? undefined : ALL_MAY_EDIT,
+    )
     await bobChat.setTimer(HOUR)
     await bob.signOut()
     const first = await open(t, fitting(protection))
@@ -87,7 +154,8 @@ test('of two settings at once, the same wins everywhere, also for a message from
   const network = new Network()
   // Devices know the time only to within a response's delay, so Alice's setting is dated a minute before Bob's.
   const server = { aheadMs: -60_000 }
-  const { alice, bob, aliceChat: first, bobChat, id } = await pair(t, { fetch: withServerClock(server, network.fetch) })
+  const options = { fetch: withServerClock(server, network.fetch) }
+  const { alice, bob, aliceChat: first, bobChat, id } = await pair(t, options, ALL_MAY_EDIT)
   network.cut()
   first.setTimer(2 * HOUR).catch(() => undefined)
   await learns(alice, first, 2 * HOUR)
@@ -174,7 +242,7 @@ test('a timer from a device that was stolen since holds for those who were away,
 })
 
 test('a successor keeps the timer, also for those who join it later', async t => {
-  const { bob, aliceChat } = await pair(t)
+  const { bob, aliceChat } = await pair(t, {}, ALL_MAY_EDIT)
   await aliceChat.setTimer(HOUR)
   const successor = await aliceChat.replace()
   await successor.post('first')
@@ -188,7 +256,7 @@ test('a successor keeps the timer, also for those who join it later', async t =>
 })
 
 test('after a restore has undone a replacement, each of the two conversations has its own timer', async t => {
-  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, {}, ALL_MAY_EDIT)
   const backup = await cluster.backup()
   const successor = await aliceChat.replace()
   const bobSuccessor = await reaches(bob, successor.id, 'active')

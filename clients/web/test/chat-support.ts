@@ -40,6 +40,15 @@ export async function createGroup(page: Page, name: string, users: string[]): Pr
   return id
 }
 
+/** Makes Bob an admin only while he sets the timer. */
+export async function setTimerAsFormerAdmin(admin: Page, bob: Page, id: string, seconds: number): Promise<void> {
+  const did = await bob.evaluate(() => me.did)
+  await admin.evaluate(({ id, did }) => me.conversation(id).appoint(did), { id, did })
+  await bob.waitForFunction(id => me.conversation(id).info.admins.includes(me.did), id)
+  await bob.evaluate(({ id, seconds }) => me.conversation(id).setTimer(seconds), { id, seconds })
+  await admin.evaluate(({ id, did }) => me.conversation(id).dismiss(did), { id, did })
+}
+
 /** Shows a conversation by its id. An invitation may not have its name yet. */
 export async function show(page: Page, id: string): Promise<void> {
   await page.waitForFunction(id => me.conversations().some(chat => chat.id === id), id)

@@ -4,7 +4,19 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { openSettings, submit } from './actions.js'
-import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
+import {
+  box,
+  button,
+  choose,
+  createGroup,
+  dialog,
+  drawPicture,
+  log,
+  message,
+  say,
+  setTimerAsFormerAdmin,
+  show,
+} from './chat-support.js'
 import { Demo, openConversation, screenshots, SIZES, watchedContext } from './support.js'
 
 async function openPhone(demo: Demo, user: string): Promise<Page> {
@@ -241,7 +253,7 @@ test('a conversation', async t => {
     assert.ok(await bob.getByRole('combobox', { name: 'Disappearing messages' }).isDisabled())
     await screenshots(bob, 'chat-timer')
     await button(dialog(bob, 'Details'), 'Close').click()
-    await bob.evaluate(id => me.conversation(id).setTimer(3600), id) // as another program can
+    await setTimerAsFormerAdmin(alice, bob, id, 3600)
     await log(alice).getByText('bob set messages to disappear after 1 hour').waitFor()
     await button(alice, 'Disappearing messages: 1 hour').waitFor()
     await screenshots(alice, 'chat-timer-set')

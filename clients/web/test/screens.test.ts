@@ -3,7 +3,18 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { list, openSettings, press, row } from './actions.js'
-import { box, button, choose, createGroup, drawPicture, log, message, say, show } from './chat-support.js'
+import {
+  box,
+  button,
+  choose,
+  createGroup,
+  drawPicture,
+  log,
+  message,
+  say,
+  setTimerAsFormerAdmin,
+  show,
+} from './chat-support.js'
 import { clippedControls, cyrillic, latinWords, longer, squeezed } from './pseudo.js'
 import { Demo } from './support.js'
 
@@ -89,7 +100,7 @@ test('no screen has a text from outside the catalog, or a clipped button', async
     await message(alice, 'Wow').getByRole('button', { name: '1 photo' }).waitFor()
   })
   await choose(alice, 'Wow', 'React with 👍')
-  await bob.evaluate(id => me.conversation(id).setTimer(86_400), id)
+  await setTimerAsFormerAdmin(alice, bob, id, 86_400)
   await log(alice).getByText('disappear after 1 day').waitFor()
 
   const carol = await demo.open('carol', { size: 'phone' })
@@ -108,7 +119,7 @@ test('no screen has a text from outside the catalog, or a clipped button', async
 
   await checkDialog(alice, 'message-menu', 'Message actions')
   await checkDialog(alice, 'chat-menu', 'Conversation actions')
-  await bob.evaluate(id => me.conversation(id).setTimer(3600), id)
+  await setTimerAsFormerAdmin(alice, bob, id, 3600)
   await button(alice, 'Keep').waitFor()
   await check(alice, 'timer-of-a-member')
   await press(alice, 'Keep')

@@ -30,6 +30,7 @@ import {
 } from '../files/files.js'
 import type { FileRef } from '../files/ref.js'
 import type { TransferOptions } from '../files/transfer.js'
+import { timerRefused } from '../messages/timers.js'
 import {
   checkChangeId,
   checkContent,
@@ -54,6 +55,7 @@ import type {
   CopyOffer,
   ProfileChange,
 } from '../model/types.js'
+import { maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
@@ -207,9 +209,15 @@ export class Conversation {
     return this.#owner.call('invitees', this.id)
   }
 
-  /** Makes the later messages of all members disappear after this many seconds. 0 turns that off. */
+  /**
+   * Makes the later messages of all members disappear after this many seconds. 0 turns that off. In a protected group,
+   * it throws NotAuthorized unless the account may change the profile.
+   */
   async setTimer(seconds: number): Promise<void> {
-    const timer = (this.#timer = { seconds: checkTimer(seconds) })
+    const timer = { seconds: checkTimer(seconds) }
+    // The next post() takes its expiry from this call, without waiting for the outcome.
+    if (this.#info.status === 'active' && !maySetTimer(this.#info, this.#owner.did)) throw timerRefused()
+    this.#timer = timer
     try {
       await this.#order.run(timer, () => this.#owner.call('setTimer', this.id, randomId(), timer.seconds))
     } finally {

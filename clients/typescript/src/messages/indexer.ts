@@ -61,7 +61,7 @@ export const summaryOf = (
 })
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
-  const { seq, createdAt, sender, deviceId, late, byAdmin, erased, firstSent } = item
+  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent } = item
   const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
   const { text: _text, files, read, custom: _custom, ...meaning } = whole
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
@@ -81,6 +81,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     deviceId,
     late,
     byAdmin,
+    unauthorized,
     erased,
     summary: summaryOf(item, whole),
     ...meaning,

@@ -1,4 +1,5 @@
 // The timer for disappearing messages. The setting with the highest order wins, in whatever order settings arrive.
+import { CatbirdError } from '../base/errors.js'
 import { composeTimer, limitedBy } from '../content/compose.js'
 import { meaningOf, sentAt } from '../content/meaning.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
@@ -14,6 +15,8 @@ const MAX_TIMERS = 50
 /** An order is a time. One far in the future would keep everybody from changing the timer. */
 export const MAX_LEAD_MS = 86_400_000
 
+export const timerRefused = () => new CatbirdError('NotAuthorized', 'only an admin can set the timer of this group')
+
 export const compareSettings = (a: Setting, b: Setting) => a.order - b.order || a.seconds - b.seconds
 
 export const isValidTimer = ({ order, seconds, at }: Timer) =>
@@ -22,7 +25,7 @@ export const isValidTimer = ({ order, seconds, at }: Timer) =>
 /** Returns the setting that a stored message makes, if any. */
 export function timerIn(item: Omit<Item, 'data'>, { timer, order = 0 }: { timer?: number; order?: number }) {
   const found: Timer = { order, seconds: timer ?? 0, by: item.sender, at: sentAt(item), stored: true, seq: item.seq }
-  return timer !== undefined && isValidTimer(found) ? found : undefined
+  return timer !== undefined && !item.unauthorized && isValidTimer(found) ? found : undefined
 }
 
 /** Returns the patch that adds settings. Of two records of a setting, it keeps the stored or else the earlier one. */

@@ -46,3 +46,9 @@ export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce }: E
 /** Reports whether an app should offer the account to post. Nothing enforces it, and everybody may react and vote. */
 export const mayPost = ({ announce, policy, admins }: ConversationInfo, did: string): boolean =>
   !announce || policy?.profile !== 'admins' || admins.includes(did)
+
+/** Reports whether the account's new timer counts. In a protected group, it must be allowed to change the profile. */
+export const maySetTimer = (
+  { direct, policy, admins }: Pick<ConversationInfo, 'direct' | 'policy' | 'admins'>,
+  did: string,
+): boolean => direct === true || policy?.profile !== 'admins' || admins.includes(did)

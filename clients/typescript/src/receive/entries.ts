@@ -3,7 +3,7 @@ import type { Entry } from '../api/api.js'
 import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
-import { idOf } from '../content/meaning.js'
+import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
 import { noteAudience } from '../messages/audience.js'
 import { duplicateKey } from '../messages/copies.js'
@@ -169,7 +169,7 @@ export class Entries {
         const { missedBy, partlyMissedBy } = this.state.current.pending ?? this.#missedBy()
         Object.assign(item, missedBy && { missedBy }, partlyMissedBy && { partlyMissedBy })
         if (change.typed)
-          Object.assign(item, await this.#asTyped(did, header), { changeId: change.id, sending: change.typed })
+          Object.assign(item, await this.#asTyped(item, header), { changeId: change.id, sending: change.typed })
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
           item.late = true
@@ -271,7 +271,7 @@ export class Entries {
     if (header?.reportTag) {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return [keysUsed(result.group), noteGapAt('undecryptable', entry)]
-      Object.assign(item, await this.#asTyped(did, header), header.firstSent && { firstSent: header.firstSent })
+      Object.assign(item, await this.#asTyped(item, header), header.firstSent && { firstSent: header.firstSent })
     }
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)
@@ -302,10 +302,16 @@ export class Entries {
     return []
   }
 
-  /** Returns the fields of a typed message that `did` has sent in the current epoch. */
-  async #asTyped(did: string, header?: Header): Promise<Pick<Item, 'typed' | 'byAdmin' | 'stamped'>> {
+  /** Returns the fields of a typed message that was sent in the current epoch. */
+  async #asTyped(item: Item, header?: Header): Promise<Pick<Item, 'typed' | 'byAdmin' | 'unauthorized' | 'stamped'>> {
     const stamped = decodeStamped(header?.stamped)
-    return { typed: true, ...((await this.#isAdmin(did)) && { byAdmin: true }), ...(stamped && { stamped }) }
+    const unauthorized = !this.guard.maySetTimer(item.sender) && meaningOf({ ...item, typed: true }, 0).kind === 'timer'
+    return {
+      typed: true,
+      ...((await this.#isAdmin(item.sender)) && { byAdmin: true }),
+      ...(unauthorized && { unauthorized }),
+      ...(stamped && { stamped }),
+    }
   }
 
   /** Uses the roles of the epoch, so that devices agree however late they read the message. */

@@ -214,7 +214,8 @@ export class Notices {
     const timer = state.current.timers?.at(-1)
     if (!timer || timer.unproven || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active')
       return
-    await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS))
+    // The server takes it only from those who may set the timer.
+    await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS, 'NotAuthorized'))
     this.#mustPublish = false
   }
 

@@ -42,7 +42,7 @@ import type { Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
-import { expiryOnServer } from '../messages/timers.js'
+import { expiryOnServer, timerRefused } from '../messages/timers.js'
 import { joinsFor, linkFor } from '../messages/trail.js'
 import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
@@ -119,6 +119,8 @@ export class Requests {
       await this.#commit(group, [])
     } else if (change.canceled) {
       await outbox.finish(change)
+    } else if (change.kind === 'send' && change.typed?.timer && !this.parts.guard.maySetTimer(state.self)) {
+      throw timerRefused()
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.

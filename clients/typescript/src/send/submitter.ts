@@ -126,13 +126,14 @@ export class Submitter {
   async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: Location) {
     const { api } = this.context
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
+    // The account may have lost the right since the original.
+    const unlessRepeated = ignore(...(repeated === undefined ? [] : ['NotAuthorized']))
     // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
-    if (erases.length > 0)
-      await this.erasures.erase(erases).catch(ignore(...(repeated === undefined ? [] : ['NotAuthorized'])))
+    if (erases.length > 0) await this.erasures.erase(erases).catch(unlessRepeated)
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
     await this.context.wait(device => device.api.session.accessToken())
     if (deletes !== undefined) await this.stamps.ensureStored(deletes)
-    if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer })
+    if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer }).catch(unlessRepeated)
     const has = (feature: string) => api.session.features.includes(feature)
     const notify = repeated === undefined ? sending.notify : undefined
     const input = { ...message, ...(has('deletions') && { silent, expiresIn }), ...(notify && { notify }) }

@@ -86,6 +86,8 @@ export interface Item extends StoredMessage {
   typed?: true
   /** Set if the sender of a typed message was an admin when this device read it. */
   byAdmin?: true
+  /** Set for a timer whose sender could not edit the group in its epoch. The roles of past epochs are not kept. */
+  unauthorized?: true
   /** For a typed message that this device has sent, the id of its change. */
   changeId?: string
   /** For a typed message that this device has sent, what a repetition needs. */

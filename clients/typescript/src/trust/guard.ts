@@ -5,6 +5,7 @@ import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
 import { ASK_ENDORSEMENT, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
 import type { Change, Unconfirmed } from '../model/types.js'
 import { accountsOf, both, charterOf, may, minus, readCharter, type Charter } from '../protection/extension.js'
+import { maySetTimer } from '../protection/extras.js'
 import {
   admin,
   changesOf,
@@ -269,6 +270,12 @@ export class Guard {
     if (!this.roster.granted.includes(admin(did))) await this.settle(false)
     // An invitation shows no message yet, so the question comes again.
     return isUndecided(this.state.current, this.#self) || this.upholdsAdmin(did)
+  }
+
+  /** Uses only the roles of the current epoch, so that devices agree whatever proof they have. */
+  maySetTimer(did: string): boolean {
+    const { admins = [], policy } = this.charter() ?? {}
+    return maySetTimer({ admins, policy, direct: this.state.current.info.direct }, did)
   }
 
   /** Reports whether the roster, or what it will start from, has the admin. A plain conversation has no roster. */

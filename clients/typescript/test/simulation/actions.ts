@@ -49,7 +49,7 @@ export function refusals(world: World, device: Device, chat: Conversation): (cod
 }
 
 /** Returns a check whether the device has lacked a right, either now or when the check is called. */
-function lacksRight(
+export function lacksRight(
   world: World,
   { account }: Device,
   chat: Conversation,

@@ -1,7 +1,7 @@
 // Deletions that devices cannot read in the log, messages that are taken back unsent, and the timer.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Conversation, MessageEntry } from '@catbird/client'
-import { pickChat, refusals, setMember } from './actions.js'
+import { maySetTimer, type Conversation, type MessageEntry } from '@catbird/client'
+import { lacksRight, pickChat, refusals, setMember } from './actions.js'
 import type { Device } from './device.js'
 import { Guest } from './guest.js'
 import type { Sent } from './ledger.js'
@@ -139,6 +139,8 @@ function* secondThoughts(world: World, random: Random): Steps {
 function* timer(world: World, random: Random, choice = pickChat(world, random)): Steps {
   if (!choice) return
   const { device, chat } = choice
+  if (!maySetTimer(chat.info, device.account.did)) return
+  const lacks = lacksRight(world, device, chat, 'profile')
   const { settings } = world.withdrawals
   const before = settingsIn(world, chat.id).at(-1)
   const seconds = random.pick(TIMERS.filter(other => other !== before?.seconds)) ?? 0
@@ -148,7 +150,9 @@ function* timer(world: World, random: Random, choice = pickChat(world, random)):
   const usual = refusals(world, device, chat)
   const call = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
   const mayFail = (outcome: string) =>
-    usual(outcome) || world.ledger.allows({ ...call, to: world.ledger.now(), text: 'timer', outcome, seqs: new Set() })
+    usual(outcome) ||
+    (outcome === 'NotAuthorized' && chat.info.protected && lacks()) ||
+    world.ledger.allows({ ...call, to: world.ledger.now(), text: 'timer', outcome, seqs: new Set() })
   yield world.call(device, `sets the timer of ${chat.id} to ${String(seconds)}`, mayFail, async () => {
     await chat.setTimer(seconds)
     setting.isCertain = isInformed

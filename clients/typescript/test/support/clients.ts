@@ -13,6 +13,7 @@ import {
   type Events,
   type OpenStore,
   type Options,
+  type Policy,
 } from '@catbird/client'
 import { randomId } from '../../src/base/bytes.js'
 import { Cluster } from './cluster.js'
@@ -114,10 +115,13 @@ export async function joined(client: Catbird, id: string): Promise<Conversation>
 export const fitting = (protection: Options['protection']): Partial<Options> =>
   protection === 'off' ? { protection: 'preferred' } : {}
 
+/** The policy under which every member may set the timer. */
+export const ALL_MAY_EDIT = { profile: 'members' } as const
+
 /** Returns two new accounts, and each one's view of their conversation. */
-export async function pair(t: TestContext, aliceOptions: Partial<Options> = {}) {
+export async function pair(t: TestContext, aliceOptions: Partial<Options> = {}, policy?: Partial<Policy>) {
   const [alice, bob] = await Promise.all([open(t, aliceOptions), open(t, fitting(aliceOptions.protection))])
-  const aliceChat = await alice.create({ name: 'Climbing', members: [bob.did] })
+  const aliceChat = await alice.create({ name: 'Climbing', members: [bob.did], policy })
   return { alice, bob, aliceChat, bobChat: await joined(bob, aliceChat.id), id: aliceChat.id }
 }
 

@@ -234,13 +234,13 @@ export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => v
   )
 }
 
-/** Other programs let any member set the timer. Keeping it sets it anew, which answers for all admins. */
+/** A timer outlasts the right of whoever has set it. Keeping it sets it anew, which answers for all admins. */
 export function TimerBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const info = useInfo(chat)
   const { timer, timerSetBy: did } = info
-  if (!timer || !did || !may(info, me.did, 'profile')) return null
-  if (info.members.includes(did) && may(info, did, 'profile')) return null
+  if (!timer || !did || info.direct || !mayChangeTimer(info, me.did)) return null
+  if (info.members.includes(did) && mayChangeTimer(info, did)) return null
   const choices: Choice[] = [
     [t('Keep'), () => chat.setTimer(timer)],
     [t('Turn off'), () => chat.setTimer(0), 'primary'],

@@ -1,6 +1,6 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { may } from '../session/rights.js'
+import { mayChangeTimer } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { formatTimer } from '../text/format.js'
 import { t } from '../text/translate.js'
@@ -22,7 +22,7 @@ export function TimerField({ chat }: { chat: Conversation }) {
         {t('Disappearing messages')}
         <select
           value={timer}
-          disabled={!may(chat.info, me.did, 'profile')}
+          disabled={!mayChangeTimer(chat.info, me.did)}
           onChange={event => void chat.setTimer(Number(event.currentTarget.value)).catch(toast)}
         >
           {choicesWith(timer).map(seconds => (
@@ -41,7 +41,7 @@ export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: 
   const [anchor, setAnchor] = useState<Element>()
   const { me } = useSession()
   const { timer = 0, direct } = chat.info
-  const maySet = direct || may(chat.info, me.did, 'profile')
+  const maySet = mayChangeTimer(chat.info, me.did)
   const label = t('Disappearing messages: {duration}', { duration: formatTimer(timer) })
   if (!direct && !timer) return null
   return (

@@ -1,5 +1,5 @@
 // What the user may do in a conversation. The client and the server enforce it; this only hides what would fail.
-import type { ConversationInfo, Policy } from '@catbird/client'
+import { maySetTimer, type ConversationInfo, type Policy } from '@catbird/client'
 
 /** The policy of a conversation that is not protected. */
 const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
@@ -36,6 +36,8 @@ export function may(info: ConversationInfo, did: string, action: keyof Policy): 
 
 export const mayPin = (info: ConversationInfo, did: string): boolean =>
   info.direct ? canWrite(info) : may(info, did, 'profile')
+
+export const mayChangeTimer = (info: ConversationInfo, did: string): boolean => canWrite(info) && maySetTimer(info, did)
 
 export const mayGovern = (info: ConversationInfo, did: string): boolean =>
   canWrite(info) && info.protected && info.admins.includes(did)

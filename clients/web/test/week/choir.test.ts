@@ -8,7 +8,6 @@ import { button } from '../chat-support.js'
 import { castOn } from './cast.js'
 import { each, Stage } from './stage.js'
 import type { Chat } from './truth.js'
-import { sending } from './writer.js'
 
 const network = await Network.start({ settings: { WEB_PUSH_ALLOW_HOSTS: '127.0.0.1' } })
 after(() => network.close())
@@ -156,17 +155,14 @@ stage.play({
     await olga.checksNotifications()
   },
 
-  async 'Sunday: a spammer leaves a timer behind, and the announcement stays'() {
+  async 'Sunday: a spammer cannot set a timer, and the announcement stays'() {
     await sam.signsIn()
     await alice.adds(choir, sam)
     await sam.accepts(choir)
-    await sam.setsTimer(choir)
+    await sam.triesTimer(choir)
     await alice.visits(async visit => {
       await alice.removes(choir, sam)
       await visit.photograph()
-      const end = truth.begin({ kind: 'setTimer', chat: choir, by: 'alice' })
-      await sending(visit.page, () => press(visit.page, 'Turn off'))
-      end()
       await alice.says(choir, 'Doors open at six')
     })
     await each([bob, olga], person => person.checksNotifications())

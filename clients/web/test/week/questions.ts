@@ -99,13 +99,6 @@ const PROMPTS: Question[] = [
     isCalledFor: ({ truth }, chat) => !!chat && truth.in(chat, 'cutOff').length > 0,
   },
   {
-    pattern: /^New messages disappear after .+, who cannot edit this group/,
-    isCalledFor: ({ truth, since }, chat) => {
-      const setting = chat && truth.in(chat, 'setTimer').findLast(({ end }) => end <= since)
-      return !!setting?.name && setting.by !== truth.in(setting.chat, 'added')[0]?.by
-    },
-  },
-  {
     pattern: /^(New group|New chat|Invite with a link|Details|Edit group|Get your history|Send your history)$/,
     isCalledFor: () => true,
   },

@@ -42,11 +42,9 @@ export class Veteran {
     })
   }
 
-  setsTimer(chat: Chat): Promise<void> {
+  triesTimer(chat: Chat): Promise<void> {
     return this.#visits(async me => {
-      const end = this.truth.begin({ kind: 'setTimer', chat, by: this.person, name: '30 seconds' })
-      await (await conversationOf(me, chat)).setTimer(30)
-      end()
+      await assert.rejects((await conversationOf(me, chat)).setTimer(30), { code: 'NotAuthorized' })
     })
   }
 
