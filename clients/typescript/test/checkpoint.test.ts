@@ -174,7 +174,7 @@ test('of a long log, an interrupted notification keeps its progress, and the app
 test('a newcomer looks up the senders of a backlog side by side, and stores its page once', async t => {
   const senders = 30
   const identity = { verify: () => Promise.resolve(true) }
-  const [alice, carol] = await Promise.all([open(t, { identity }), open(t, { identity, acceptAsked: true })])
+  const [alice, carol] = await Promise.all([open(t, { identity }), open(t, { identity })])
   const group = await largeGroup(cluster, alice, senders + 1, async chat => {
     await carol.askToJoin((await chat.link('https://chat.example.org/')).url)
     await carol.close()

@@ -17,6 +17,7 @@ import {
   reaches,
   storedTexts,
   until,
+  withoutBundle,
   type Client,
 } from './support/clients.js'
 import { failingAfter, KINDS } from './support/crashes.js'
@@ -461,7 +462,10 @@ test('a forgotten conversation stays away after a declined invitation and after 
   await bob.close()
   await cluster.restore(backup)
   const calls: unknown[] = []
-  const again = await open(t, { ...bob.options, fetch: (url, init) => (calls.push(methodOf(url)), fetch(url, init)) })
+  const again = await open(t, {
+    ...bob.options,
+    fetch: (url, init) => (calls.push(methodOf(url)), withoutBundle(url, init)),
+  })
   const later = await afterListing(again, alice)
   assert.deepEqual(ids(again.conversations()), [later])
   await until(alice, 'change', () => aliceChat.info.members.length === 1)

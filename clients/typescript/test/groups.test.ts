@@ -17,6 +17,7 @@ import {
   texts,
   unreachable,
   until,
+  withoutBundle,
 } from './support/clients.js'
 import { damaged } from './support/liar.js'
 import { engine, joinFromServer } from './support/mls.js'
@@ -143,7 +144,7 @@ test('an invitee publishes no key package before it accepts', async t => {
   const [listed, published] = [new Deferred(), new Deferred()]
   let accepted = false
   const watch: typeof fetch = async (url, init) => {
-    const response = await fetch(url, init)
+    const response = await withoutBundle(url, init)
     if (methodOf(url) === 'listKeyPackages') listed.resolve()
     if (methodOf(url) === 'publishKeyPackages') published[accepted ? 'resolve' : 'reject'](undefined)
     return response

@@ -20,6 +20,7 @@ import {
   shiftClock,
   unreachable,
   until,
+  withEdited,
 } from './support/clients.js'
 import type { Client } from './support/clients.js'
 import { engine } from './support/mls.js'
@@ -38,10 +39,8 @@ const linksOf = async ({ did }: Client) => (await cluster.call<{ links: Link[] }
 /** Alice has a group and a link, and Erin has asked. `server.links` replaces what getLinks returns to Alice. */
 async function asked(t: TestContext, options: Partial<Options> = {}) {
   const server: { links?: Link[] } = {}
-  const lying: typeof fetch = async (url, init) =>
-    methodOf(url) === 'getLinks' && server.links
-      ? Response.json({ links: server.links, asked: [] })
-      : (options.fetch ?? fetch)(url, init)
+  const edit = (output: object) => (server.links ? { links: server.links, asked: [] } : output)
+  const lying = withEdited('getLinks', edit, options.fetch)
   const [alice, erin] = await Promise.all([open(t, { fetch: lying }), open(t)])
   const chat = await alice.create({ name: 'Climbing' })
   const { url } = await chat.link(APP)
@@ -81,7 +80,8 @@ test('people ask with a link, and its creator lets them in or refuses them', asy
   assert.deepEqual([await askers(chat), chat.info.members.length], [[], 3])
 
   const invitation = await reaches(erin, chat.id, 'active')
-  assert.deepEqual([invitation.info.accepted, invitation.info.invitedBy], [false, alice.did])
+  await until(erin, 'change', () => invitation.info.accepted)
+  assert.equal(invitation.info.invitedBy, alice.did)
   await invitation.send('thanks')
   await assertTexts(chat, 'thanks')
   assert.deepEqual([await erin.ownJoinRequests(), await erin.askToJoin(url)], [[], chat.id])

@@ -16,6 +16,7 @@ import {
   shiftClock,
   storedTexts,
   until,
+  withoutBundle,
 } from './support/clients.js'
 import { Cluster } from './support/cluster.js'
 import { crowd, registerDevice } from './support/crowd.js'
@@ -137,7 +138,7 @@ test('background work waits for a post although the connection takes two seconds
   const wire = recorder(async (url, init) => {
     await posted.promise
     delay = 2000
-    return fetch(url, init)
+    return withoutBundle(url, init)
   })
   const laptop = await open(t, { ...first.options, fetch: wire.fetch })
   const chat = laptop.conversation(id)
@@ -294,7 +295,7 @@ test('a new device looks up few keys at a time, and those of the user first', as
 })
 
 test('post() does not wait for the keys of the devices that members have added', async t => {
-  const wire = recorder()
+  const wire = recorder(withoutBundle)
   const first = await open(t, { identity })
   const members = await crowd(cluster, 14)
   const chat = await first.create({ members })

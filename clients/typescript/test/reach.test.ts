@@ -22,7 +22,7 @@ import { Network } from './support/network.js'
 import { shows, showsMessages, when } from './support/timeline.js'
 
 const APP = 'https://chat.example.org/'
-const ACCEPTING = { acceptAsked: true, acceptSubgroups: true }
+const ACCEPTING = { acceptSubgroups: true }
 
 const accepts = (client: Client, id: string) =>
   until(client, 'change', () => client.conversations().find(chat => chat.id === id && chat.info.accepted))

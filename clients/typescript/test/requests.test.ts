@@ -96,11 +96,11 @@ test('requests: a pushStore that fails costs only requests, and signing out eras
   assert.equal(await session(), undefined)
 })
 
-test('requests: with bundleReads, one request answers the lists of a start until something changes', async t => {
+test('requests: one request answers the lists of a start until something changes', async t => {
   const service = await startPushService()
   t.after(service.close)
   const { subscription } = service.subscribe()
-  const first = await open(t, { staySignedIn: true, bundleReads: true, renewPush: () => Promise.resolve(subscription) })
+  const first = await open(t, { staySignedIn: true, renewPush: () => Promise.resolve(subscription) })
   await first.subscribePush(subscription, { serverKey: await first.pushKey() })
   await first.block('did:example:carol')
   await first.close()

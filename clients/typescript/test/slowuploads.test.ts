@@ -41,28 +41,32 @@ test('a file is sent whole if the quota has no room for its parts, which are fre
   await me.close()
 })
 
-test('with passSlowUploads, a text passes a stuck file, unless it answers that or follows a timer', async t => {
+test('a text passes a stuck file of 1 MB, unless it answers that, or follows a timer or a smaller file', async t => {
   const unstuck = new Deferred()
-  async function write(passSlowUploads?: boolean) {
+  async function write(...sizes: number[]) {
     const me = await open(t, {
-      passSlowUploads,
       fetch: (url, init) => (init?.method === 'PUT' ? unstuck.promise.then(() => fetch(url, init)) : fetch(url, init)),
     })
-    const [chat, stored] = [await me.create(), new Deferred()]
-    const file = chat.post({ text: 'file', files: [new File(['x'], 'a.txt')] }, { onStored: () => stored.resolve() })
-    await stored.promise
+    const chat = await me.create()
+    const files = []
+    for (const size of sizes) {
+      const [stored, file] = [new Deferred(), new File([new Uint8Array(size)], 'a.bin')]
+      files.push(chat.post({ text: 'file', files: [file] }, { onStored: () => stored.resolve() }))
+      await stored.promise
+    }
     const pending = (await chat.timeline()).entries.find(entry => entry.kind === 'message')
     const [reply, text] = [chat.post({ text: 'reply', replyTo: pending?.id }), chat.post('text')]
-    const all = Promise.all([file, reply, text, chat.setTimer(3600), chat.post('timed')])
+    const all = Promise.all([...files, reply, text, chat.setTimer(3600), chat.post('timed')])
     const order = async () => {
       await all
       return (await chat.timeline()).entries.flatMap(entry => (entry.kind === 'message' ? entry.text : []))
     }
     return { text, order }
   }
-  const [bot, app] = [await write(), await write(true)]
-  await app.text
+  const [small, both, large] = [await write(999_999), await write(1e6, 1), await write(1e6)]
+  await large.text
   unstuck.resolve()
-  assert.deepEqual(await app.order(), ['text', 'file', 'reply', 'timed'])
-  assert.deepEqual(await bot.order(), ['file', 'reply', 'text', 'timed'])
+  assert.deepEqual(await large.order(), ['text', 'file', 'reply', 'timed'])
+  assert.deepEqual(await small.order(), ['file', 'reply', 'text', 'timed'])
+  assert.deepEqual(await both.order(), ['file', 'file', 'reply', 'text', 'timed'])
 })

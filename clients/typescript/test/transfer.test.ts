@@ -18,7 +18,7 @@ import {
 import { newKeyPair } from '../src/archive/handshake.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { launch } from './support/browser.js'
-import { cluster, methodOf, newDid, newDirectory, open } from './support/clients.js'
+import { cluster, methodOf, newDid, newDirectory, open, withEdited } from './support/clients.js'
 import { digestHistory, fillHistory, PAST, shownTexts } from './support/history.js'
 import { long } from './support/tier.js'
 
@@ -58,12 +58,9 @@ function recordUploads(ids: string[]): typeof fetch {
 
 /** Returns a fetch that changes the listed requests, as a dishonest server would. */
 function changeRequests(change: (request: Record<string, unknown>) => object): typeof fetch {
-  return async (url, init) => {
-    const response = await fetch(url, init)
-    if (methodOf(url) !== 'getHistoryRequests' || !response.ok) return response
-    const { requests } = (await response.json()) as { requests: Record<string, unknown>[] }
-    return Response.json({ requests: requests.map(request => ({ ...request, ...change(request) })) })
-  }
+  return withEdited('getHistoryRequests', ({ requests }: { requests: Record<string, unknown>[] }) => ({
+    requests: requests.map(request => ({ ...request, ...change(request) })),
+  }))
 }
 
 const newKey = async () => ({ $bytes: toBase64((await newKeyPair()).publicKey) })

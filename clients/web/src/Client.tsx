@@ -57,13 +57,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
   async function open() {
     current.current?.unwatch()
     await current.current?.me.close()
-    const me = await account.open({
-      readReceipts,
-      acceptAsked: true,
-      acceptSubgroups,
-      passSlowUploads: true,
-      renewPush,
-    })
+    const me = await account.open({ readReceipts, acceptSubgroups, renewPush })
     rememberDevice(account, me.deviceId)
     current.current = { me, unwatch: watch(me, setState) }
     onOpen?.(me)

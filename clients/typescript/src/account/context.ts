@@ -26,8 +26,7 @@ export interface Context {
   lookups: Lookups
   directory: Directory
   protection: Protection
-  /** The invitations that need no answer of the user. */
-  accepts: { asked?: boolean; subgroups?: boolean }
+  acceptSubgroups: boolean
   emit(event: DeviceEvent): void
   /** Emits an error event for a failure in background work. */
   report(error: unknown, convoId?: string): void

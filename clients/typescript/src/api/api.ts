@@ -33,7 +33,7 @@ export class Api {
   interruptions = 0
   /** Why the account gets no session. If this is set, each request has its own service token. */
   refusal?: CatbirdError['code']
-  /** Set with bundleReads. */
+  /** Set for an open device, which has a subscription. */
   bundle?: Bundle
   readonly #pauses = new Set<Deferred>()
 

@@ -79,7 +79,7 @@ export class Device implements Backend {
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)
       await device.#load()
-      if (options.bundleReads) device.#bundleReads()
+      device.#bundleReads()
       device.#closed = device.#run()
       return device
     } catch (error) {

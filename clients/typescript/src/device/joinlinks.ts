@@ -184,7 +184,7 @@ export class JoinLinks {
     }))
     // The welcome may be there already.
     const isInvited = record && (convoId !== undefined || this.actors.find(record.convoId) !== undefined)
-    if (isInvited && this.context.accepts.asked) await this.fetchConvo(record.convoId)
+    if (isInvited && this.context.protection !== 'strict') await this.fetchConvo(record.convoId)
     this.noteChanged()
     return convoId
   }

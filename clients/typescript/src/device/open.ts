@@ -54,7 +54,7 @@ export async function createContext(
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'required' } = options
   const files = new KeptFiles(records, () => api.session.now(), options.fetchFilesUpTo ?? 0)
-  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit, options.passSlowUploads)
+  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit)
   const base = {
     api,
     engine,
@@ -66,7 +66,7 @@ export async function createContext(
     signer,
     online: false,
     protection,
-    accepts: protection === 'strict' ? {} : { asked: options.acceptAsked, subgroups: options.acceptSubgroups },
+    acceptSubgroups: options.acceptSubgroups === true,
     emit,
     report,
   }

@@ -29,8 +29,6 @@ export class Uploader {
     readonly link: Link,
     private readonly kept: KeptFiles,
     private readonly emit: (event: DeviceEvent) => void,
-    /** Whether later messages go before a slow upload. */
-    readonly mayBePassed = false,
   ) {}
 
   /** Yields the files with the ids of their uploads. It waits out an outage. With `check`, all may have expired. */

@@ -32,11 +32,6 @@ export interface Options {
    * call signs in. Pass it to Catbird.open too, so that signOut() erases it.
    */
   pushStore?: Store
-  /**
-   * Fetches the account's devices, links, blocks, backups and history requests with one request after each connect.
-   * For up to ten seconds, these lists can then lack what another device has just changed. Default: false.
-   */
-  bundleReads?: boolean
   identity: Identity
   /** Default: tsMls(). */
   engine?: Engine
@@ -48,14 +43,10 @@ export interface Options {
    * - `strict`: also takes no member without proof, unless the user accepts a pending invitation or approves it.
    */
   protection?: Protection
-  /** Accepts the invitation that answers this device's askToJoin(), also in readPush. Default: false. */
-  acceptAsked?: boolean
-  /** Likewise accepts a group whose inviter and members are all in one accepted group. Default: false. */
+  /** Accepts a group whose inviter and members are all in one accepted group, also in readPush. Default: false. */
   acceptSubgroups?: boolean
   /** Whether markRead() also tells the other members which messages were read. Default: false. */
   readReceipts?: boolean
-  /** Whether a message goes before earlier ones whose upload takes more than five seconds. Default: false. */
-  passSlowUploads?: boolean
   /** The size in bytes up to which the client fetches and keeps files by itself. 0 turns that off. Default: 10 MiB. */
   fetchFilesUpTo?: number
   /** The bytes that all those files may take. Further ones are left to download(). Default: 2 GiB. */

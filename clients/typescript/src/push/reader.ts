@@ -204,9 +204,8 @@ export class Reader {
       await api.call('acceptConvo', { convoId }).catch(ignore('NotMember', 'ConvoReplaced'))
       convo = await this.#getConvo(convoId)
     }
-    const accepts = this.options.acceptAsked === true || this.options.acceptSubgroups === true
-    if (!convo?.accepted) return convo && (accepts || this.wanted !== 'message') ? { convo } : undefined
-    if (accepts && this.wanted === 'invitation') return { convo, entry: await this.#latestMessage(convo) }
+    if (!convo?.accepted) return convo && { convo }
+    if (this.wanted === 'invitation') return { convo, entry: await this.#latestMessage(convo) }
     if (seq === 0) return undefined
     const page = ahead?.messages.some(entry => entry.seq === seq)
       ? ahead

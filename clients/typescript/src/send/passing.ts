@@ -1,11 +1,15 @@
-import { idOf } from '../content/meaning.js'
+import { idOf, meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import { hasUnsentFiles } from '../state/renames.js'
 import type { Queued, Snapshot } from '../state/snapshot.js'
 
+/** A smaller file is usually a photo, which the next text describes. */
+const LARGE_FILE_BYTES = 1_000_000
+
 /**
  * Returns the first message that may go before the uploads ahead of it. It passes no message that it refers to, and no
- * change of the members or the timer, because those decide who reads it and for how long.
+ * change of the members or the timer, because those decide who reads it and for how long. Nor does it pass a
+ * message whose files are all small.
  */
 export function nextToPass({ outbox, info }: Snapshot, sender: string): Queued | undefined {
   const waiting = new Set<string | undefined>()
@@ -13,7 +17,10 @@ export function nextToPass({ outbox, info }: Snapshot, sender: string): Queued |
     if (change.kind !== 'send' || !change.typed || change.typed.timer) return undefined
     const { replaces, inReplyTo } = decodeContent(change.data)
     if (waiting.size > 0 && !hasUnsentFiles(change) && !waiting.has(replaces) && !waiting.has(inReplyTo)) return change
-    waiting.add(idOf({ sender, createdAt: '', id: change.key, data: change.data, typed: true }, info.id))
+    const message = { sender, createdAt: '', id: change.key, data: change.data, typed: true } as const
+    const { files } = meaningOf(message)
+    if (files.length > 0 && files.every(({ size }) => size < LARGE_FILE_BYTES)) return undefined
+    waiting.add(idOf(message, info.id))
   }
   return undefined
 }

@@ -16,7 +16,7 @@ const MAX_DOUBTS = 3
 /** How long leaving waits for an upload that makes no progress. */
 const LEAVE_PATIENCE_MS = 15_000
 const STALL_CHECK_MS = 1000
-/** Until then, a remark stays behind the photo that it is about. */
+/** Until then, a remark stays behind the large file that it is about. */
 const SLOW_MS = 5000
 
 /** The uploads for one change. */
@@ -75,7 +75,7 @@ export class Uploads {
       this.#end(job)
       throw new CatbirdError('UploadFailed', 'the upload makes no progress, and the account is leaving')
     }
-    if (job.attempt && this.context.uploader.mayBePassed) await this.#letPass(job.attempt)
+    if (job.attempt) await this.#letPass(job.attempt)
     return false
   }
 

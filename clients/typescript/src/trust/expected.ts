@@ -31,12 +31,10 @@ const isGroup = (snapshot: Snapshot) =>
   snapshot.info.accepted && snapshot.info.directWith === undefined && !hasSuccessor(snapshot)
 
 /** Reports whether this is the device's first invitation to a protected group. */
-export function mayBeExpected({ accepts, signer }: WorkerContext, snapshot: Snapshot, view: ConvoView): boolean {
+export function mayBeExpected({ protection, signer }: WorkerContext, snapshot: Snapshot, view: ConvoView): boolean {
   const hasEnded = snapshot.wasAccepted !== undefined || snapshot.left !== undefined || snapshot.outbox.length > 0
   const isOpen = view.protected === true && view.directWith === undefined && view.replacedBy === undefined
-  return (
-    (accepts.asked === true || accepts.subgroups === true) && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
-  )
+  return protection !== 'strict' && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
 }
 
 /** It looks nobody up before the welcome matches. It throws IdentityUnavailable if it cannot tell now. */
@@ -46,14 +44,14 @@ export async function checkExpected(
   welcomed: Welcomed,
   groups?: Groups,
 ): Promise<Expected | undefined> {
-  const { accepts, lookups, records } = context
+  const { acceptSubgroups, lookups, records } = context
   const { by } = welcomed
   if (!by || by.did === context.signer.did) return undefined // The own account's welcome is as good as a bookmark.
   const promptly = (lookup: Promise<boolean>) =>
     within(LOOKUP_PATIENCE_MS, lookup, () => {
       throw undecided('the lookup of an inviter is slow')
     })
-  const asked = accepts.asked ? (await readLinks(records)).asked.flatMap(({ record }) => record ?? []) : []
+  const asked = (await readLinks(records)).asked.flatMap(({ record }) => record ?? [])
   const live = asked.filter(({ expiresAt }) => Date.now() < expiresAt)
   const record = live.findLast(link => link.convoId === convoId && [link.by.did, ...link.admins].includes(by.did))
   const isAsked = record !== undefined && (await promptly(lookups.hasSigned(record.by)))
@@ -62,8 +60,7 @@ export async function checkExpected(
     [convoId],
   )
   const people = [by.did, ...membersIn(welcomed.grants)]
-  const isSubgroup =
-    !isAsked && accepts.subgroups === true && !!groups && (await areFellows(context, people, groups, unread))
+  const isSubgroup = !isAsked && acceptSubgroups && !!groups && (await areFellows(context, people, groups, unread))
   if (!isAsked && !isSubgroup) return undefined
   return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
 }

@@ -176,6 +176,21 @@ export function shiftClock(t: TestContext, ms: number): void {
 
 export const methodOf = (url: unknown) => new URL(String(url)).pathname.split('.').at(-1)
 
+/** Returns a fetch that edits the output of a query, also where getDeviceState has it. */
+export const withEdited =
+  <T>(method: string, edit: (output: T) => object, inner = fetch): typeof fetch =>
+  async (url, init) => {
+    const response = await inner(url, init)
+    if (!response.ok || ![method, 'getDeviceState'].includes(methodOf(url) ?? '')) return response
+    const output = await response.json()
+    if (methodOf(url) === method) return Response.json(edit(output))
+    return Response.json({ ...output, [method]: output[method] && edit(output[method]) })
+  }
+
+/** Refuses getDeviceState, so that a test sees when the device makes each of its queries. */
+export const withoutBundle: typeof fetch = async (url, init) =>
+  methodOf(url) === 'getDeviceState' ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)
+
 /** Answers getPublicState as release 0.4 does, so that a new device has only its bookmark. */
 export const withoutPastStates: typeof fetch = async (url, init) =>
   methodOf(url) === 'getPublicState' ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)

@@ -14,9 +14,7 @@ export interface Account {
   storeName: string
   /** The address at which the app shows this account. */
   url: string
-  open: (
-    options: Pick<Options, 'passSlowUploads' | 'readReceipts' | 'acceptAsked' | 'acceptSubgroups' | 'renewPush'>,
-  ) => Promise<Catbird>
+  open: (options: Pick<Options, 'readReceipts' | 'acceptSubgroups' | 'renewPush'>) => Promise<Catbird>
   /** Returns the options for managing devices and reading notifications, which need no open client. */
   options: () => Promise<Options>
   /** Returns the address of the page where the user signs other devices out and changes the password. */

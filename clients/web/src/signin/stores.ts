@@ -7,5 +7,4 @@ export const deviceOptions = (storeName: string) => ({
   store: indexedDBStore(storeName),
   pushStore: indexedDBStore(pushStoreName(storeName)),
   staySignedIn: true,
-  bundleReads: true,
 })

@@ -33,7 +33,6 @@ async function decrypt(
 ): Promise<(Alert & { seq?: number }) | undefined> {
   const options = {
     ...(await optionsOf(recipient)),
-    acceptAsked: true,
     acceptSubgroups: !recipient.askForGroups,
   }
   const content = await readPush(options, push, readLimit())
