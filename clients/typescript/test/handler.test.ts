@@ -155,6 +155,70 @@ test('a handler knows its last attempt, and can apologize then', async t => {
   assert.deepEqual(calls.items, ['question', 'question'])
 })
 
+/** Shortens the pauses between attempts, which grow to a minute. */
+function shortenPauses(t: TestContext): void {
+  const original = setTimeout
+  t.mock.method(globalThis, 'setTimeout', (run: () => void, ms?: number, ...args: []) =>
+    original(run, run.name === 'resume' ? 1 : ms, ...args),
+  )
+}
+
+test('by default, an outage of any length skips no message', async t => {
+  const { bot, post } = await groups(t, 2)
+  const orders = ['a1', 'a2', 'a3', 'b1']
+  for (const order of orders) await post(order === 'b1' ? 1 : 0, order)
+  shortenPauses(t)
+  const served = new Log<string>()
+  let down = 40
+  const { calls, failures } = handle(bot, ({ text }) => {
+    if (text === 'a1') down--
+    if (down > 0) throw new Error('the backend is down')
+    served.add(text)
+  })
+  await served.reaches(4)
+  await post(0, 'a4')
+  assert.deepEqual(
+    (await served.reaches(5)).filter(text => text !== 'b1'),
+    ['a1', 'a2', 'a3', 'a4'],
+  )
+  assert.deepEqual([new Set(calls.items).size, failures.items.filter(({ temporary }) => !temporary)], [5, []])
+})
+
+test('by default, a bad message is skipped once a later one of its conversation or a successor has succeeded', async t => {
+  const { bot, chats, post } = await groups(t, 1)
+  for (const text of ['bad 1', 'bad 2', 'good 1']) await post(0, text)
+  shortenPauses(t)
+  const outcomes = new Log<string>()
+  const { calls, failures } = handle(bot, ({ text, isLastAttempt }) => {
+    if (isLastAttempt || text.startsWith('good')) outcomes.add(text)
+    if (text.startsWith('bad')) throw new Error('a bug')
+  })
+  assert.deepEqual(await outcomes.reaches(2), ['good 1', 'bad 1'])
+  assert.deepEqual(calls.items.slice(0, 13), [...Array<string>(9).fill('bad 1'), 'bad 2', 'bad 1', 'good 1', 'bad 1'])
+  await calls.reaches(30)
+  assert.equal(outcomes.items.length, 2, 'a success from before its failures skips no message')
+
+  const successor = await (chats[0] ?? assert.fail()).replace()
+  await successor.post('good 2')
+  await outcomes.reaches(4)
+  await successor.post('good 3')
+  assert.deepEqual(await outcomes.reaches(5), ['good 1', 'bad 1', 'good 2', 'bad 2', 'good 3'])
+  assert.equal(failures.items.filter(({ temporary }) => !temporary).length, 2)
+})
+
+test('by default, a success in another conversation also brings the last attempt', async t => {
+  const { bot, chats, post } = await groups(t, 2)
+  await post(0, 'bad')
+  shortenPauses(t)
+  const { calls, failures } = handle(bot, ({ text, isLastAttempt, reply }) =>
+    isLastAttempt ? reply('sorry') : text === 'good' || assert.fail('a bug'),
+  )
+  await failures.reaches(12)
+  await post(1, 'good')
+  await texts(chats[0] ?? assert.fail(), 'sorry')
+  assert.equal(calls.items.filter(text => text === 'good').length, 1)
+})
+
 test('a handler that never returns loses its place, and cannot answer late', async t => {
   const { bot, post } = await groups(t, 2)
   await post(0, 'hangs')

@@ -5,6 +5,8 @@ import type { Conversation } from './conversation.js'
 import type { NewMessage, NewMessageOptions, Reader } from './incoming.js'
 
 const MAX_PAUSE_MS = 60_000
+/** By default, a message gets at least this many attempts, which take about five minutes. */
+const MIN_ATTEMPTS = 10
 /** A longer timer would fire at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
@@ -14,7 +16,10 @@ export type MessageHandler = (message: NewMessage & { isLastAttempt: boolean }, 
 export interface HandlerOptions extends NewMessageOptions {
   /** How many calls run at a time, each for another conversation. Default: 8. */
   concurrency?: number
-  /** How often a message is tried before it is skipped. Default: 10, which takes about five minutes. */
+  /**
+   * How often a message is tried before it is skipped, even during an outage. By default, a message is skipped only if
+   * it has failed for about five minutes, and fails again after the handler has succeeded on a later one.
+   */
   attempts?: number
   /** The time after which a call counts as failed. Default: 5 minutes. */
   timeoutMs?: number
@@ -28,6 +33,18 @@ export interface Host {
   report(error: CatbirdError, conversation: Conversation): void
 }
 
+/** The latest failed attempt of a conversation's next message. */
+interface Failure {
+  id: string
+  count: number
+  /** Whether the handler has since succeeded on another message. */
+  handlerWorks?: boolean
+  /** The later message that was last tried in its place. */
+  tried?: NewMessage
+  /** Set while the conversation waits for the next attempt. */
+  pause?: ReturnType<typeof setTimeout>
+}
+
 function checkLimit(name: string, value: number): number {
   if (value === Infinity || (Number.isInteger(value) && value > 0)) return value
   throw new CatbirdError('InvalidRequest', `${name} must be a positive integer or Infinity`)
@@ -36,24 +53,26 @@ function checkLimit(name: string, value: number): number {
 /** @internal One call of Catbird.handleMessages. */
 export class Dispatcher {
   readonly #concurrency: number
-  readonly #attempts: number
+  readonly #attempts?: number
   readonly #timeoutMs: number
   readonly #reader: Reader
   readonly #running = new Set<Promise<void>>()
   /** The conversations whose message is being handled, or waits for its next attempt. */
   readonly #busy = new Set<string>()
   /** The message that has failed in each conversation. */
-  readonly #failed = new Map<string, { id: string; count: number; pause: ReturnType<typeof setTimeout> }>()
+  readonly #failed = new Map<string, Failure>()
+  /** The indexes of the messages that were handled ahead of the cursor, by conversation and id. */
+  readonly #handledEarly = new Map<string, Map<string, number>>()
 
   constructor(
     private readonly host: Host,
     private readonly handler: MessageHandler,
     options: HandlerOptions,
   ) {
-    const { concurrency = 8, attempts = 10, timeoutMs = 300_000, accept, all, signal } = options
+    const { concurrency = 8, attempts, timeoutMs = 300_000, accept, all, signal } = options
     if (typeof handler !== 'function') throw new CatbirdError('InvalidRequest', 'the handler must be a function')
     this.#concurrency = checkLimit('concurrency', concurrency)
-    this.#attempts = checkLimit('attempts', attempts)
+    this.#attempts = attempts === undefined ? undefined : checkLimit('attempts', attempts)
     this.#timeoutMs = Math.min(checkLimit('timeoutMs', timeoutMs), MAX_TIMER_MS)
     this.#reader = host.openReader({ accept, all, signal })
   }
@@ -79,21 +98,79 @@ export class Dispatcher {
   }
 
   async #handle(message: NewMessage): Promise<void> {
-    const { convoId } = message
+    const { convoId, id } = message
     this.#busy.add(convoId)
+    const last = this.#failed.get(convoId)
+    const earlier = last?.id === id ? last : undefined
+    const count = (earlier?.count ?? 0) + 1
+    const isLast = this.#attempts === undefined ? earlier?.handlerWorks === true : count >= this.#attempts
+    if (this.#handledEarly.get(convoId)?.has(id) || (await this.#attempt(message, isLast))) {
+      await this.#reader.handled(message)
+      this.#forgetEarly(message)
+      this.#failed.delete(convoId)
+      this.#release(convoId)
+      return
+    }
+    const failure: Failure = { id, count, tried: earlier?.tried }
+    this.#failed.set(convoId, failure)
+    if (this.#isStuck(failure)) await this.#tryLaterMessage(message, failure)
+    const resume = () => {
+      this.#resume(convoId, failure)
+    }
+    failure.pause = setTimeout(resume, failure.handlerWorks ? 0 : backoff(2 * count + 1, MAX_PAUSE_MS))
+  }
+
+  /** Reports whether the next attempt is the last one, provided that the handler first succeeds on another message. */
+  #isStuck({ count }: Failure): boolean {
+    return this.#attempts === undefined && count >= MIN_ATTEMPTS - 1
+  }
+
+  /** Calls the handler, and reports a failure. Returns false if the message must come again. */
+  async #attempt(message: NewMessage, isLast: boolean): Promise<boolean> {
+    // Only a call that begins after a failure shows that the handler works. A last attempt may merely apologize.
+    const stuck = isLast ? [] : [...this.#failed].filter(([, each]) => each.id !== message.id && this.#isStuck(each))
     try {
-      await this.#call(message)
+      await this.#call(message, isLast)
     } catch (cause) {
       this.host.lifetime.throwIfEnded()
-      if (this.#retryLater(message, cause)) return
+      // Without a network, every message would fail.
+      const temporary = !isLast || !this.host.isOnline()
+      const text = `the handler has failed on message ${message.id}, which ${temporary ? 'comes again' : 'is skipped'}`
+      const error = new CatbirdError('HandlerFailed', `${text}: ${String(cause)}`, { cause, temporary })
+      this.host.report(error, message.conversation)
+      return !temporary
     }
-    await this.#reader.handled(message)
-    this.#failed.delete(convoId)
-    this.#release(convoId)
+    for (const [convoId, failure] of stuck) {
+      failure.handlerWorks = true
+      if (failure.pause !== undefined) this.#resume(convoId, failure)
+    }
+    return true
+  }
+
+  /** Without this, one bad message would stop a bot that has a single conversation. The later ones take turns. */
+  async #tryLaterMessage(stuck: NewMessage, failure: Failure): Promise<void> {
+    const later = (failure.tried && (await this.#unhandledAfter(failure.tried))) ?? (await this.#unhandledAfter(stuck))
+    failure.tried = later
+    if (!later || !(await this.#attempt(later, false))) return
+    const early = this.#handledEarly.get(later.convoId) ?? new Map<string, number>()
+    this.#handledEarly.set(later.convoId, early.set(later.id, later.index))
+  }
+
+  async #unhandledAfter(message: NewMessage): Promise<NewMessage | undefined> {
+    let later = await this.#reader.after(message)
+    while (later && this.#handledEarly.get(later.convoId)?.has(later.id)) later = await this.#reader.after(later)
+    return later
+  }
+
+  /** Forgets all that the cursor has passed, because a message that was deleted meanwhile does not come again. */
+  #forgetEarly({ convoId, index }: NewMessage): void {
+    const early = this.#handledEarly.get(convoId)
+    for (const [id, at] of early ?? []) if (at <= index) early?.delete(id)
+    if (early?.size === 0) this.#handledEarly.delete(convoId)
   }
 
   /** Resolves when the handler has returned, and the replies that it has begun have an outcome. */
-  async #call(message: NewMessage): Promise<void> {
+  async #call(message: NewMessage, isLastAttempt: boolean): Promise<void> {
     const { lifetime } = this.host
     const abort = new AbortController()
     const replies: Promise<unknown>[] = []
@@ -106,7 +183,7 @@ export class Dispatcher {
       return await sent
     }
     const work = async () => {
-      await this.handler({ ...message, reply, isLastAttempt: this.#attemptOf(message) >= this.#attempts }, abort.signal)
+      await this.handler({ ...message, reply, isLastAttempt }, abort.signal)
       while (replies.length > 0) await Promise.allSettled(replies.splice(0))
     }
     const timeOut = () => {
@@ -120,25 +197,11 @@ export class Dispatcher {
     }
   }
 
-  /** Reports a failure. Returns false after the last attempt. Otherwise the cursor offers the message after a pause. */
-  #retryLater(message: NewMessage, cause: unknown): boolean {
-    const { convoId, id, conversation } = message
-    const count = this.#attemptOf(message)
-    // Without a network, every message would fail.
-    const temporary = count < this.#attempts || !this.host.isOnline()
-    const text = `the handler has failed on message ${id}, which ${temporary ? 'comes again' : 'is skipped'}`
-    this.host.report(new CatbirdError('HandlerFailed', `${text}: ${String(cause)}`, { cause, temporary }), conversation)
-    if (!temporary) return false
-    const resume = () => {
-      this.#release(convoId)
-    }
-    this.#failed.set(convoId, { id, count, pause: setTimeout(resume, backoff(2 * count + 1, MAX_PAUSE_MS)) })
-    return true
-  }
-
-  #attemptOf({ convoId, id }: NewMessage): number {
-    const earlier = this.#failed.get(convoId)
-    return (earlier?.id === id ? earlier.count : 0) + 1
+  /** Ends the pause, so that the cursor returns the failed message again. */
+  #resume(convoId: string, failure: Failure): void {
+    clearTimeout(failure.pause)
+    failure.pause = undefined
+    this.#release(convoId)
   }
 
   #release(convoId: string): void {

@@ -4,7 +4,7 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
 import { holdLock } from '../device/election.js'
 import type { Message } from '../model/types.js'
-import type { Handled } from '../timeline/types.js'
+import type { Handled, Next } from '../timeline/types.js'
 import { acceptInvitations } from './accepting.js'
 import type { Conversation, Owner } from './conversation.js'
 import { toMessage } from './message.js'
@@ -92,10 +92,9 @@ export class Reader {
    * Returns undefined once the signal is aborted, and throws when the client stops.
    */
   async next(busy: ReadonlySet<string> = new Set()): Promise<NewMessage | undefined> {
-    const { client, owner } = this
+    const { owner } = this
     const { all = false, signal } = this.options
     const isAborted = () => signal?.aborted === true
-    const find = (convoId: string) => client.conversations().find(({ id }) => id === convoId)
     while (!isAborted()) {
       owner.link.lifetime.throwIfEnded()
       if (this.#failure) throw this.#failure
@@ -104,17 +103,29 @@ export class Reader {
       const next = this.#hasTurn ? await owner.call('nextMessage', all, skipped) : undefined
       owner.link.lifetime.throwIfEnded()
       // A tab of release 0.4 skips no conversation.
-      const conversation = next && !skipped.includes(next.convoId) && find(next.continuesIn)
+      const message = next && !skipped.includes(next.convoId) && this.#toNewMessage(next)
       if (isAborted()) break
-      if (conversation) {
-        const { item, convoId, index } = next
-        const message = toMessage(item, convoId, index)
-        const reply = replier(client, owner, find(convoId) ?? conversation, message.id)
-        return { ...message, convoId, conversation, reply }
-      }
+      if (message) return message
       await this.#changed.promise
     }
     return undefined
+  }
+
+  /** Returns the message that already waits behind another, unless the signal is aborted. It moves no cursor. */
+  async after({ convoId, index, id }: Handled): Promise<NewMessage | undefined> {
+    const { all = false, signal } = this.options
+    const next = await this.owner.call('messageAfter', { convoId, index, id }, all)
+    return next && !signal?.aborted ? this.#toNewMessage(next) : undefined
+  }
+
+  #toNewMessage({ item, convoId, index, continuesIn }: Next): NewMessage | undefined {
+    const { client, owner } = this
+    const find = (wanted: string) => client.conversations().find(({ id }) => id === wanted)
+    const conversation = find(continuesIn)
+    if (!conversation) return undefined
+    const message = toMessage(item, convoId, index)
+    const reply = replier(client, owner, find(convoId) ?? conversation, message.id)
+    return { ...message, convoId, conversation, reply }
   }
 
   /** Moves the cursor past the message. */

@@ -168,6 +168,7 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     },
     entry: (convoId, id) => timelines.entry(convoId, id),
     nextMessage: (all, busy) => timelines.cursors.next(all, busy),
+    messageAfter: (message, all) => timelines.cursors.after(message, all),
     messageHandled: message => timelines.cursors.handled(message),
     scanStarts: () => scanStarts(timelines.follower.histories.values()),
     scan: scan => timelines.scan(scan),

@@ -61,10 +61,21 @@ export class Cursors {
     await (this.#started ??= this.exclusive(() => this.#start()))
     for (let history; (history = await this.#choose(busy));) {
       const chosen = history
-      const found = await this.show(chosen, () => this.#find(chosen, all)).catch((error: unknown) => {
-        if (this.histories.get(chosen.id) === chosen) throw error
-      })
+      const found = await this.#unlessForgotten(chosen, () => this.#find(chosen, all))
       if (found) return found
+    }
+    return undefined
+  }
+
+  /** Returns the message that follows another in its conversation or a successor. It moves no cursor. */
+  async after({ convoId, index }: Handled, all: boolean): Promise<Next | undefined> {
+    const first = this.histories.get(convoId)
+    for (const history of first ? [first, ...first.successors()].filter(isAccepted) : []) {
+      const start = history === first ? index + 1 : (await this.#cursorOf(history)).next
+      for (let at = start; at < history.state.stored.info.messageCount; at++) {
+        const found = await this.#unlessForgotten(history, () => messageAt(history, at, all))
+        if (found) return found
+      }
     }
     return undefined
   }
@@ -79,6 +90,13 @@ export class Cursors {
       cursor.next = Math.max(cursor.next, index + 1)
       cursor.turn = ++this.#turn
       await this.#save(history, cursor)
+    })
+  }
+
+  #unlessForgotten(history: History, find: () => Promise<Next | undefined>): Promise<Next | undefined> {
+    return this.show(history, find).catch((error: unknown) => {
+      if (this.histories.get(history.id) === history) throw error
+      return undefined
     })
   }
 
@@ -142,11 +160,8 @@ export class Cursors {
     const cursor = await this.#cursorOf(history)
     const end = Math.min(history.rows.progress.position, cursor.next + MAX_SKIPPED)
     for (; cursor.next < end; cursor.next++) {
-      const index = cursor.next
-      const [item] = await history.messages.page(index, 1)
-      if (!item || !(all || (await isNews(history, item, index)))) continue
-      const latest = history.successors().findLast(isAccepted) ?? history
-      return { item, index, convoId: history.id, continuesIn: latest.id }
+      const found = await messageAt(history, cursor.next, all)
+      if (found) return found
     }
     cursor.turn = ++this.#turn
     if (cursor.next - cursor.saved >= MAX_SKIPPED) await this.#save(history, cursor)
@@ -164,6 +179,14 @@ export class Cursors {
     cursor.saved = cursor.next
     return this.records.set(cursorKey(history.id), cursor.next)
   }
+}
+
+/** Returns undefined if the stream leaves this message out. */
+async function messageAt(history: History, index: number, all: boolean): Promise<Next | undefined> {
+  const [item] = await history.messages.page(index, 1)
+  if (!item || !(all || (await isNews(history, item, index)))) return undefined
+  const latest = history.successors().findLast(isAccepted) ?? history
+  return { item, index, convoId: history.id, continuesIn: latest.id }
 }
 
 /** Reports whether another account has written the message, the timeline shows it, and it is no copy of another. */

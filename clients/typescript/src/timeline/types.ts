@@ -224,6 +224,7 @@ export interface TimelineOperations {
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
   /** Skips the conversations in `busy`. After undefined, an event `info` says when to ask again. */
   nextMessage(all: boolean, busy?: string[]): Promise<Next | undefined>
+  messageAfter(message: Handled, all: boolean): Promise<Next | undefined>
   messageHandled(message: Handled): Promise<void>
   scanStarts(): Promise<ScanStart[]>
   scan(scan: Scan): Promise<ScanStep>
