@@ -9,10 +9,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"catbird/test/harness"
+	"catbird/test/servers"
 )
 
-// Begin causes a fault. It returns when the fault has taken effect, which for RestartAll and
-// Scale takes as long as the change.
+// Begin causes a fault. It returns when the fault has taken effect, which for RestartAll, Scale
+// and failovers takes as long as the change.
 func (c *Cluster) Begin(ctx context.Context, f Fault) error {
 	switch f.Kind {
 	case Restart:
@@ -47,6 +48,10 @@ func (c *Cluster) Begin(ctx context.Context, f Fault) error {
 		return c.Postgres.Restart()
 	case PostgresFreeze:
 		return c.Postgres.Freeze()
+	case RedisFailover:
+		return failOver(ctx, &c.Redis, &c.demotedRedis, func() (*servers.Server, error) { return c.Redis.FailOverRedis(f.Variant == replicaFollows) })
+	case PostgresFailover:
+		return failOver(ctx, &c.Postgres, &c.demotedPostgres, c.Postgres.FailOverPostgres)
 	case CutRedis:
 		cutProxy(c.links[f.Node].redis, f.Variant)
 	case CutPostgres:
@@ -82,6 +87,14 @@ func (c *Cluster) End(ctx context.Context, f Fault) error {
 		return c.Postgres.Start()
 	case PostgresFreeze:
 		return c.Postgres.Thaw()
+	case RedisFailover:
+		for _, l := range c.links {
+			l.redis.MoveTo(c.Redis.Addr())
+		}
+	case PostgresFailover:
+		for _, l := range c.links {
+			l.postgres.MoveTo(c.Postgres.Addr())
+		}
 	case CutRedis, SlowRedis:
 		c.links[f.Node].redis.Restore()
 	case CutPostgres, SlowPostgres:

@@ -44,9 +44,11 @@ const (
 // methods are safe for concurrent use, but only one call at a time may affect the same target.
 type Cluster struct {
 	*harness.Cluster
-	Postgres, Redis *servers.Server
+	Postgres, Redis *servers.Server // a failover replaces them
 	// NamespacesErr explains why the cluster fell back from Namespaces to Proxies, if it did.
 	NamespacesErr error
+
+	demotedPostgres, demotedRedis *servers.Server // nil before the first failover
 
 	network    *network.Network // nil without namespaces
 	proxiesErr error            // why internal ports have no proxies
@@ -67,14 +69,13 @@ func Start(ctx context.Context, cfg Config) (c *Cluster, err error) {
 			c, err = nil, errors.Join(err, c.Close())
 		}
 	}()
+	c.closers = append(c.closers, c.closeServers)
 	if c.Postgres, err = servers.StartPostgres(); err != nil {
 		return c, fmt.Errorf("start PostgreSQL: %w", err)
 	}
-	c.closers = append(c.closers, c.Postgres.Close)
 	if c.Redis, err = servers.StartRedis(); err != nil {
 		return c, fmt.Errorf("start Redis: %w", err)
 	}
-	c.closers = append(c.closers, c.Redis.Close)
 	names := slices.Concat(Nodes, ExtraNodes)
 	if cfg.Network == Namespaces {
 		if c.network, c.NamespacesErr = network.New(len(names)); c.network != nil {

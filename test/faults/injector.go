@@ -129,6 +129,9 @@ func (i *Injector) cause(ctx context.Context, roundOver <-chan struct{}, f Fault
 	if beginErr != nil && (f.Kind == Restart || f.Kind == RestartAll) && !errors.As(beginErr, &exit) {
 		i.fail(fmt.Sprintf("%s: %v", f, beginErr)) // nodes must shut down despite other faults
 	}
+	if beginErr != nil && (f.Kind == RedisFailover || f.Kind == PostgresFailover) {
+		i.fail(fmt.Sprintf("%s did not take place: %v", f, beginErr))
+	}
 	<-roundOver
 	if f.Kind.stopsNodes() {
 		others.Wait()

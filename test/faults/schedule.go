@@ -35,10 +35,16 @@ const (
 	Scale           Kind = "scale"            // from 3 nodes to 5, to 2, and back to 3
 )
 
+// The failovers of managed services. The demoted server keeps its connections, and the address moves at the end.
+const (
+	RedisFailover    Kind = "redis-failover"    // the master becomes a replica of its promoted replica
+	PostgresFailover Kind = "postgres-failover" // the primary restarts as a standby of its promoted standby
+)
+
 // Kinds lists all kinds, in the order in which reports show them.
 var Kinds = []Kind{
 	Restart, RestartAll, Crash, Freeze, RedisKill, RedisRestart, RedisFlush, RedisFreeze, PostgresKill, PostgresRestart, PostgresFreeze,
-	CutNodes, CutRedis, CutPostgres, SlowNodes, SlowRedis, SlowPostgres, FlagOff, FlagPercent, Scale,
+	RedisFailover, PostgresFailover, CutNodes, CutRedis, CutPostgres, SlowNodes, SlowRedis, SlowPostgres, FlagOff, FlagPercent, Scale,
 }
 
 // Variants of connection faults.
@@ -53,6 +59,12 @@ const (
 const (
 	startImmediately = "and start at once"
 	startLater       = "and start later"
+)
+
+// Variants of RedisFailover.
+const (
+	replicaFollows  = "to a master that the old one follows"
+	replicaIsolated = "to a master that the old one cannot reach"
 )
 
 // Variants of Scale. All but the first also cause a fault in a new node.
@@ -106,9 +118,9 @@ func (f Fault) targets() []string {
 			all = append(all, "node "+name)
 		}
 		return all
-	case RedisKill, RedisRestart, RedisFlush, RedisFreeze:
+	case RedisKill, RedisRestart, RedisFlush, RedisFreeze, RedisFailover:
 		return []string{"redis"}
-	case PostgresKill, PostgresRestart, PostgresFreeze:
+	case PostgresKill, PostgresRestart, PostgresFreeze, PostgresFailover:
 		return []string{"postgres"}
 	case CutRedis, SlowRedis:
 		return []string{"redis of " + f.Node}
@@ -196,6 +208,8 @@ func (s *Schedule) choose(k Kind) Fault {
 		f.Node, f.Variant = Nodes[nodes[0]], s.oneOf(Both, Outgoing, Incoming)
 	case Crash:
 		f.Node, f.Variant = Nodes[nodes[0]], s.oneOf(startImmediately, startLater)
+	case RedisFailover:
+		f.Variant = s.oneOf(replicaFollows, replicaIsolated)
 	case FlagPercent:
 		f.Node, f.Percent = Nodes[nodes[0]], 10+s.rand.IntN(80)
 	case CutRedis, CutPostgres:
