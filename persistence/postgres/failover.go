@@ -19,7 +19,7 @@ import (
 // The pause between two checks doubles while statements keep failing.
 const (
 	minRecheckPause = 250 * time.Millisecond
-	maxRecheckPause = 2 * time.Second
+	maxRecheckPause = time.Second
 )
 
 // rechecker runs the checks of the address, one at a time.

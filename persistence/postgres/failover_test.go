@@ -25,7 +25,7 @@ func TestRechecksBackOff(t *testing.T) {
 		failFor(5*time.Second, "25006")
 		r.stop()
 		const ms = time.Millisecond
-		if want := []time.Duration{1000 * ms, 1250 * ms, 1750 * ms, 2750 * ms, 4750 * ms}; !slices.Equal(checks, want) {
+		if want := []time.Duration{1000 * ms, 1250 * ms, 1750 * ms, 2750 * ms, 3750 * ms, 4750 * ms, 5750 * ms}; !slices.Equal(checks, want) {
 			t.Errorf("checks after %v, want %v", checks, want)
 		}
 	})
