@@ -133,7 +133,7 @@ func (e *everyday) openIdle(ctx context.Context, n int) error {
 	start := time.Now()
 	for i := range n {
 		ctxwait.Sleep(ctx, time.Until(start.Add(shortened(heartbeatPeriod)*time.Duration(i)/time.Duration(n))))
-		conn, err := e.engine.Client().As("did:plc:idle" + strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
+		conn, err := e.engine.Client().As("did:plc:idle"+strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
 		if err != nil {
 			return fmt.Errorf("open idle subscription %d of %d: %w", i+1, n, err)
 		}

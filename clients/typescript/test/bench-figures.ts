@@ -1,7 +1,7 @@
 // What the benchmarks share: their sizes, their baseline, and how they judge a figure.
 import assert from 'node:assert/strict'
 import { pathToFileURL } from 'node:url'
-import { releasedUrl, RELEASES } from './support/released.js'
+import { releasedUrl } from './support/released.js'
 
 /** A brief run only checks that the benchmarks work. It uses little data, and no figure can fail it. */
 export const BRIEF = Boolean(process.env.BRIEF)
@@ -15,7 +15,7 @@ export type Version = (typeof VERSIONS)[number]
 
 /** Returns the URL of a client's dist/index.js. */
 export const moduleOf = (version: Version) =>
-  version === 'current' ? pathToFileURL('dist/index.js').href : releasedUrl(RELEASES['0.6'])
+  version === 'current' ? pathToFileURL('dist/index.js').href : releasedUrl()
 
 /** The current client must keep 85% of the release's speed. */
 export const MAX_COST_RATIO = 1 / 0.85

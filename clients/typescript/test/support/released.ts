@@ -4,7 +4,6 @@ import type * as current from '@catbird/client'
 
 /** The previous release. It is the only one that tests and benchmarks build: test/stores has what the others stored. */
 export const RELEASE = 'eee38e57'
-export const RELEASES = { '0.3': '7100726', '0.4': '0905592b', '0.5': 'a819d140', '0.6': RELEASE }
 
 /** Builds a released client if necessary, and returns the URL of its module. */
 export function releasedUrl(commit = RELEASE): string {
