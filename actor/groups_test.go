@@ -44,6 +44,10 @@ func (p *protectedConvo) commit() *conversation.Request {
 	return request(p.id, alice, conversation.Commit{Commit: c.Message, GroupInfo: c.Next.GroupInfo(false)})
 }
 
+func (p *protectedConvo) message() conversation.Send {
+	return conversation.Send{Epoch: int64(p.group.Epoch), Ciphertext: mlstest.PrivateMessage(p.group.ID, p.group.Epoch, []byte("text"))}
+}
+
 func (h *harness) wantGroupLoads(want int) {
 	h.t.Helper()
 	if got := h.store.Calls(fakestore.LoadGroup); got != want {
@@ -55,9 +59,9 @@ func TestGroupIsLoadedByCommitsAndEvictedWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
 		p := h.newProtected(1)
-		h.do(request(p.id, alice, send(1, "text")))
+		h.do(request(p.id, alice, p.message()))
 		h.wantGroupLoads(0)
-		h.checkOK(h.start(p.commit(), request(p.id, alice, send(2, "text")), p.commit(), p.commit()))
+		h.checkOK(h.start(p.commit(), request(p.id, alice, p.message()), p.commit(), p.commit()))
 		h.wantGroupLoads(1)
 
 		time.Sleep(2 * time.Minute) //nolint:forbidigo // advances the clock of synctest

@@ -8,18 +8,22 @@ import (
 )
 
 // protect validates a message of a protected conversation, and adds a proposal to the group.
+// The caller has checked the group and the epoch in its header.
 func (c Send) protect(env Env, caller string, content ContentType, ch Change, s State) (Change, State, error) {
 	var err error
 	switch {
-	case content == ContentApplication && bytes.HasPrefix(c.Ciphertext, publicPrefix):
-		err = invalid(ReasonNotPrivate, "an application message must be a PrivateMessage")
-	case content == 0 && (bytes.HasPrefix(c.Ciphertext, publicPrefix) || bytes.HasPrefix(c.Ciphertext, privatePrefix)):
-		// A client that accepts overlong lengths may find a proposal in it, which nobody has validated.
-		err = invalid(mls.Malformed, "the header of the MLS message is malformed")
+	case c.EmbedType != "" || c.EmbedURI != "":
+		err = invalid(ReasonNotPrivate, "embedType and embedUri are not encrypted, so a protected conversation refuses them")
 	case content == ContentProposal:
 		if s.Group, err = s.Group.withProposal(env, caller, c.Ciphertext); err == nil {
 			ch.Group = s.Group.stored(s, nil)
 		}
+	case bytes.HasPrefix(c.Ciphertext, privatePrefix):
+		err = mls.CheckPrivateMessage(c.Ciphertext)
+	case content == 0 && bytes.HasPrefix(c.Ciphertext, publicPrefix):
+		err = invalid(mls.Malformed, "the header of the MLS message is malformed")
+	default:
+		err = invalid(ReasonNotPrivate, "this conversation is protected, so ciphertext must be an encrypted MLS message (a PrivateMessage) of its group")
 	}
 	if err != nil {
 		return Change{}, s, withCode(InvalidRequest, err)

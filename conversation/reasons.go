@@ -17,7 +17,7 @@ const (
 	ReasonMembersMismatch    mls.Reason = "MembersMismatch"    // the commit changes other members than the request
 	ReasonKeyPackageMismatch mls.Reason = "KeyPackageMismatch" // the commit adds other key packages than the request names
 	ReasonWelcomeMismatch    mls.Reason = "WelcomeMismatch"    // the welcome has other recipients than the commit adds
-	ReasonNotPrivate         mls.Reason = "NotPrivate"         // an application message is a PublicMessage
+	ReasonNotPrivate         mls.Reason = "NotPrivate"         // an application message is not encrypted
 	ReasonRemovedDevice      mls.Reason = "RemovedDevice"      // the sender's leaf belongs to a removed device
 	ReasonGroupLost          mls.Reason = "GroupLost"          // the server does not know the current tree
 )

@@ -65,6 +65,26 @@ func parsePublicMessage(b []byte) (*publicMessage, error) {
 	})
 }
 
+// CheckPrivateMessage returns an *[Error] unless b is exactly one MLSMessage with a PrivateMessage (RFC 9420,
+// section 6.3). Only members can check more than its framing.
+func CheckPrivateMessage(b []byte) error {
+	_, err := decode(b, func(r *reader) []byte {
+		r.version()
+		if format := r.uint16(); format != wirePrivateMessage {
+			r.fail(Malformed, "wire format %d is not a PrivateMessage", format)
+		}
+		r.opaque() // the group id
+		r.uint64() // the epoch
+		if contentType := r.uint8(); contentType < contentApplication || contentType > contentCommit {
+			r.fail(Malformed, "content type %d is unknown", contentType)
+		}
+		r.opaque() // the authenticated data
+		r.opaque() // the encrypted sender data
+		return r.opaque()
+	})
+	return err
+}
+
 func readAuthenticatedContent(r *reader) *publicMessage {
 	start := r.rest
 	switch format := r.uint16(); format {

@@ -23,7 +23,7 @@ func TestOnlyAdminDeletesMessagesOfOthers(t *testing.T) {
 	createProtectedConvo(e)
 	e.post(bob, "acceptConvo", obj{"convoId": group}).want(t, "")
 	for _, did := range []string{alice, bob} {
-		e.post(did, "sendMessage", obj{"convoId": group, "ciphertext": []byte("a"), "epoch": 1}).want(t, "")
+		e.post(did, "sendMessage", obj{"convoId": group, "ciphertext": protectedMessage(), "epoch": 1}).want(t, "")
 	}
 	e.post(bob, "deleteMessages", obj{"convoId": group, "seqs": []int{2}}).want(t, conversation.NotAuthorized)
 	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{1}}).want(t, conversation.NotAuthorized)

@@ -20,6 +20,12 @@ func createProtectedConvo(e *env) {
 	}).want(e.t, "")
 }
 
+// protectedMessage returns a message for the first epoch of that conversation.
+func protectedMessage() []byte {
+	id, _ := hex.DecodeString(group)
+	return mlstest.PrivateMessage(id, 1, []byte("a"))
+}
+
 func TestSessionListsFeatures(t *testing.T) {
 	t.Parallel()
 	for want, configure := range map[string]func(*Config){

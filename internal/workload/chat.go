@@ -12,7 +12,6 @@ import (
 	"time"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 	"catbird/mls/mlstest"
 )
 
@@ -180,7 +179,7 @@ func (a *account) await(ctx context.Context, convo string, seq int64) error {
 	}
 }
 
-// sendChatMessage sends a message with an MLS header. If it has a file, the upload is part of the operation.
+// sendChatMessage sends a message with the framing of MLS. If it has a file, the upload is part of the operation.
 func (e *Engine) sendChatMessage(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
 	c, m := e.acquireWriter(rng, c)
 	defer c.release(m)
@@ -195,8 +194,7 @@ func (e *Engine) sendChatMessage(ctx context.Context, rng *rand.Rand, c *convo, 
 		r.attachments = []string{id}
 	}
 	r.epoch = c.ledger.position().epoch
-	header := binary.BigEndian.AppendUint64(appendVector([]byte{0, 1, 0, 2}, c.group), uint64(r.epoch)) // of a PrivateMessage
-	copy(r.payload, append(header, byte(conversation.ContentApplication)))
+	frameAsPrivateMessage(r.payload, c.group, r.epoch)
 	binary.BigEndian.PutUint64(r.payload[len(r.payload)-identityBytes-sentAtBytes:], uint64(time.Since(e.chat.started)))
 	_ = e.change(ctx, c, o, r) // the error is in o
 }

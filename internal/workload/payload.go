@@ -113,6 +113,23 @@ func (p *payloads) create(rng *rand.Rand, from []recordedMessage, group []byte, 
 	return append(b, r.rest...)
 }
 
+// frameAsPrivateMessage overwrites the start of b, so that all of b is a PrivateMessage (RFC 9420, section 6.3).
+func frameAsPrivateMessage(b, group []byte, epoch int64) {
+	// The sender data takes up what the ciphertext's length leaves over, because that must have its shortest form.
+	const application = 1
+	header := append(binary.BigEndian.AppendUint64(appendVector([]byte{0, 1, 0, 2}, group), uint64(epoch)), application, 0)
+	var length []byte
+	switch n := len(b) - len(header) - 1 - 4; {
+	case n < 1<<6:
+		length = []byte{3, 0, 0, 0, byte(n)}
+	case n < 1<<14:
+		length = binary.BigEndian.AppendUint16([]byte{2, 0, 0}, 1<<14|uint16(n))
+	default:
+		length = binary.BigEndian.AppendUint32([]byte{0}, 2<<30|uint32(n))
+	}
+	copy(b, append(header, length...))
+}
+
 func randomPayload(rng *rand.Rand, size int) []byte {
 	b := make([]byte, size, size+8)
 	for at := 0; at < size; at += 8 {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"catbird/conversation"
+	"catbird/mls"
 )
 
 func TestPayloads(t *testing.T) {
@@ -38,5 +39,15 @@ func checkHeaders(t *testing.T, kind Payload, group, message, commit []byte) {
 	}
 	if !isCommit || c.Content != conversation.ContentCommit || c.Epoch != 5 || !bytes.Equal(c.GroupID, group) {
 		t.Fatalf("a commit has the header %+v", c)
+	}
+}
+
+func TestFramingFitsEverySize(t *testing.T) {
+	for size := minChatMessageBytes; size < 1<<14+100; size++ {
+		b := make([]byte, size)
+		frameAsPrivateMessage(b, bytes.Repeat([]byte{7}, 16), 5)
+		if err := mls.CheckPrivateMessage(b); err != nil || !bytes.Equal(b[size-identityBytes-sentAtBytes:], make([]byte, identityBytes+sentAtBytes)) {
+			t.Fatalf("%d bytes: %v, or no room for the time and the identity", size, err)
+		}
 	}
 }

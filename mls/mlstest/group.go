@@ -111,3 +111,10 @@ func (f frame) message(authenticated []byte) []byte {
 	}
 	return slices.Concat(u16(1), authenticated, Vector(f.client.random()))
 }
+
+// PrivateMessage returns an application message of a group. It ends with ciphertext.
+func PrivateMessage(groupID []byte, epoch uint64, ciphertext []byte) []byte {
+	const wirePrivateMessage, application, senderDataBytes = 2, 1, 28
+	return slices.Concat(u16(1), u16(wirePrivateMessage), Vector(groupID), u64(epoch), []byte{application},
+		Vector(), Vector(make([]byte, senderDataBytes)), Vector(ciphertext))
+}

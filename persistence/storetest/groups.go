@@ -63,7 +63,7 @@ var groupTests = []test{
 		commit := p.commit(mlstest.Change{}, false)
 		commit.Commit = mlsCommit(p.convo, 1)
 		p.storeUnchecked(commit)
-		f.executeDirect(p.convo, p.bob, send(2, "text"))
+		f.executeDirect(p.convo, p.bob, conversation.Send{Epoch: 2, Ciphertext: mlstest.PrivateMessage(p.group.ID, 2, []byte("text"))})
 		repair := p.commit(mlstest.Change{}, true)
 		withoutTree := conversation.Commit{Commit: repair.Commit, GroupInfo: p.group.GroupInfo(false)}
 		for caller, c := range map[string]conversation.Commit{p.alice: withoutTree, p.bob: repair} {

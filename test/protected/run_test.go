@@ -22,6 +22,7 @@ var scenarios = map[string]func(*testing.T, *catbird.Client){
 	"DirectRace": testDirectRace, "DirectInput": testDirectInput, "DirectEquals": testDirectEquals,
 	"DirectSuccessor": testDirectSuccessor, "DirectBlock": testDirectBlock, "DirectPreview": testDirectPreview,
 	"Invitee": testInvitee, "InviteeCausesNoEvents": testInviteeCausesNoEvents, "WelcomeShowsConsent": testWelcomeShowsConsent,
+	"PlainText": testPlainText,
 }
 
 func runScenarios(t *testing.T, api *catbird.Client) {

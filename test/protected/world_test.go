@@ -209,13 +209,13 @@ const (
 	private = 2
 )
 
-// message returns an MLS header for the current epoch, followed by filler.
+// message returns an MLS header for the current epoch, followed by the fields of a PrivateMessage.
 func (w *world) message(wire byte, content conversation.ContentType) []byte {
 	b := binary.BigEndian.AppendUint64(append([]byte{0, 1, 0, wire}, mlstest.Vector(w.group.ID)...), w.group.Epoch)
 	if wire == public {
 		b = append(b, 1, 0, 0, 0, 0, 0) // leaf 0, no authenticated data
 	}
-	return append(append(b, byte(content)), "filler"...)
+	return slices.Concat(b, []byte{byte(content)}, mlstest.Vector(), mlstest.Vector([]byte("sender")), mlstest.Vector([]byte("filler")))
 }
 
 func (w *world) ok(err error) {

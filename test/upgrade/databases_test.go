@@ -1,16 +1,19 @@
 package upgrade
 
 import (
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
+	"catbird/mls/mlstest"
 	"catbird/router/admin"
 	"catbird/server"
 	"catbird/test/harness"
@@ -132,8 +135,18 @@ func (f *fixture) checkFiles(t *testing.T, url string) {
 func (f *fixture) checkLater(t *testing.T, url string) {
 	t.Helper()
 	for _, e := range f.Later {
-		f.checkResponse(t, url, e)
+		f.checkResponse(t, url, framed(e))
 	}
+}
+
+// framed gives a new message of the protected conversation the framing of MLS, which those in the recordings lack.
+func framed(e exchange) exchange {
+	if e.Endpoint == "sendMessage" && e.Body["convoId"] == protectedConvo {
+		epoch := must(strconv.ParseUint(fmt.Sprint(e.Body["epoch"]), 10, 64))
+		e.Body = maps.Clone(e.Body)
+		e.Body["ciphertext"] = encode(mlstest.PrivateMessage(must(hex.DecodeString(protectedConvo)), epoch, []byte("later")))
+	}
+	return e
 }
 
 // checkResponse requires success, unless e's response has an error.

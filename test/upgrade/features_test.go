@@ -142,7 +142,7 @@ func typed(sender, convo string, epoch uint64, text string, uploads []string) ex
 	tag := hmac.New(sha256.New, revealed[2:18])
 	tag.Write(revealed)
 	ciphertext := slices.Concat([]byte{0, 1, 0, 2}, mlstest.Vector(must(hex.DecodeString(convo))), binary.BigEndian.AppendUint64(nil, epoch),
-		[]byte{1}, mlstest.Vector([]byte{8, sha256.Size}, tag.Sum(nil)), []byte(text))
+		[]byte{1}, mlstest.Vector([]byte{8, sha256.Size}, tag.Sum(nil)), mlstest.Vector([]byte("sender")), mlstest.Vector([]byte(text)))
 	return write(sender, "sendMessage", text, object{"convoId": convo, "epoch": epoch, "ciphertext": encode(ciphertext), "attachments": uploads}, nil)
 }
 

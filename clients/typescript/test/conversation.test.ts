@@ -106,7 +106,11 @@ test('messages arrive exactly once despite lost responses, a deleted session, ju
   }
   const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: loseFirstResponse })
   await aliceChat.send('one')
-  await cluster.call(alice.did, 'sendMessage', { convoId: id, epoch: 1, ciphertext: { $bytes: 'anVuaw==' } })
+  const sendRaw = (bytes: Buffer) =>
+    cluster.call(alice.did, 'sendMessage', { convoId: id, epoch: 1, ciphertext: { $bytes: bytes.toString('base64') } })
+  await assert.rejects(sendRaw(Buffer.from('junk')), /this conversation is protected/)
+  // A PrivateMessage of the group and its epoch, with junk as its sender data and its ciphertext.
+  await sendRaw(Buffer.from(`0001000210${id}00000000000000010100046a756e6b046a756e6b`, 'hex'))
   await cluster.call(bob.did, 'deleteSession', {})
   await aliceChat.updateKeys()
   const large = 'x'.repeat(70_000) // Its event has no ciphertext.
