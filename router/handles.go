@@ -26,15 +26,15 @@ type handleResolver struct {
 	rt     *Router
 	lookUp func(context.Context, syntax.Handle) (syntax.DID, error)
 
-	mu        sync.Mutex
-	running   int
-	byAddress map[[16]byte]int
+	mu       sync.Mutex
+	running  int
+	byOrigin map[origin]int // without a client: all lookups through that gateway
 }
 
 // HandleResolver returns a handler of com.atproto.identity.resolveHandle for the chat app, because browsers cannot
 // query DNS. Users need it to sign in, so it takes no token, and counts toward the rate limit of the address.
 func (rt *Router) HandleResolver(lookUp func(context.Context, syntax.Handle) (syntax.DID, error)) http.Handler {
-	return &handleResolver{rt: rt, lookUp: lookUp, byAddress: map[[16]byte]int{}}
+	return &handleResolver{rt: rt, lookUp: lookUp, byOrigin: map[origin]int{}}
 }
 
 func (h *handleResolver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -53,11 +53,11 @@ func (h *handleResolver) resolve(r *http.Request) (status int, body map[string]s
 	if err != nil {
 		return http.StatusBadRequest, map[string]string{"error": "InvalidRequest", "message": "handle must be a handle such as alice.example.org"}
 	}
-	key, limited := h.rt.addressKey(r)
-	if limited && !h.rt.addressLimiter.Take(key).OK || !h.begin(key, limited) {
+	from := h.rt.config.originOf(r)
+	if !h.rt.addressLimiter.take(from).OK || !h.begin(from) {
 		return http.StatusTooManyRequests, map[string]string{"error": "RateLimitExceeded", "message": "too many lookups; try again"}
 	}
-	defer h.end(key)
+	defer h.end(from)
 	ctx, cancel := context.WithTimeout(r.Context(), handleTimeout)
 	defer cancel()
 	did, err := h.lookUp(ctx, handle.Normalize())
@@ -75,22 +75,33 @@ func (h *handleResolver) resolve(r *http.Request) (status int, body map[string]s
 	return http.StatusBadRequest, map[string]string{"error": "InvalidRequest", "message": "Unable to resolve handle"}
 }
 
-func (h *handleResolver) begin(key [16]byte, limited bool) bool {
+func (h *handleResolver) begin(from origin) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.running >= maxHandleLookups || limited && h.byAddress[key] >= maxHandleLookupsPerAddress {
+	overShare := h.byOrigin[from] >= maxHandleLookupsPerAddress ||
+		h.byOrigin[origin{gateway: from.gateway}] >= clientsPerGateway*maxHandleLookupsPerAddress
+	if h.running >= maxHandleLookups || overShare && h.rt.addressLimiter != nil {
 		return false
 	}
-	h.running++
-	h.byAddress[key]++
+	h.count(from, 1)
 	return true
 }
 
-func (h *handleResolver) end(key [16]byte) {
+func (h *handleResolver) end(from origin) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.running--
-	if h.byAddress[key]--; h.byAddress[key] == 0 {
-		delete(h.byAddress, key)
+	h.count(from, -1)
+}
+
+func (h *handleResolver) count(from origin, change int) {
+	h.running += change
+	keys := []origin{from}
+	if from.gateway.IsValid() {
+		keys = append(keys, origin{gateway: from.gateway})
+	}
+	for _, key := range keys {
+		if h.byOrigin[key] += change; h.byOrigin[key] == 0 {
+			delete(h.byOrigin, key)
+		}
 	}
 }

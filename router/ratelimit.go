@@ -1,11 +1,8 @@
 package router
 
 import (
-	"net/http"
 	"net/netip"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"catbird/conversation"
@@ -44,11 +41,7 @@ func (rt *Router) limitAccount(r *request, account string) error {
 // limitAddress counts a request without a valid token toward the rate limit of its
 // address. It returns err, or RateLimitExceeded if the limit is reached.
 func (rt *Router) limitAddress(r *request, err error) error {
-	key, limited := rt.addressKey(r.http)
-	if !limited {
-		return err
-	}
-	if quota := rt.addressLimiter.Take(key); !quota.OK {
+	if quota := rt.addressLimiter.take(rt.config.originOf(r.http)); !quota.OK {
 		return rateLimitError(quota)
 	}
 	return err
@@ -60,46 +53,34 @@ func rateLimitError(quota auth.Quota) error {
 	return e
 }
 
-// addressKey returns the rate limit key for requests without a valid token: the client's IPv4
-// address, or the /64 network of its IPv6 address, because a customer gets at least a /64. Loopback
-// and private addresses are not limited, because proxies and internal services share them.
-func (rt *Router) addressKey(hr *http.Request) (key [16]byte, limited bool) {
-	if rt.addressLimiter == nil {
-		return key, false
-	}
-	a := clientAddress(hr, rt.config.TrustedProxies)
-	if !a.IsValid() || a.IsLoopback() || a.IsPrivate() || a.IsLinkLocalUnicast() {
-		return key, false
-	}
-	key = a.As16()
-	if a.Is6() {
-		clear(key[8:])
-	}
-	return key, true
+// addressLimiter limits requests without a valid token by their origin. nil means no limit.
+type addressLimiter struct {
+	clients  *auth.RateLimiter[origin]
+	gateways *auth.RateLimiter[netip.Addr]
 }
 
-// clientAddress returns the address of the client that sent hr. Behind trusted proxies
-// this is the last address in X-Forwarded-For that is not a trusted proxy: clients can
-// forge the addresses before it.
-func clientAddress(hr *http.Request, trustedProxies []netip.Prefix) netip.Addr {
-	trusted := func(a netip.Addr) bool {
-		return slices.ContainsFunc(trustedProxies, func(n netip.Prefix) bool { return n.Contains(a) })
+func newAddressLimiter(c *Config) *addressLimiter {
+	if c.RateLimit <= 0 {
+		return nil
 	}
-	peer, err := netip.ParseAddrPort(hr.RemoteAddr)
-	if err != nil {
-		return netip.Addr{} // not a TCP connection
+	return &addressLimiter{
+		clients:  auth.NewRateLimiter[origin](c.RateLimit, c.RateBurst, c.Clock),
+		gateways: auth.NewRateLimiter[netip.Addr](clientsPerGateway*c.RateLimit, clientsPerGateway*c.RateBurst, c.Clock),
 	}
-	address := peer.Addr().Unmap()
-	for _, header := range slices.Backward(hr.Header["X-Forwarded-For"]) {
-		for more := true; more && trusted(address); {
-			comma := strings.LastIndexByte(header, ',')
-			forwarded, err := netip.ParseAddr(strings.TrimSpace(header[comma+1:]))
-			if err != nil {
-				return address
-			}
-			address = forwarded.Unmap()
-			header, more = header[:max(comma, 0)], comma >= 0
-		}
+}
+
+// take counts a request. One that exceeds the client's limit costs the gateway nothing.
+func (l *addressLimiter) take(o origin) auth.Quota {
+	if l == nil {
+		return auth.Quota{OK: true}
 	}
-	return address
+	quota := l.clients.Take(o)
+	if quota.OK && o.gateway.IsValid() {
+		return l.gateways.Take(o.gateway)
+	}
+	return quota
+}
+
+func (l *addressLimiter) exhausted(o origin) bool {
+	return l != nil && (l.clients.Exhausted(o) || o.gateway.IsValid() && l.gateways.Exhausted(o.gateway))
 }

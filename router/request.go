@@ -66,7 +66,7 @@ func (rt *Router) admit(r *request) error {
 		return rt.limitAddress(r, err)
 	}
 	ctx := r.ctx
-	if key, limited := rt.addressKey(r.http); limited && rt.addressLimiter.Exhausted(key) {
+	if rt.addressLimiter.exhausted(rt.config.originOf(r.http)) {
 		ctx = auth.CachedKeysOnly(ctx)
 	}
 	// An account over its rate limit is rejected before its token is recorded as used, so

@@ -132,9 +132,11 @@ type Config struct {
 	// means four times the rate.
 	RateLimit float64
 	RateBurst int
-	// TrustedProxies are the networks whose X-Forwarded-For headers are used to
-	// find a client's address. Loopback and private addresses have no rate limit.
+	// TrustedProxies are the networks whose X-Forwarded-For headers name a client's address. If there
+	// are none, private addresses can name one, but the clients that each of them names also share a
+	// limit. BehindProxy lifts that limit for the address that connects.
 	TrustedProxies []netip.Prefix
+	BehindProxy    bool
 
 	// Draining reports whether this node is shutting down. Responses then ask clients
 	// to close the connection. Nil means never.
@@ -166,8 +168,8 @@ type Router struct {
 	inFlight         *inFlight
 	overload         overload
 	joins            joins
-	accountLimiter   *auth.RateLimiter[string]   // nil: no limit
-	addressLimiter   *auth.RateLimiter[[16]byte] // for requests without a valid token; nil: no limit
+	accountLimiter   *auth.RateLimiter[string] // nil: no limit
+	addressLimiter   *addressLimiter
 	ephemeralLimiter *auth.RateLimiter[string]
 	removalLimiter   *auth.RateLimiter[string] // for removeDevice
 	testPushLimiter  *auth.RateLimiter[string]
@@ -190,7 +192,7 @@ func New(c Config) (*Router, error) {
 		config:           c,
 		inFlight:         newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
 		accountLimiter:   auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
-		addressLimiter:   auth.NewRateLimiter[[16]byte](c.RateLimit, c.RateBurst, c.Clock),
+		addressLimiter:   newAddressLimiter(&c),
 		ephemeralLimiter: auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),
 		removalLimiter:   auth.NewRateLimiter[string](removalRate, 2*conversation.MaxDevices, c.Clock),
 		testPushLimiter:  auth.NewRateLimiter[string](testPushRate, testPushBurst, c.Clock),

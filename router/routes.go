@@ -20,7 +20,7 @@ func (rt *Router) newEngine(table []endpoint) *gin.Engine {
 	engine := gin.New()
 	engine.RedirectTrailingSlash = false
 	engine.HandleMethodNotAllowed = true // sets the header Allow
-	engine.ForwardedByClientIP = false   // addressKey applies Config.TrustedProxies
+	engine.ForwardedByClientIP = false   // originOf applies Config.TrustedProxies
 	handlers := func(e *endpoint) gin.HandlersChain {
 		return gin.HandlersChain{rt.observe(e), rt.guard, rt.serve}
 	}

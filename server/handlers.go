@@ -70,7 +70,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	api, err := router.New(router.Config{
 		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
-		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies,
+		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },
 		OwnerName:        s.cluster.Dispatcher.OwnerName,
 		MessageRecords:   func() bool { return !s.noMessageRecords.Load() },

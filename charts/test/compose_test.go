@@ -1,6 +1,7 @@
 package charttest
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -94,6 +95,9 @@ func TestComposeForOneNode(t *testing.T) {
 	if s.Command != nil || s.Restart == "" || *s.Environment["MESSAGE_RETENTION"] != "1 year" {
 		t.Errorf("the node lacks its jobs, its restarts or the settings of .env: %+v", s)
 	}
+	if n := p.Networks["default"]; n.EnableIPv6 == nil || !*n.EnableIPv6 || len(n.Ipam.Config) != 1 || !netip.MustParsePrefix(n.Ipam.Config[0].Subnet).Addr().IsPrivate() {
+		t.Errorf("IPv6 clients would lose their addresses in the network %+v", n)
+	}
 	if want := "DATA_DIR=" + s.Volumes[0].Target + " BACKUP_DIR=" + s.Volumes[1].Target + " "; !strings.Contains(image, want) {
 		t.Errorf("the image does not set %s", want)
 	}
@@ -125,6 +129,9 @@ func TestBalancerMatchesTheNodes(t *testing.T) {
 		if rule := "use-server " + s[1] + " if { req.hdr(Catbird-Owner) -m str " + *all[s[2]].Environment["NODE_NAME"] + " }"; !strings.Contains(config, rule) {
 			t.Errorf("the load balancer lacks the rule %q", rule)
 		}
+	}
+	if !strings.Contains(config, "http-request set-header X-Forwarded-For %[src]") {
+		t.Error("the load balancer does not replace X-Forwarded-For with the client's address")
 	}
 	check := regexp.MustCompile(`check inter (\S+) fall (\d)`).FindStringSubmatch(config)
 	if check == nil || !strings.Contains(config, "uri /health/ready") {

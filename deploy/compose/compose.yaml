@@ -33,6 +33,14 @@ services:
     # Unlike the default driver, this one limits the size of the log.
     logging: {driver: local}
 
+# Without IPv6 here, Docker relays IPv6 clients from the gateway's address, and they share one rate limit.
+networks:
+  default:
+    name: catbird
+    enable_ipv6: true
+    ipam:
+      config: [{subnet: "fd6b:3c1e:9a47::/64"}]
+
 # `docker compose down --volumes` deletes both, so keep copies of the backups in a bucket.
 volumes:
   data:

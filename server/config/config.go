@@ -99,9 +99,9 @@ type Limits struct {
 	MaxConnections int           `name:"max-connections" env:"MAX_CONNECTIONS" default:"10000" help:"Maximum number of client connections. Beyond it, idle connections are closed. Subscriptions can use 90 percent of them."`
 	MaxInFlight    int           `name:"max-in-flight" env:"MAX_IN_FLIGHT" default:"2048" help:"Maximum number of client requests in progress, a quarter of it for each account. Further ones get 503 Overloaded."`
 	RequestTimeout time.Duration `name:"request-timeout" env:"REQUEST_TIMEOUT" default:"30s" help:"Time limit for processing a request, after its body has arrived."`
-	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each public address that sends requests without a valid token. 0 means no limit, and also turns the limits of invitations and commits off."`
+	RateRPS        float64       `name:"rate-limit-rps" env:"RATE_LIMIT_RPS" default:"50" help:"Requests per second for each account, and for each address that sends requests without a valid token. 0 means no limit, and also turns the limits of invitations and commits off."`
 	RateBurst      int           `name:"rate-limit-burst" env:"RATE_LIMIT_BURST" default:"0" help:"How many requests can exceed that rate at once. 0 means four times the rate."`
-	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of proxies whose X-Forwarded-For header is trusted, separated by commas. If empty, none, or loopback and private networks with BEHIND_PROXY_PORT."`
+	TrustedProxies []string      `name:"trusted-proxies" env:"TRUSTED_PROXIES" help:"Addresses or networks of all proxies whose X-Forwarded-For header is trusted, separated by commas. If empty, proxies with private addresses are recognized."`
 }
 
 // Push configures Web Push, and the webhook that receives reports of unread messages.

@@ -52,9 +52,6 @@ func (c *Config) isAppURL(text string) bool {
 	return text == "" || isBaseURL(text) && (strings.HasPrefix(text, "https:") || bool(c.Auth.AllowPrivatePDS))
 }
 
-// privateNetworks are where a proxy in front of the public port usually is.
-var privateNetworks = []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"}
-
 // Origin returns the origin of the chat app.
 func (s Site) Origin() string { return "https://" + s.Domain }
 
@@ -113,9 +110,6 @@ func (c *Config) completeSite() (err error) {
 		if c.Clustered() {
 			c.Server.InternalHost = cmp.Or(c.Server.InternalHost, allAddresses)
 		}
-	}
-	if s.ProxyPort != 0 && len(c.Limits.TrustedProxies) == 0 {
-		c.Limits.TrustedProxies = privateNetworks
 	}
 	return nil
 }

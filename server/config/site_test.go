@@ -39,7 +39,7 @@ func TestSettingsFollowFromTheDomain(t *testing.T) {
 		t.Errorf("with a certificate: %+v", c)
 	}
 	c = must("--behind-proxy-port=8082", "--acme-ca=https://127.0.0.1:1/dir", "--redis-url=redis://h", "--cluster-secret="+validSecret)
-	if c.Site.Directory() != "" || len(c.Limits.TrustedProxies) == 0 || c.Server.Host != "127.0.0.1" || c.Server.InternalHost != "0.0.0.0" {
+	if c.Site.Directory() != "" || c.Server.Host != "127.0.0.1" || c.Server.InternalHost != "0.0.0.0" {
 		t.Errorf("in a cluster behind a proxy: %+v", c)
 	}
 	c = must("--behind-proxy-port=8082", "--service-did=did:plc:service", "--server-host=10.0.0.1", "--trusted-proxies=192.0.2.1")

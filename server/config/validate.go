@@ -308,6 +308,7 @@ func (l Limits) Proxies() ([]netip.Prefix, error) {
 		}
 		network, err := netip.ParsePrefix(text)
 		if address, addrErr := netip.ParseAddr(text); addrErr == nil {
+			address = address.Unmap()
 			network, err = address.Prefix(address.BitLen())
 		}
 		if err != nil {
