@@ -23,11 +23,11 @@ func podOf(t *testing.T, objects []chart.Object, set string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 }
 
-// upgrade renders the chart in a cluster that has the ConfigMaps and Secrets among installed, and pods.
+// upgrade renders the chart in a cluster that has the Secrets among installed, and pods.
 func upgrade(t *testing.T, installed []chart.Object, text string, pods ...metav1.Object) []chart.Object {
 	t.Helper()
 	for _, o := range installed {
-		if o.Kind == "ConfigMap" || o.Kind == "Secret" {
+		if o.Kind == "Secret" {
 			pods = append(pods, o.Typed)
 		}
 	}
@@ -43,9 +43,6 @@ func environment(t *testing.T, pod *corev1.Pod, objects []chart.Object) map[stri
 	t.Helper()
 	variables := map[string]string{}
 	server := pod.Spec.Containers[0]
-	for _, source := range server.EnvFrom {
-		maps.Copy(variables, find[corev1.ConfigMap](t, objects, source.ConfigMapRef.Name).Data)
-	}
 	for _, e := range server.Env {
 		variables[e.Name] = e.Value
 		if e.ValueFrom != nil && e.ValueFrom.SecretKeyRef != nil {
@@ -85,26 +82,6 @@ func TestPodKeepsTheSettingsOfItsRevision(t *testing.T) {
 				t.Errorf("%s stays although no pod of the release uses it", o.ID())
 			}
 		}
-	}
-}
-
-// The pods of earlier charts read the ConfigMap, and have its checksum in an annotation.
-func TestConfigMapStaysForPodsOfEarlierCharts(t *testing.T) {
-	first := upgrade(t, nil, revision(1))
-	old := podOf(t, first, "catbird")
-	old.Annotations["checksum/settings"] = "1"
-	origins := func(objects []chart.Object, name string) string {
-		return find[corev1.ConfigMap](t, objects, name).Data["CORS_ORIGINS"]
-	}
-	second := upgrade(t, first, revision(2), old)
-	if got := origins(second, "catbird"); got != "https://1.example.org" {
-		t.Errorf("the old pod reads %s", got)
-	}
-	if got := origins(second, "catbird-canary"); got != "https://2.example.org" {
-		t.Errorf("the canary has no old pod, and its ConfigMap has %s", got)
-	}
-	if got := origins(upgrade(t, second, revision(2), podOf(t, second, "catbird")), "catbird"); got != "https://2.example.org" {
-		t.Errorf("without old pods, the ConfigMap has %s", got)
 	}
 }
 

@@ -2,8 +2,10 @@ package charttest
 
 import (
 	"io/fs"
+	"maps"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,8 +15,11 @@ import (
 	"catbird/charts/test/chart"
 )
 
-// releases are the commits whose charts can be installed.
-var releases = []string{"21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"}
+const lastRelease = "eee38e57"
+
+// laterValues are the values of the last release that its predecessors lack, the newest first. An installation that has
+// always been upgraded with --reuse-values still has the defaults of its first chart.
+var laterValues = []string{"domain", "s3Secret"}
 
 func parseDefaults(t *testing.T, text string) (v chart.Values) {
 	t.Helper()
@@ -24,13 +29,21 @@ func parseDefaults(t *testing.T, text string) (v chart.Values) {
 	return v
 }
 
-func releasedDefaults(t *testing.T, release string) chart.Values {
+// releasedDefaults returns the defaults that an installation of the last release can have, the oldest first.
+func releasedDefaults(t *testing.T) []chart.Values {
 	t.Helper()
-	text, err := exec.CommandContext(t.Context(), "git", "show", release+":charts/catbird/values.yaml").Output()
+	text, err := exec.CommandContext(t.Context(), "git", "show", lastRelease+":charts/catbird/values.yaml").Output()
 	if err != nil {
-		t.Fatalf("reading the values of release %s: %v", release, err)
+		t.Fatalf("reading the values of release %s: %v", lastRelease, err)
 	}
-	return parseDefaults(t, string(text))
+	defaults := parseDefaults(t, string(text))
+	all := []chart.Values{defaults}
+	for _, name := range laterValues {
+		defaults = maps.Clone(defaults)
+		delete(defaults, name)
+		all = slices.Insert(all, 0, defaults)
+	}
+	return all
 }
 
 // addedValues returns the values of current that old lacks, each alone in its maps.
@@ -53,19 +66,18 @@ func addedValues(old, current chart.Values) (added []chart.Values) {
 func TestReusedValues(t *testing.T) {
 	current := parseDefaults(t, readFile(t, chart.Dir+"/values.yaml"))
 	dump := parseValues(t, `extraObjects: ["{apiVersion: v1, kind: ConfigMap, metadata: {name: values}, data: {all: {{ toJson .Values | quote }} }}"]`)
-	for _, release := range releases {
-		old := releasedDefaults(t, release)
+	for _, old := range releasedDefaults(t) {
 		added := addedValues(old, current)
 		for _, set := range append(added, nil) {
 			r, err := openChart(t).Render(chart.Merge(dump, set), chart.Options{Defaults: old})
 			if err != nil {
-				t.Errorf("from %s with %v: %v", release, set, err)
+				t.Errorf("without %v, with %v: %v", added, set, err)
 				continue
 			}
 			got := parseDefaults(t, find[corev1.ConfigMap](t, r.Objects, "values").Data["all"])
 			for _, want := range added {
 				if asJSON(t, chart.Merge(got, want)) != asJSON(t, got) {
-					t.Errorf("from %s with %v: add %v to templates/_added.tpl", release, set, want)
+					t.Errorf("with %v: add %v to templates/_added.tpl", set, want)
 				}
 			}
 		}

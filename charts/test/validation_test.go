@@ -184,7 +184,7 @@ func TestNullValues(t *testing.T) {
 		"podDisruptionBudget.maxUnavailable", "podDisruptionBudget.minAvailable", "autoscaling.behavior.", "dashboard.labels.", ".resources.", "resources.",
 		"podSecurityContext.runAsUser", "podSecurityContext.runAsGroup", "podSecurityContext.fsGroup", "podSecurityContext.fsGroupChangePolicy",
 	}
-	released := slices.Collect(leaves("", releasedDefaults(t, releases[0])))
+	released := slices.Collect(leaves("", releasedDefaults(t)[0]))
 	c := openChart(t)
 	n := 0
 	for path := range leaves("", defaults) {

@@ -202,9 +202,6 @@ func TestNoDuplicateVariables(t *testing.T) {
 func TestFlagBelongsToTheRevision(t *testing.T) {
 	objects := render(t, matrix["canary"]).Objects
 	for name, want := range map[string]string{"catbird": "false", "catbird-canary": "true"} {
-		if m := find[corev1.ConfigMap](t, objects, name); m.Data["ENABLE_ACTOR_SYSTEM"]+m.Data["ACTOR_ROLLOUT_PERCENT"] != "" {
-			t.Errorf("all pods of %s share %v", name, m.Data)
-		}
 		set := find[appsv1.StatefulSet](t, objects, name)
 		if i := slices.IndexFunc(set.Spec.Template.Spec.Containers[0].Env, func(e corev1.EnvVar) bool { return e.Name == "ENABLE_ACTOR_SYSTEM" && e.Value == want }); i < 0 {
 			t.Errorf("%s does not set ENABLE_ACTOR_SYSTEM=%s", name, want)

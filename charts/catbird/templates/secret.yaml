@@ -1,7 +1,7 @@
 {{- include "catbird.completeValues" . -}}
 {{- $secrets := dict }}
 {{- /* The Secrets that existing pods use stay until a later upgrade. */}}
-{{- range include "catbird.onPods" (dict "root" $ "annotation" "checksum/secret") | fromYamlArray }}
+{{- range include "catbird.checksumsInUse" $ | fromYamlArray }}
 {{- $name := include "catbird.secretName" (list $ .) }}
 {{- with (lookup "v1" "Secret" (include "catbird.namespace" $) $name).data }}{{ $_ := set $secrets $name . }}{{ end }}
 {{- end }}

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	repository = "../../.."
-	current    = repository + "/charts/catbird"
-	serviceDID = "--set=config.SERVICE_DID=did:web:chat.example.com"
-	filesOff   = "Attachments are off"
+	repository  = "../../.."
+	current     = repository + "/charts/catbird"
+	serviceDID  = "--set=config.SERVICE_DID=did:web:chat.example.com"
+	lastRelease = "eee38e57"
+	filesOff    = "Attachments are off"
 )
 
 func TestInstallAndUpgrade(t *testing.T) {
@@ -46,13 +47,9 @@ func TestInstallAndUpgrade(t *testing.T) {
 		n.helm("upgrade", current, values, "--set=image.tag=next")
 		n.want(n.run("kubectl", "get", "pod/catbird-0", "--output=yaml"), "catbird:next", true)
 	})
-	for _, release := range []string{"21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"} {
-		old := checkOutChart(t, release)
-		scenario("defaults-"+release, func(n *namespace) { n.upgradeFrom(old, serviceDID) })
-		scenario("production-"+release, func(n *namespace) {
-			n.upgradeFrom(old, "--values="+old+"/values-production.yaml", "--set=priorityClassName=") // the class does not exist
-		})
-	}
+	old := checkOutChart(t, lastRelease)
+	scenario("upgrade-defaults", func(n *namespace) { n.upgradeFrom(old, serviceDID) })
+	scenario("upgrade-production", func(n *namespace) { n.upgradeFrom(old, "--values="+old+"/values-production.yaml") })
 }
 
 // namespace is the namespace of one release, named catbird.

@@ -56,7 +56,7 @@ func Generate(c *chart.Chart, root string) (map[string]string, error) {
 }
 
 // Expected returns the objects of a layer: the rendered chart with the values of the base and
-// the layer, without hooks, the labels of Helm and the dashboard.
+// the layer, without hooks, the labels of Helm and the dashboard, and with the settings in ConfigMaps.
 func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 	values := chart.Values{}
 	for _, file := range slices.Compact([]string{Base.Values, l.Values}) {
@@ -78,11 +78,11 @@ func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 		if o.Hook() != "" {
 			continue
 		}
-		plain, err := toPlain(o, r.Objects)
+		plain, err := toPlain(o)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.ID(), err)
 		}
-		out = append(out, plain)
+		out = append(out, plain...)
 	}
 	return out, nil
 }
@@ -100,31 +100,33 @@ func ReadValues(file string) (chart.Values, error) {
 	return values, nil
 }
 
-// toPlain returns one of the objects of a release as a plain manifest. It removes the labels of Helm, and the
+// toPlain returns the plain manifests for one of the objects of a release. It removes the labels of Helm, and the
 // namespace, which is an argument of kubectl.
-func toPlain(o chart.Object, release []chart.Object) (chart.Object, error) {
+func toPlain(o chart.Object) (plain []chart.Object, err error) {
 	var tree map[string]any
 	if err := yaml.Unmarshal(o.Text, &tree); err != nil {
-		return o, err
+		return nil, err
 	}
 	if meta, ok := tree["metadata"].(map[string]any); ok {
 		delete(meta, "namespace")
 	}
 	dropLabels(tree)
+	trees := []map[string]any{tree}
 	if o.Kind == "StatefulSet" {
-		if err := readSettingsFromConfigMap(tree, o.Name, release); err != nil {
-			return o, err
+		trees = append(trees, extractSettings(tree))
+	}
+	for _, tree := range trees {
+		text, err := yaml.Marshal(tree)
+		if err != nil {
+			return nil, err
 		}
+		objects, err := chart.Decode(text)
+		if err != nil {
+			return nil, err
+		}
+		plain = append(plain, objects...)
 	}
-	text, err := yaml.Marshal(tree)
-	if err != nil {
-		return o, err
-	}
-	objects, err := chart.Decode(text)
-	if err != nil {
-		return o, err
-	}
-	return objects[0], nil
+	return plain, nil
 }
 
 // dropLabels removes Helm's labels everywhere in a tree, including pod templates.

@@ -3,28 +3,38 @@ package manifests
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-
-	"catbird/charts/test/chart"
 )
 
-// readSettingsFromConfigMap makes the pods of a StatefulSet read their settings from the chart's ConfigMap of the same
-// name, which users' overlays patch. set is its tree.
-func readSettingsFromConfigMap(set map[string]any, name string, objects []chart.Object) error {
-	settings, err := chart.Find[corev1.ConfigMap](objects, name)
-	if err != nil {
-		return err
-	}
+// podVariables stay in the pod: the flags of its set of nodes, and what follows from its resources.
+var podVariables = []string{"ENABLE_ACTOR_SYSTEM", "ACTOR_ROLLOUT_PERCENT", "GOMEMLIMIT", "GOMAXPROCS"}
+
+// extractSettings moves the settings from the pod in the tree of a StatefulSet to a ConfigMap of the same name, which
+// users' overlays patch. It returns the tree of the ConfigMap.
+func extractSettings(set map[string]any) map[string]any {
+	meta := maps.Clone(set["metadata"].(map[string]any))
+	labels := maps.Clone(meta["labels"].(map[string]any))
+	delete(labels, "catbird.blue/track")
+	meta["labels"] = labels
+
 	pod := set["spec"].(map[string]any)["template"].(map[string]any)["spec"].(map[string]any)
 	server := pod["containers"].([]any)[0].(map[string]any)
-	server["env"] = slices.DeleteFunc(server["env"].([]any), func(variable any) bool {
-		_, isSetting := settings.Data[variable.(map[string]any)["name"].(string)]
-		return isSetting
+	data := map[string]string{}
+	server["env"] = slices.DeleteFunc(server["env"].([]any), func(entry any) bool {
+		variable := entry.(map[string]any)
+		name := variable["name"].(string)
+		value, isLiteral := variable["value"].(string)
+		if !isLiteral || slices.Contains(podVariables, name) {
+			return false
+		}
+		data[name] = strings.ReplaceAll(value, "$$", "$") // Kubernetes expands nothing in a ConfigMap
+		return true
 	})
 	sources, _ := server["envFrom"].([]any)
-	server["envFrom"] = append(sources, map[string]any{"configMapRef": map[string]any{"name": name}})
-	return nil
+	server["envFrom"] = append(sources, map[string]any{"configMapRef": map[string]any{"name": meta["name"]}})
+	return map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": data}
 }
 
 // generator returns the entry of configMapGenerator for m. kustomize adds a hash of the patched contents to its name,
