@@ -4,7 +4,7 @@ import "testing"
 
 const (
 	install   = "sh /opt/release/deploy/install.sh "
-	install04 = "sh /opt/0.4/deploy/install.sh "
+	install06 = "sh /opt/0.6/deploy/install.sh "
 	local     = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
 	direct    = local + "ACME_CA=https://localhost:14000/dir "
 	private   = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
@@ -15,12 +15,15 @@ const (
 
 	running   = "Catbird is running"
 	untouched = "nothing was changed"
-	settings  = " /etc/catbird/catbird.env "
+	// withoutApp is the only problem of release 0.6, as prepare.sh builds it.
+	withoutApp = "built without the chat app.*Found 1 problem"
+	settings   = " /etc/catbird/catbird.env "
 
 	// installedFiles prints the programs, the settings, the units, and the links that enable them.
 	installedFiles = `find /usr/local/bin /etc -path '*catbird*' ! -type d | sort | xargs -r sha256sum`
 	serverProcess  = "systemctl show --property=MainPID catbird-server"
 	serving        = "curl -fsS https://chat.example.org/health/ready"
+	restoreAll     = "for backup in $(" + backups + "); do catbird-server restore --data-dir $(mktemp -d) $backup; done"
 	nothingRuns    = `! systemctl list-units --no-legend --state=active,activating 'catbird*' | grep .`
 	nothingEnabled = `! find /etc/systemd/system -path '*.wants/catbird*' | grep .`
 
@@ -125,8 +128,10 @@ func TestNginxKeepsPort80(t *testing.T) {
 	m.fails(install+direct, "port 80 is in use by nginx.*BEHIND_PROXY_PORT", untouched)
 	m.run(installedFiles, "^$")
 
-	// Release 0.4 leaves its unit waiting for the port.
-	m.fails(install04 + direct)
+	// An installed server has lost the port to nginx, and waits for it.
+	m.run("systemctl stop nginx")
+	m.fails(install06+direct, withoutApp)
+	m.run("systemctl stop catbird-server; systemctl start nginx; systemctl start --no-block catbird-server")
 	m.await(`[ "$(systemctl is-active catbird-server)" = activating ]`)
 	m.fails(install, "port 80 is in use by nginx", "now disabled")
 	m.run(nothingRuns)
@@ -134,40 +139,43 @@ func TestNginxKeepsPort80(t *testing.T) {
 	m.run("systemctl restart nginx; curl -fsS http://chat.example.org", "Welcome to nginx")
 }
 
-func TestUpgradeFromRelease04(t *testing.T) {
+func TestUpgradeFromRelease06(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.run(install04+direct+private, running)
+	m.fails(install06+direct+private, withoutApp)
 	m.run("catbirdctl allow " + alice)
 	m.run(breakRelease)
 
 	m.unchanged(installedFiles, func() {
 		m.fails(installBroken+"MESSAGE_RETENTION=90d", "cannot start", "previous programs and settings again")
 	})
-	m.run(serving+"; catbird-server version", `0\.4\.0`)
-	m.run("catbird-server restore --data-dir /var/tmp/practice $("+backups+")", "Restored")
+	m.run(serving+"; catbird-server version", `0\.6\.0`)
 
-	m.run("rm -r /var/backups/catbird; touch /var/backups/catbird")
+	m.run("mv /var/backups/catbird /var/backups/aside; touch /var/backups/catbird")
 	m.unchanged(installedFiles+";"+serverProcess, func() { m.fails(install, "Upgrade without one", untouched) })
-	m.run("rm /var/backups/catbird")
+	m.run("rm /var/backups/catbird; mv /var/backups/aside /var/backups/catbird")
 
 	m.unchanged("cat"+settings+"/var/lib/catbird/secrets/*.pem | sha256sum", func() { m.run(install, "Making a backup", running) })
 	m.run("cmp /opt/release/catbird-server /usr/local/bin/catbird-server")
 	m.run("catbirdctl allowed", "private", alice)
-	m.run(backups+" | wc -l", "^2\n")
-	m.run("systemctl start catbird-check.service")
+	m.run(restoreAll, "Restored")
+	m.run("systemctl start catbird-check.service; catbirdctl status")
 
-	// The next upgrade finds the unit for backups.
-	m.unchanged(installedFiles, func() { m.fails(installBroken, "Making a backup", "previous programs and settings again") })
-	m.run("catbirdctl status")
+	m.unchanged(installedFiles, func() { m.fails(install06, `older 0\.6\.0`, untouched) })
+	m.fails("echo y | "+install06, withoutApp)
+	m.run("catbirdctl allowed", "private", alice)
 }
 
-func TestUpgradeFromRelease05(t *testing.T) {
+// An early installation lacks the units for backups and alerts, and the setting that shares files between backups.
+func TestUpgradeAddsUnits(t *testing.T) {
 	m := boot(t, usualLifetime)
-	const install05, withoutApp = "sh /opt/0.5/deploy/install.sh ", "built without the chat app.*Found 1 problem"
-	m.fails(install05+direct+"MESSAGE_RETENTION=6m", withoutApp)
-	m.run(install, "Making a backup", "only 6 minutes", "set BACKUP_SHARE_FILES=true", running)
-	m.run("systemctl is-active catbird-watch.timer; test ! -e /var/backups/catbird/nightly-files")
+	m.fails(install06+direct+private, withoutApp)
+	m.run("catbirdctl allow " + alice)
+	m.run(`for job in backup status watch; do systemctl disable --now catbird-$job.timer; rm /etc/systemd/system/catbird-$job.*; done
+		systemctl daemon-reload; rm -rf /var/backups/catbird; sed -i /^BACKUP_SHARE_FILES=/d` + settings)
+
+	m.run(install, "Making a backup", "set BACKUP_SHARE_FILES=true", running)
+	m.run("for job in backup status watch; do systemctl is-active catbird-$job.timer; done; test ! -e /var/backups/catbird/nightly-files")
+	m.run("catbirdctl allowed", "private", alice)
 	m.run("catbirdctl set BACKUP_SHARE_FILES=true", "shared files", running)
-	m.run("for backup in $(" + backups + "); do catbird-server restore --data-dir $(mktemp -d) $backup; done")
-	m.fails("systemctl disable --now catbird-watch.timer; "+install05, withoutApp)
+	m.run(restoreAll, "Restored")
 }

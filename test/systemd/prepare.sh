@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage, as root on Debian or Ubuntu: prepare.sh
 #
-# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of releases 0.4 and 0.5.
+# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of release 0.6.
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/.tools/systemd
@@ -28,20 +28,16 @@ fi
 
 ln -sfn "$(CGO_ENABLED=0 sh tools/pebble.sh)" "$dir/pebble"
 
-# build_release FOLDER COMMIT VERSION
-build_release() {
-	[ ! -e "$dir/$1" ] || return 0
+if [ ! -e "$dir/0.6" ]; then
 	rm -rf "$dir/source"
 	mkdir "$dir/source"
-	git archive "$2" | tar -x -C "$dir/source"
+	git archive eee38e57 | tar -x -C "$dir/source"
 	(
 		cd "$dir/source"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X catbird/server/telemetry.version=$3" \
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X catbird/server/telemetry.version=0.6.0" \
 			-o release/ ./cmd/catbird-server ./cmd/catbirdctl
 		mv deploy release/
 	)
-	mv "$dir/source/release" "$dir/$1"
+	mv "$dir/source/release" "$dir/0.6"
 	rm -r "$dir/source"
-}
-build_release 0.4 0905592b 0.4.0
-build_release 0.5 a819d140 0.5.0
+fi
