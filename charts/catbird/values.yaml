@@ -102,11 +102,13 @@ database:
   # The URL itself, instead of a Secret.
   url: ""
   embedded:
-    # Use SQLite on a volume. Requires one node without Redis.
+    # Use SQLite on a volume, with nightly backups on another. Requires one node without Redis.
     enabled: false
     # Size of the volume. Without S3_BUCKET, it also holds the attachments, and each account may use an eighth of it for them. An upgrade cannot change it.
     size: 1Gi
-    # StorageClass of the volume.
+    # Size of the volume for nightly backups. If empty, twice `size` and up to 3Gi more. It cannot shrink.
+    backupSize: ""
+    # StorageClass of both volumes.
     storageClass: ""
 
 redis:
@@ -390,7 +392,7 @@ hostAliases: []
 extraEnv: []
 # Additional sources of variables. Variables that the chart sets take precedence.
 extraEnvFrom: []
-# Additional arguments for the server.
+# Additional arguments for the server. With the embedded database, use config instead.
 extraArgs: []
 # Additional volumes for the pods.
 extraVolumes: []

@@ -169,6 +169,9 @@ func (rc *referenceChecker) checkPod(pod *corev1.PodTemplateSpec) {
 		if v.Secret != nil {
 			rc.requireObject("Secret", v.Secret.SecretName)
 		}
+		if v.PersistentVolumeClaim != nil {
+			rc.requireObject("PersistentVolumeClaim", v.PersistentVolumeClaim.ClaimName)
+		}
 		if v.ConfigMap != nil {
 			rc.requireObject("ConfigMap", v.ConfigMap.Name)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -184,6 +185,7 @@ func TestSchemaTakesTheDurationsOfTheManual(t *testing.T) {
 // interface.
 type node struct {
 	set  *nodeSet
+	env  map[string]string
 	cmd  *exec.Cmd
 	url  string
 	done chan error
@@ -200,9 +202,10 @@ func startNode(t *testing.T, set *nodeSet) *node {
 		env[name+"_HOST"], env[name+"_PORT"] = "127.0.0.1", "0"
 	}
 	if env["DATA_DIR"] != "" {
-		env["DATA_DIR"] = t.TempDir()
+		env["DATA_DIR"], env["BACKUP_DIR"] = t.TempDir(), t.TempDir()
+		env["PATH"], env["SERVER_PORT"] = binaries, freePort(t) // the jobs wait until this port reports readiness
 	}
-	n := &node{set: set, cmd: exec.Command(serverBinary(t), set.container.Args...), done: make(chan error, 1)}
+	n := &node{set: set, env: env, cmd: exec.Command(serverBinary(t), set.container.Args...), done: make(chan error, 1)}
 	for name, value := range env {
 		n.cmd.Env = append(n.cmd.Env, name+"="+value)
 	}
@@ -214,7 +217,11 @@ func startNode(t *testing.T, set *nodeSet) *node {
 	if err := n.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = n.cmd.Process.Kill(); <-n.done; http.DefaultClient.CloseIdleConnections() })
+	stop := syscall.SIGKILL
+	if set.container.Args[0] == "supervise" { // its node would outlive it
+		stop = syscall.SIGTERM
+	}
+	t.Cleanup(func() { _ = n.cmd.Process.Signal(stop); <-n.done; http.DefaultClient.CloseIdleConnections() })
 	address := make(chan string, 1)
 	go func() {
 		defer close(n.done)
@@ -230,6 +237,15 @@ func startNode(t *testing.T, set *nodeSet) *node {
 		t.Fatal("the server does not log its address")
 	}
 	return n
+}
+
+func freePort(t *testing.T) string {
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
 }
 
 // followLog prints the log, and sends the address of the client port.
@@ -304,8 +320,8 @@ func TestServerAcceptsTheSettingsOfTheChart(t *testing.T) {
 	}
 }
 
-// A node with the embedded database becomes ready, reports its version, and exits with 0 after
-// SIGTERM before the kubelet would kill it.
+// A node with the embedded database becomes ready, reports its version, makes a backup, and exits with 0 after
+// SIGTERM before the kubelet would kill it. The manual's commands then restore the backup.
 func TestSingleNodeStartsAndStops(t *testing.T) {
 	n := startNode(t, renderNodes(t, matrix["single"], "catbird"))
 	ready := time.NewTicker(20 * time.Millisecond)
@@ -328,6 +344,7 @@ func TestSingleNodeStartsAndStops(t *testing.T) {
 	if err := json.NewDecoder(res.Body).Decode(&health); err != nil || health.Version != version {
 		t.Errorf("/health returns version %q (%v), want %s", health.Version, err, version)
 	}
+	backup := awaitBackup(t, n.env["BACKUP_DIR"])
 	if err := n.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -337,6 +354,7 @@ func TestSingleNodeStartsAndStops(t *testing.T) {
 			t.Errorf("the node exits with %v", err)
 		}
 	case <-time.After(time.Duration(*n.set.Template.Spec.TerminationGracePeriodSeconds) * time.Second):
-		t.Error("the kubelet would have killed it")
+		t.Fatal("the kubelet would have killed it")
 	}
+	restoreAsInTheManual(t, n.env["DATA_DIR"], backup)
 }

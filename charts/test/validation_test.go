@@ -98,6 +98,8 @@ var invalidValues = []struct{ values, text string }{
 	{`podDisruptionBudget: {minAvailable: 2}`, "either maxUnavailable or minAvailable"},
 	{`podDisruptionBudget: {maxUnavailable: ""}`, "either maxUnavailable or minAvailable"},
 	{`{serviceMonitor: {enabled: true}, podMonitor: {enabled: true}}`, "enable only one of them"},
+	{`{replicas: 1, redis: {enabled: false}, database: {embedded: {enabled: true}}, extraArgs: [--max-members=5]}`, "move them to config"},
+	{`{replicas: 1, redis: {enabled: false}, database: {embedded: {enabled: true}}, config: {BACKUP_DIR: /data/}}`, "a volume of their own"},
 	{`{replicas: 1, redis: {enabled: false}, database: {embedded: {enabled: true}}, migration: {job: {enabled: true}}}`, "migration.job.enabled"},
 	{`updateStrategy: {type: OnDelete, partition: 1}`, "updateStrategy.partition"},
 	{`extraEnv: [{name: DRAIN_TIMEOUT, value: 300s}]`, "extraEnv: DRAIN_TIMEOUT is set by shutdown.drainTimeoutSeconds"},

@@ -43,10 +43,10 @@ func (m *Machine) checkSettings() (found []Finding) {
 
 func (m *Machine) check(ctx context.Context, platform Platform, embedded bool) []Finding {
 	found := m.checkSettings()
-	if platform == Kubernetes {
-		return append(found, note("backup", "The chart makes no backups.").advise("Make sure that something else does."))
-	}
 	found = append(found, checkBackups(&m.Settings.Backups, embedded, time.Now()))
+	if platform == Kubernetes && !embedded { // the pods of a cluster run no jobs
+		return found
+	}
 	if b := m.Settings.Backups; embedded && b.Days > 0 && bool(b.Files && !b.ShareFiles) {
 		found = append(found, note("backup size", "Every backup has its own copy of all files.").
 			advise("To store each file once, set BACKUP_SHARE_FILES=true. If you copy backups yourself, copy all of %s from then on.", b.Dir))

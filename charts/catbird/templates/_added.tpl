@@ -4,6 +4,9 @@ defaults of the installed chart instead of values.yaml. Add every new value here
 under "required" in the schema.
 */}}
 {{- define "catbird.addedValues" -}}
+database:
+  embedded:
+    backupSize: ""
 domain: ""
 s3Secret:
   existingSecret: ""

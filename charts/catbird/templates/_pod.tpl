@@ -77,7 +77,7 @@ containers:
     image: {{ .image }}
     imagePullPolicy: {{ $v.image.pullPolicy }}
     args:
-      - serve
+      - {{ ternary "supervise" "serve" $v.database.embedded.enabled }}
       {{- range $v.extraArgs }}
       - {{ . | quote }}
       {{- end }}
@@ -119,6 +119,10 @@ containers:
       - name: tmp
         mountPath: /tmp
       {{- end }}
+      {{- with include "catbird.backupMount" $root }}
+      - name: nightly
+        mountPath: {{ quote . }}
+      {{- end }}
       {{- with $v.extraVolumeMounts }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
@@ -132,6 +136,11 @@ volumes:
   - name: tmp # temporary files of SQLite
     emptyDir:
       sizeLimit: 256Mi
+  {{- end }}
+  {{- if include "catbird.backupMount" $root }}
+  - name: nightly
+    persistentVolumeClaim:
+      claimName: {{ include "catbird.fullname" $root }}-nightly
   {{- end }}
   {{- with $v.extraVolumes }}
   {{- toYaml . | nindent 2 }}

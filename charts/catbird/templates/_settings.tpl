@@ -46,6 +46,10 @@
 {{- $_ := set $own "BEHIND_PROXY_PORT" "8082" }}
 {{- end }}
 {{- if $v.database.embedded.enabled }}{{ $_ := set $own "DATA_DIR" "/data" }}{{ end }}
+{{- with include "catbird.backupMount" .root }}
+{{- $_ := set $own "BACKUP_DIR" . }}
+{{- $_ := set $own "BACKUP_SHARE_FILES" "true" }}
+{{- end }}
 {{- if and (include "catbird.servesFiles" .root) (not $v.extraEnvFrom) (not (include "catbird.inExtraEnv" (list .root "UPLOAD_QUOTA_BYTES"))) }}
 {{- $_ := set $own "UPLOAD_QUOTA_BYTES" (include "catbird.uploadQuota" $v.database.embedded.size) }}
 {{- end }}
@@ -73,12 +77,17 @@
 
 {{/* The quota of an account's files on a volume of this size: an eighth of it, and at most the server's default. */}}
 {{- define "catbird.uploadQuota" -}}
+{{- max 1 (int64 (minf (divf (include "catbird.bytes" .) 8) 5368709120)) }}
+{{- end }}
+
+{{/* The size of a volume in bytes. */}}
+{{- define "catbird.bytes" -}}
 {{- $unit := regexFind "[A-Za-z]*$" . }}
 {{- $bytes := float64 (trimSuffix $unit .) }}
 {{- range until (int (get (dict "K" 1 "M" 2 "G" 3 "T" 4 "P" 5 "E" 6) (upper (trunc 1 $unit)) | default 0)) }}
 {{- $bytes = mulf $bytes (ternary 1024 1000 (hasSuffix "i" $unit)) }}
 {{- end }}
-{{- max 1 (int64 (minf (divf $bytes 8) 5368709120)) }}
+{{- $bytes }}
 {{- end }}
 
 {{/* A value as text. Helm parses numbers as floating point, and toString writes large ones with an exponent. */}}

@@ -166,11 +166,18 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- end }}
 {{- end }}
 {{- $embedded := $v.database.embedded.enabled }}
+{{- if and $embedded $v.extraArgs }}
+{{- fail "extraArgs: the nightly backups of the embedded database would not see these flags: move them to config, such as config.MAX_MEMBERS for --max-members" }}
+{{- end }}
+{{- $volumes := ternary (list "data" "tmp") list $embedded }}
+{{- if include "catbird.backupMount" . }}{{ $volumes = append $volumes "nightly" }}{{ end }}
+{{- if has (include "catbird.backupMount" .) (list "/" "/data" "/tmp") }}
+{{- fail "BACKUP_DIR: the backups have a volume of their own: remove this setting, or name another directory" }}
+{{- end }}
 {{- include "catbird.unique" (dict "of" (list "extraEnv") "key" "name" "values" $v) }}
-{{- include "catbird.unique" (dict "of" (list "extraVolumes") "key" "name" "own" (ternary (list "data" "tmp") list $embedded) "values" $v) }}
+{{- include "catbird.unique" (dict "of" (list "extraVolumes") "key" "name" "own" $volumes "values" $v) }}
 {{- include "catbird.unique" (dict "of" (list "extraVolumeMounts") "key" "mountPath" "own" (ternary (list "/data" "/tmp") list $embedded) "values" $v) }}
 {{- include "catbird.unique" (dict "of" (list "initContainers" "sidecars") "key" "name" "own" (ternary (list "catbird" "migrate") (list "catbird") $v.migration.job.enabled) "values" $v) }}
-{{- $volumes := ternary (list "data" "tmp") list $embedded }}
 {{- range $v.extraVolumes }}{{ $volumes = append $volumes .name }}{{ end }}
 {{- range $v.extraVolumeMounts }}
 {{- if not (has .name $volumes) }}

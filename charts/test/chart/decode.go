@@ -37,6 +37,7 @@ var types = map[string]func() Typed{
 	"networking.k8s.io/v1 NetworkPolicy":      func() Typed { return &networkingv1.NetworkPolicy{} },
 	"policy/v1 PodDisruptionBudget":           func() Typed { return &policyv1.PodDisruptionBudget{} },
 	"v1 ConfigMap":                            func() Typed { return &corev1.ConfigMap{} },
+	"v1 PersistentVolumeClaim":                func() Typed { return &corev1.PersistentVolumeClaim{} },
 	"v1 Pod":                                  func() Typed { return &corev1.Pod{} },
 	"v1 Secret":                               func() Typed { return &corev1.Secret{} },
 	"v1 Service":                              func() Typed { return &corev1.Service{} },

@@ -2,6 +2,6 @@
 // etcd, kube-apiserver and kube-controller-manager. `make test-kubernetes` runs it.
 //
 // The controllers create the pods, so each passes admission under the Pod Security Standard
-// "restricted". No container runs. Instead, the test reports a pod as ready if the Secrets and
-// ConfigMaps that it needs exist.
+// "restricted". No container runs. Instead, the test reports a pod as ready if the Secrets,
+// ConfigMaps and claims that it needs exist.
 package install

@@ -15,6 +15,7 @@ const (
 	current     = repository + "/charts/catbird"
 	serviceDID  = "--set=config.SERVICE_DID=did:web:chat.example.com"
 	lastRelease = "eee38e57"
+	embedded    = "--set=replicas=1,redis.enabled=false,database.embedded.enabled=true"
 	filesOff    = "Attachments are off"
 )
 
@@ -36,7 +37,7 @@ func TestInstallAndUpgrade(t *testing.T) {
 		n.addBucket()
 	})
 	scenario("embedded", func(n *namespace) {
-		n.want(n.helm("install", current, serviceDID, "--set=replicas=1,redis.enabled=false,database.embedded.enabled=true"), filesOff, false)
+		n.want(n.helm("install", current, serviceDID, embedded), filesOff, false)
 		n.addBucket()
 	})
 	scenario("production", func(n *namespace) {
@@ -49,6 +50,22 @@ func TestInstallAndUpgrade(t *testing.T) {
 	})
 	old := checkOutChart(t, lastRelease)
 	scenario("upgrade-defaults", func(n *namespace) { n.upgradeFrom(old, serviceDID) })
+	scenario("upgrade-embedded", func(n *namespace) {
+		claims := func() string {
+			return n.run("kubectl", "get", "pvc/data-catbird-0", "pvc/catbird-nightly", "--output=jsonpath={.items[*].metadata['uid','deletionTimestamp']}")
+		}
+		n.helm("install", old, serviceDID, embedded)
+		n.helm("upgrade", current, "--reuse-values")
+		n.want(n.run("kubectl", "get", "pod/catbird-0", "--output=yaml"), "claimName: catbird-nightly", true)
+		first := claims()
+		n.run("helm", "rollback", "catbird", "1", "--wait", "--timeout=3m")
+		n.helm("upgrade", current, "--reuse-values")
+		n.run("helm", "uninstall", "catbird", "--wait", "--timeout=3m")
+		n.helm("install", current, serviceDID, embedded)
+		if got := claims(); got != first {
+			n.t.Errorf("the claims are %s, want %s", got, first)
+		}
+	})
 	scenario("upgrade-production", func(n *namespace) { n.upgradeFrom(old, "--values="+old+"/values-production.yaml") })
 }
 

@@ -53,12 +53,33 @@ func startPending(ctx context.Context, api core.CoreV1Interface, namespace strin
 				return fmt.Errorf("pod %s cannot start: %w", pod.Name, err)
 			}
 		}
+		if err := bindClaims(ctx, api.PersistentVolumeClaims(namespace), pod.Spec.Volumes); err != nil {
+			return fmt.Errorf("pod %s cannot start: %w", pod.Name, err)
+		}
 		pod.Status.Phase = corev1.PodSucceeded
 		if pod.Spec.RestartPolicy == corev1.RestartPolicyAlways {
 			pod.Status.Phase = corev1.PodRunning
 			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue, LastTransitionTime: metav1.Now()}}
 		}
 		if _, err := api.Pods(namespace).UpdateStatus(ctx, &pod, metav1.UpdateOptions{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bindClaims reports the claims of a pod as bound. It returns an error if one is missing.
+func bindClaims(ctx context.Context, claims core.PersistentVolumeClaimInterface, volumes []corev1.Volume) error {
+	for _, volume := range volumes {
+		if volume.PersistentVolumeClaim == nil {
+			continue
+		}
+		claim, err := claims.Get(ctx, volume.PersistentVolumeClaim.ClaimName, metav1.GetOptions{})
+		if err != nil {
+			return err
+		}
+		claim.Status.Phase = corev1.ClaimBound
+		if _, err := claims.UpdateStatus(ctx, claim, metav1.UpdateOptions{}); err != nil {
 			return err
 		}
 	}

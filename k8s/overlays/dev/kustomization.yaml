@@ -9,3 +9,4 @@ patches:
 - path: patch-statefulset-catbird.yaml
 resources:
 - ../../base
+- persistentvolumeclaim-catbird-nightly.yaml

@@ -1,6 +1,8 @@
 # Generated from charts/catbird by `make chart`: change the values, not this file.
 apiVersion: v1
 data:
+  BACKUP_DIR: /backups
+  BACKUP_SHARE_FILES: "true"
   CLUSTER_LABEL: null
   DATA_DIR: /data
   DEV_TOKENS: "true"

@@ -8,7 +8,9 @@ spec:
   template:
     spec:
       containers:
-      - env:
+      - args:
+        - supervise
+        env:
         - name: JWT_SECRET
           valueFrom:
             secretKeyRef:
@@ -36,11 +38,16 @@ spec:
           name: data
         - mountPath: /tmp
           name: tmp
+        - mountPath: /backups
+          name: nightly
       terminationGracePeriodSeconds: 15
       volumes:
       - emptyDir:
           sizeLimit: 256Mi
         name: tmp
+      - name: nightly
+        persistentVolumeClaim:
+          claimName: catbird-nightly
   volumeClaimTemplates:
   - metadata:
       labels:
