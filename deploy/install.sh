@@ -95,7 +95,6 @@ choose_settings() {
 
 check_machine() {
 	check settings || refuse "correct the setting in the arguments or in $settings"
-	check plausible --previous="$settings" || refuse "correct the value; if you do mean it, write it into $settings yourself, and restart"
 	pid=$(systemctl show --property=MainPID --value catbird-server)
 	if ! check ports --replaces="$pid"; then
 		if [ "$(systemctl is-active catbird-server)" = activating ]; then

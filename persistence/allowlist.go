@@ -16,6 +16,10 @@ type AllowList interface {
 	AdmitVisitor(ctx context.Context, account, inviter string) error
 	// Admissions returns one result for each of accounts, in their order.
 	Admissions(ctx context.Context, accounts []string) ([]Admission, error)
+	// IsPrivate returns the last value of SetPrivate, or false.
+	IsPrivate(ctx context.Context) (bool, error)
+	// SetPrivate records whether the service is private. That is not a [Decision].
+	SetPrivate(ctx context.Context, private bool) error
 }
 
 // Admission is what an [AllowList] has about an account. Only Access is a [Decision], so a restore can lose the rest.

@@ -12,7 +12,6 @@ import (
 	"catbird/cluster"
 	"catbird/cluster/dispatch"
 	"catbird/cluster/membership"
-	"catbird/cluster/transport"
 	"catbird/events"
 	"catbird/internal/ctxwait"
 	"catbird/persistence/redis"
@@ -34,14 +33,10 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.buildTraces(ctx, log); err != nil {
 		return err
 	}
-	secrets, err := s.cfg.Cluster.Secrets()
-	if err != nil {
-		return err
-	}
-	if s.credentials, err = transport.NodeCredentials(secrets, s.cfg.Cluster.NodeName); err != nil {
-		return err
-	}
 	if err := s.openStores(ctx, log); err != nil {
+		return err
+	}
+	if err := s.buildCredentials(); err != nil {
 		return err
 	}
 	if err := s.openBlobs(ctx, log, o.FilesInterval); err != nil {

@@ -15,6 +15,7 @@ import (
 	"catbird/router/admin"
 	"catbird/router/auth"
 	"catbird/router/moderation"
+	"catbird/server/config"
 )
 
 // reportRetryRounds is the number of rounds after which the webhook gets a report again: 30 seconds.
@@ -40,7 +41,7 @@ func (s *Server) buildModerator(o Options) error {
 		return err
 	}
 	m := &moderator{store: s.store, interval: cmp.Or(o.ModerationInterval, moderation.Interval), log: s.log}
-	policy := moderation.Policy{Private: bool(c.Private) || len(allowed) > 0, Allowed: allowed, Contact: c.OperatorContact()}
+	policy := moderation.Policy{Private: c.IsPrivate(), Allowed: allowed, Contact: c.OperatorContact()}
 	m.gate = moderation.NewGate(recordingStore{s.store, s.record}, policy, func() { s.events.EndRefused(m.gate.Check) })
 	m.gate.Restore = s.record.Compare
 	m.quotas = moderation.NewQuotas(s.store, c.MaxConvos, c.MaxBytes)
@@ -56,6 +57,28 @@ func (s *Server) buildModerator(o Options) error {
 func (s *Server) adminModeration() admin.Moderation {
 	m := s.moderator
 	return admin.Moderation{Store: s.store, Gate: m.gate, Files: s.blobs, ResolveHandle: m.resolveHandle, FindHandle: m.findHandle}
+}
+
+// keepPrivate records in the database whether the settings make the service private. If they do not decide, it
+// applies that record, so that a lost or emptied setting does not open the service.
+func (m *moderator) keepPrivate(ctx context.Context, settings config.Moderation) error {
+	recorded, err := m.store.IsPrivate(ctx)
+	if err != nil {
+		return err
+	}
+	if recorded && settings.Private == nil && !settings.IsPrivate() {
+		m.gate.MakePrivate()
+		settings.WasPrivate = true
+	}
+	if settings.WasPrivate {
+		m.log.Warn("the service stays private, because it was: set PRIVATE_SERVICE=true, or PRIVATE_SERVICE=false to open it")
+	}
+	if private := m.gate.Private(); private != recorded {
+		if err := m.store.SetPrivate(ctx, private); err != nil { // a node must also start with a full disk
+			m.log.Warn("the database does not record whether the service is private, until the next start", "error", err)
+		}
+	}
+	return nil
 }
 
 // logPolicy logs who may use the service. The gate must have read the allowed accounts.

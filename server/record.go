@@ -72,7 +72,7 @@ func (s *Server) loadBans(ctx context.Context) error {
 		if !s.excluded() {
 			s.record.Sync(ctx, limit)
 			limit = min(2*limit, time.Minute) // for a large record in a slow bucket
-			err := cmp.Or(s.record.CheckLoaded(ctx), s.moderator.gate.Refresh(ctx))
+			err := cmp.Or(s.record.CheckLoaded(ctx), s.moderator.keepPrivate(ctx, s.cfg.Moderation), s.moderator.gate.Refresh(ctx))
 			if s.recordUnread.Store(errors.Is(err, decisions.ErrUnread)); err != nil {
 				s.log.Warn("cannot read the bans: trying again", "wait", wait, "error", err)
 			} else if !s.excluded() {

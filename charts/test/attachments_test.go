@@ -58,7 +58,7 @@ func TestQuotaFitsTheVolume(t *testing.T) {
 		volume: "134217728",
 		"database: {embedded: {enabled: true, size: 1.6G}}":                                                         "200000000",
 		"database: {embedded: {enabled: true, size: 1Ti}}":                                                          "5368709120",
-		volume + "config: {SERVICE_DID: 'did:web:a', UPLOAD_QUOTA_BYTES: 7}":                                        "7",
+		volume + "config: {SERVICE_DID: 'did:web:a', UPLOAD_QUOTA_BYTES: 700000}":                                   "700000",
 		volume + "extraEnvFrom: [{secretRef: {name: mine}}]":                                                        "",
 		volume + "config: {SERVICE_DID: 'did:web:a', S3_BUCKET: files, S3_ACCESS_KEY_ID: id}\ns3Secret: {value: a}": "",
 	} {

@@ -88,7 +88,7 @@ func TestComposeForOneNode(t *testing.T) {
 	}
 	s, image, known := p.Services["catbird"], readFile(t, repository+"/Dockerfile"), serverSettings(t)
 	for variable := range s.Environment {
-		if !slices.Contains(known, variable) {
+		if !slices.Contains(known, variable) && variable != "CATBIRD_CHECK_NAMES" {
 			t.Errorf("%s is not a setting", variable)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"catbird/persistence/sqlite"
@@ -27,40 +28,50 @@ func accessPath(dataDir string) string { return filepath.Join(dataDir, sqlite.Se
 
 // formatAccess returns the settings that decide who is let in, as lines for catbird.env.
 func formatAccess(m config.Moderation) string {
+	private := strconv.FormatBool(m.SetsPrivate())
+	if m.IsPrivate() && !m.SetsPrivate() {
+		private = "" // "true" requires a contact, and "false" would open the service once its list is emptied
+	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
 	allowed, _ := m.Allowed() // the settings were checked
-	return fmt.Sprintf("PRIVATE_SERVICE=%t\nOPERATOR_CONTACT=\"%s\"\nALLOWED_ACCOUNTS=%s\n", m.Private, quote(m.OperatorContact()), strings.Join(allowed, ","))
+	return fmt.Sprintf("PRIVATE_SERVICE=%s\nOPERATOR_CONTACT=\"%s\"\nALLOWED_ACCOUNTS=%s\n", private, quote(m.OperatorContact()), strings.Join(allowed, ","))
 }
 
 func isPrivate(access map[string]string) bool {
 	return access["PRIVATE_SERVICE"] != "false" || access["ALLOWED_ACCOUNTS"] != ""
 }
 
-// applyRestoredAccess makes the service private if its backup was, unless the settings decide. privateGiven reports
-// whether PRIVATE_SERVICE is set at all.
-func applyRestoredAccess(c *config.Config, privateGiven bool) (applied bool, err error) {
+// applyRecordedAccess makes the service private if its backup or its last start was, unless the settings decide. Only
+// the record of a backup also admits its ALLOWED_ACCOUNTS: otherwise, the operator has removed them.
+func applyRecordedAccess(c *config.Config) (restored bool, err error) {
 	m := &c.Moderation
-	if privateGiven || strings.TrimSpace(m.AllowedAccounts) != "" {
+	if m.Private != nil || m.IsPrivate() {
 		return false, nil
 	}
 	path := filepath.Join(c.Database.DataDir, restoredAccessName)
-	if !exists(path) {
-		return false, nil
+	if restored = exists(path); !restored {
+		if path = accessPath(c.Database.DataDir); !c.Embedded() || !exists(path) {
+			return false, nil
+		}
 	}
 	access, err := config.ReadEnvFile(path)
 	if err != nil {
 		return false, fmt.Errorf("DATA_DIR: %w", err)
 	}
-	m.Private, m.AllowedAccounts = access["PRIVATE_SERVICE"] != "false", access["ALLOWED_ACCOUNTS"]
-	m.Contact = cmp.Or(m.OperatorContact(), access["OPERATOR_CONTACT"])
-	return true, nil
+	if m.WasPrivate = isPrivate(access); m.WasPrivate {
+		m.Contact = cmp.Or(m.OperatorContact(), access["OPERATOR_CONTACT"])
+	}
+	if restored {
+		m.AllowedAccounts = access["ALLOWED_ACCOUNTS"]
+	}
+	return restored, nil
 }
 
 // recordAccess updates both files. The node must have locked its data directory. It also starts with a full disk.
 func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
 	path, fromBackup := accessPath(c.Database.DataDir), filepath.Join(c.Database.DataDir, restoredAccessName)
 	if restored {
-		log.Warn("the service is private because its backup was: copy the lines of this file to your settings, or set PRIVATE_SERVICE=false", "file", fromBackup)
+		log.Warn("the service is private because its backup was: copy the lines of this file to your settings, with PRIVATE_SERVICE=true, or set PRIVATE_SERVICE=false", "file", fromBackup)
 	} else if err := os.Remove(fromBackup); err != nil && exists(fromBackup) {
 		log.Warn("cannot delete the restored settings", "error", err)
 	}
@@ -68,12 +79,7 @@ func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
 	if old, _ := os.ReadFile(path); string(old) == text || !c.Embedded() {
 		return
 	}
-	partial := filepath.Join(filepath.Dir(path), "."+accessName) // backups skip it
-	err := writePrivate(partial, strings.NewReader(text))
-	if err == nil {
-		err = os.Rename(partial, path)
-	}
-	if err != nil {
+	if err := config.WriteSecretFile(path, text); err != nil {
 		_ = os.Remove(path) // a restore warns of a missing record, and would trust an outdated one
 		log.Warn("backups do not record whether the service is private, until the next start", "error", err)
 	}

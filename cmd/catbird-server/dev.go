@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -82,23 +80,17 @@ func (c *devCmd) config() config.Config {
 		cfg.Server.CORSOrigins = append(cfg.Server.CORSOrigins, "http://"+host, "http://"+host+":*", "https://"+host, "https://"+host+":*")
 	}
 	cfg.Database.DataDir = c.Data
-	cfg.Cluster.LeaseTTL = c.Lease
+	cfg.Cluster.LeaseTTL, cfg.Cluster.Secret = c.Lease, config.NewSecret()
 	cfg.Actors.Enable = true
 	cfg.Policy.RemovePolicy = config.RemoveMember
 	cfg.Auth.DevTokens, cfg.Auth.EnforceJTI, cfg.Auth.EnforceLXM = true, false, false
 	if cfg.Auth.JWTSecret = c.JWTSecret; c.JWTSecret == "" {
-		cfg.Auth.JWTSecret = randomSecret()
+		cfg.Auth.JWTSecret = config.NewSecret()
 	}
 	cfg.Limits.RateRPS = 0
 	cfg.Drain.Timeout = 5 * time.Second
 	cfg.Log = config.Log{Level: c.Level, Format: "text"}
 	return cfg
-}
-
-func randomSecret() config.Secret {
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	return config.Secret(base64.StdEncoding.EncodeToString(secret))
 }
 
 // printSummary prints the addresses of the nodes, and shell commands to use them.
@@ -124,8 +116,6 @@ func (c *devCmd) printSummary(out io.Writer, cluster *devCluster) error {
 	if c.JWTSecret == "" {
 		fmt.Fprintf(out, "  export JWT_SECRET=%s\n", secret)
 	}
-	if secret := cluster.cfg.Cluster.Secret; secret != "" {
-		fmt.Fprintf(out, "  export CLUSTER_SECRET=%s\n", secret.Reveal())
-	}
+	fmt.Fprintf(out, "  export CLUSTER_SECRET=%s\n", cluster.cfg.Cluster.Secret.Reveal())
 	return nil
 }

@@ -43,7 +43,7 @@ func (c *devCluster) start(ctx context.Context, n int) (err error) {
 		if c.redis, err = embeddedredis.Start(); err != nil {
 			return err
 		}
-		c.cfg.Cluster.RedisURL, c.cfg.Cluster.Secret = config.Secret(c.redis.URL), randomSecret()
+		c.cfg.Cluster.RedisURL = config.Secret(c.redis.URL)
 		c.cfg.Cluster.GossipHost, c.cfg.Cluster.GossipPort = loopback, 0
 	}
 	for i := range n {

@@ -21,7 +21,7 @@ func TestLogHasWhatOperatorsSearchFor(t *testing.T) {
 	check(t, err)
 	node := serverCommand(t, []string{
 		"DATABASE_URL=" + url, "DATA_DIR=" + t.TempDir(), "SERVER_HOST=127.0.0.1", "SERVER_PORT=0", "INTERNAL_PORT=0", "DEV_TOKENS=true", "JWT_SECRET=" + harness.Secret,
-		"ENABLE_ACTOR_SYSTEM=1", "RUST_LOG=catbird_server=debug,sqlx=warn", "MESSAGE_RETENTION=6m",
+		"ENABLE_ACTOR_SYSTEM=1", "RUST_LOG=catbird_server=debug,sqlx=warn",
 	})
 	node.Stderr = log
 	check(t, node.Start())
@@ -35,7 +35,6 @@ func TestLogHasWhatOperatorsSearchFor(t *testing.T) {
 		})
 		return found
 	}
-	grep("WARN.*MESSAGE_RETENTION is only 6 minutes")
 	grep("node ready")
 	client := harness.Client(t, nil, "http://"+grep(`"clients":"(.*?)"`)[1])
 	g := harness.NewGroup(t, client, 1)

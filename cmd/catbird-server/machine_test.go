@@ -50,7 +50,7 @@ func newMachine(t *testing.T) *machine {
 	for _, dir := range []string{"bin", "root", "var/tmp", "var/lib/private"} {
 		check(t, os.MkdirAll(filepath.Join(m.root, dir), 0o700))
 	}
-	check(t, os.WriteFile(m.root+"/catbird.env", nil, 0o600))
+	check(t, os.WriteFile(m.root+"/catbird.env", []byte("DATA_DIR="+m.root+"/var/lib/catbird\n"), 0o600))
 	self, err := os.Executable()
 	check(t, err)
 	check(t, os.Symlink(self, m.root+"/bin/catbird-server"))
@@ -78,8 +78,13 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-// admin returns a client of the node's admin API.
+// admin returns a client of the node's admin API. Without a secret, it uses the node's own.
 func (m *machine) admin(secret string) *admin.Client {
+	if secret == "" {
+		own, err := config.ReadOwnSecret(m.root + "/var/lib/catbird")
+		check(m.t, err)
+		secret = own.Reveal()
+	}
 	cfg, err := config.AdminClient(secret, 0)
 	check(m.t, err)
 	c, err := admin.NewClient(cfg, "", m.internal)

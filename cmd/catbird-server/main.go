@@ -52,14 +52,15 @@ func main() { os.Exit(run(os.Args[1:], streams{os.Stdout, os.Stderr}, os.Exit)) 
 // run runs the command in args and returns the exit code. It calls exit after --help and on a
 // second signal.
 func run(args []string, s streams, exit func(int)) int {
-	if err := config.UnsetEmpty(); err != nil {
-		return fail(s, exitUsage, err)
-	}
+	invalid := config.CleanEnvironment()
 	// The parser reads the variables of all commands, and an invalid one must lead to an alert.
 	if len(args) == 1 && args[0] == "supervise" {
 		ctx, stop := signalContext(exit)
 		defer stop()
 		return exitCode(s, superviseCmd{}.Run(ctx, s))
+	}
+	if invalid != nil {
+		return fail(s, exitUsage, invalid)
 	}
 	var c cli
 	parser, err := kong.New(&c,
@@ -75,10 +76,12 @@ func run(args []string, s streams, exit func(int)) int {
 	}
 	command, err := parser.Parse(args)
 	if err == nil && useInstalledSettings(s, command) {
-		command, err = parser.Parse(args)
+		if err = config.CleanEnvironment(); err == nil {
+			command, err = parser.Parse(args)
+		}
 	}
 	if err != nil {
-		return fail(s, exitUsage, err)
+		return fail(s, exitUsage, config.HideArgument(err))
 	}
 	ctx, stop := signalContext(exit)
 	defer stop()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -35,10 +34,14 @@ func TestInvalidSettings(t *testing.T) {
 		env  string
 		args []string
 		want string
-		code int // exitUsage if zero
 	}{
 		{env: "ENABLE_ACTOR_SYSTEM=", want: "ENABLE_ACTOR_SYSTEM"},
-		{env: "DATABASE_URL=postgresql://u:hunter2@h:x/d", want: "DATABASE_URL", code: exitFailure},
+		{env: "DATABASE_URL=postgresql://u:hunter2@h:x/d", want: "DATABASE_URL"},
+		{env: "DATABASE_URL=postgresql://catbird:abc@hunter2@db/x", want: "%40"},
+		{env: "DATABASE_URL=postgresql://catbird:abc@hunter2@db/x", args: []string{"migrate"}, want: "%40"},
+		{env: "DATABASE_URL=postgresql://catbird:abc@hunter2@db/x", args: []string{"export-files", "files"}, want: "%40"},
+		{args: []string{"--database-url=postgresql://catbird:abc", "hunter2@db/x"}, want: "with quotes"},
+		{env: "MESSAGE_RETENTION=6m", want: `write "6 months" or "6 minutes"`},
 		{env: "JWT_SECRET=hunter2", want: "DEV_TOKENS"},
 		{env: "JWT_SECRET=hunter2", args: []string{"--dev-tokens"}, want: "JWT_SECRET"},
 		{args: []string{"--nonsense"}, want: "--nonsense"},
@@ -52,8 +55,8 @@ func TestInvalidSettings(t *testing.T) {
 					lines = append(lines, line)
 				}
 			}
-			if code != cmp.Or(test.code, exitUsage) || len(lines) != 1 || !strings.Contains(lines[0], test.want) || strings.Contains(stderr, "hunter2") {
-				t.Errorf("got exit code %d and %q; want %d and one line with %s", code, stderr, cmp.Or(test.code, exitUsage), test.want)
+			if code != exitUsage || len(lines) != 1 || !strings.Contains(lines[0], test.want) || strings.Contains(stderr, "hunter2") {
+				t.Errorf("got exit code %d and %q; want %d and one line with %s", code, stderr, exitUsage, test.want)
 			}
 		})
 	}

@@ -17,7 +17,9 @@ import (
 
 const staying, leaving, joining = "did:plc:staying", "did:plc:leaving", "did:plc:joining"
 
-func private(c *config.Config) { c.Moderation.Private, c.Moderation.Contact = true, "the operator" }
+func private(c *config.Config) {
+	c.Moderation.Private, c.Moderation.Contact = new(config.Switch(true)), "the operator"
+}
 
 // expectAdmitted does not wait: the list must apply to the first request.
 func expectAdmitted(t *testing.T, n *harness.Node, want map[string]bool) {
@@ -64,6 +66,51 @@ func TestAllowedAccountsSurviveRestoreAndTransfer(t *testing.T) {
 	expectAdmitted(t, harness.Start(t, harness.Postgres(url), private), want)
 }
 
+func TestServiceOpensOnlyOnRequest(t *testing.T) {
+	tier.More(t)
+	for name, database := range map[string]harness.Option{"embedded": harness.SQLite(t), "PostgreSQL": harness.Postgres(servers.Postgres(t))} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for i, start := range []struct {
+				setting        string
+				listed, public bool
+			}{
+				{"ALLOWED_ACCOUNTS=" + leaving, true, false},
+				{"ALLOWED_ACCOUNTS=", false, false},
+				{"PRIVATE_SERVICE=", false, false},
+				{"PRIVATE_SERVICE=false", true, true},
+				{"PRIVATE_SERVICE=", true, true},
+			} {
+				env := []string{start.setting}
+				if name == "PostgreSQL" {
+					env = append(env, "DATA_DIR="+t.TempDir()) // as in a new pod
+				}
+				c := startNode(t, database, env...)
+				if i == 0 {
+					_, err := c.Admin("a").Allow(t.Context(), staying)
+					check(t, err)
+				}
+				n, err := c.Node("a")
+				check(t, err)
+				expectAdmitted(t, n, map[string]bool{staying: true, leaving: start.listed, joining: start.public})
+				_, err = c.Stop(t.Context(), "a")
+				check(t, err)
+			}
+		})
+	}
+}
+
+// Release 0.6 has recorded its settings only in a file.
+func TestListIsEmptiedDuringTheUpgrade(t *testing.T) {
+	tier.More(t)
+	t.Parallel()
+	dir := sqlitetest.Dir(t)
+	check(t, config.WriteSecretFile(accessPath(dir), "PRIVATE_SERVICE=false\nOPERATOR_CONTACT=\"\"\nALLOWED_ACCOUNTS="+leaving+"\n"))
+	n, err := startNode(t, harness.DataDir(dir)).Node("a")
+	check(t, err)
+	expectAdmitted(t, n, map[string]bool{leaving: false, joining: false})
+}
+
 func TestLogSaysThatTheServiceIsPrivate(t *testing.T) {
 	tier.More(t)
 	c := harness.StartProcesses(t, harness.Config{Env: append(nodeEnv(harness.SQLite(t)), "PRIVATE_SERVICE=true", "OPERATOR_CONTACT=me")}, "a")
@@ -86,7 +133,7 @@ func TestUnconfirmedDisallowLocksOut(t *testing.T) {
 	changeList(t, n, map[string]bool{leaving: false, joining: true})
 	stop(t, n)
 
-	n = harness.Start(t, backup, dir)
+	n = harness.Start(t, backup, dir, func(c *config.Config) { c.Moderation.Private = new(config.Switch(false)) })
 	expectAdmitted(t, n, map[string]bool{leaving: true})
 	stop(t, n)
 	n = harness.Start(t, backup, dir, private)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"catbird/internal/ctxwait"
@@ -71,7 +70,7 @@ func awaitNodes(ctx context.Context, db persistence.Store) error {
 
 func readDecisions(ctx context.Context, source config.Secret) (found decisions.Set, err error) {
 	path := source.Reveal()
-	if strings.Contains(path, "://") {
+	if config.IsConnectionString(source) {
 		cfg, err := new(bucketFlags).settings("", source)
 		if err != nil {
 			return nil, err

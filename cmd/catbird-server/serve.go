@@ -27,7 +27,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	if err := config.CheckEnvironment(); err != nil {
 		return &usageError{err}
 	}
-	restored, err := applyRestoredAccess(&c.Config, isGiven(command, "private-service"))
+	restored, err := applyRecordedAccess(&c.Config)
 	if err != nil {
 		return err
 	}
@@ -38,9 +38,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 	if err != nil {
 		return err
 	}
-	for _, doubt := range c.Implausible() {
-		log.With("component", "app").Warn("a setting is implausible", "problem", doubt)
-	}
+	defer ignoreHangups(log)()
 	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App()})
 	if err != nil {
 		return err

@@ -2,15 +2,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/signal"
-	"regexp"
-	"slices"
-	"strings"
 	"syscall"
 
 	"catbird/server/config"
@@ -18,10 +13,9 @@ import (
 )
 
 type setupCmd struct {
-	Check    string `arg:"" enum:"settings,plausible,ask,ports,domain,ready,settled" help:"settings: they are valid. plausible: none that has changed looks like a mistake. ask: ask for those of a first installation, and print the answers. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
+	Check    string `arg:"" enum:"settings,ask,ports,domain,ready,settled" help:"settings: they are valid. ask: ask for those of a first installation, and print the answers. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
 	File     string `arg:"" help:"Settings in the form of /etc/catbird/catbird.env, or - for standard input."`
 	Replaces int    `name:"replaces" placeholder:"PID" help:"Count the ports of this process as free."`
-	Previous string `name:"previous" placeholder:"FILE" help:"The settings before the change. The file need not exist."`
 }
 
 // Run runs one check. It ignores the settings in its own environment.
@@ -32,8 +26,12 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 	}
 	vars := config.ParseEnvFile(text)
 	if c.Check == "settings" {
-		if err := checkNames(s, text, vars); err != nil {
+		unknown, err := config.CheckEnvFile(text)
+		if err != nil {
 			return &usageError{err}
+		}
+		for _, name := range unknown {
+			warn(s, "%.100q is not a setting of Catbird: see docs/settings.md", name)
 		}
 	}
 	cfg, err := config.FromVars(vars)
@@ -44,8 +42,6 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 		return err
 	}
 	switch c.Check {
-	case "plausible":
-		return c.checkPlausible(&cfg)
 	case "ask":
 		signal.Reset(os.Interrupt, syscall.SIGTERM) // ctx cannot end a read from the terminal
 		answers, err := setup.Ask(os.Stdin, s.err, vars)
@@ -63,21 +59,6 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 	return nil
 }
 
-// checkPlausible accepts what the previous settings already had, so that it never holds up an upgrade.
-func (c *setupCmd) checkPlausible(cfg *config.Config) error {
-	doubts := cfg.Implausible()
-	previous, _ := config.ReadEnvFile(c.Previous) // otherwise, every value is new
-	for name, value := range previous {
-		if old, err := config.FromVars(map[string]string{name: value}); err == nil {
-			doubts = slices.DeleteFunc(doubts, func(doubt string) bool { return slices.Contains(old.Implausible(), doubt) })
-		}
-	}
-	if len(doubts) > 0 {
-		return &usageError{errors.New(strings.Join(doubts, "; "))}
-	}
-	return nil
-}
-
 func (c *setupCmd) read() (string, error) {
 	if c.File == "-" {
 		text, err := io.ReadAll(os.Stdin)
@@ -85,20 +66,4 @@ func (c *setupCmd) read() (string, error) {
 	}
 	text, err := os.ReadFile(c.File)
 	return string(text), err
-}
-
-// withoutEquals matches a line such as "PRIVATE_SERVICE: true", which systemd skips.
-var withoutEquals = regexp.MustCompile(`(?m)^[ \t]*([A-Z0-9_]+)\b[^=\n]*$`)
-
-func checkNames(s streams, text string, vars map[string]string) error {
-	for _, line := range withoutEquals.FindAllStringSubmatch(text, -1) {
-		if slices.Contains(config.Vars(), line[1]) {
-			return fmt.Errorf("%[1]s: write its line as %[1]s=value", line[1])
-		}
-	}
-	unknown, err := config.CheckNames(slices.Sorted(maps.Keys(vars)))
-	for _, name := range unknown {
-		warn(s, "%.100q is not a setting of Catbird: see docs/settings.md", name)
-	}
-	return err
 }

@@ -2,19 +2,21 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"catbird/test/tier"
 )
 
-func TestOnlyNewImplausibleValuesAreRefused(t *testing.T) {
+func TestInstallerChecksLinesAndValues(t *testing.T) {
 	tier.More(t)
 	t.Parallel()
-	dir := t.TempDir()
-	for name, text := range map[string]string{"/old": "6m\nMAX_MEMBERS=many", "/same": "6m", "/other": "12m"} {
-		check(t, os.WriteFile(dir+name, []byte("SERVICE_DID=did:web:chat.test\nMESSAGE_RETENTION="+text), 0o600))
+	for line, want := range map[string]string{
+		"MESSAGE_RETENTION=6m":                     "months or minutes",
+		"ALLOWED_ACCOUNTS=did:plc:a,\n  did:plc:b": "line 3 is not NAME=value",
+	} {
+		path := filepath.Join(t.TempDir(), "catbird.env")
+		check(t, os.WriteFile(path, []byte("SERVICE_DID=did:web:chat.test\n"+line), 0o600))
+		expectExit(t, nil, exitUsage, want, "setup", "settings", path)
 	}
-	expectExit(t, nil, exitUsage, "only 6 minutes", "setup", "plausible", "--previous", dir+"/none", dir+"/same")
-	expectExit(t, nil, exitOK, "", "setup", "plausible", "--previous", dir+"/old", dir+"/same")
-	expectExit(t, nil, exitUsage, "only 12 minutes", "setup", "plausible", "--previous", dir+"/old", dir+"/other")
 }

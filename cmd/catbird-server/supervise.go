@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"strings"
@@ -31,7 +32,9 @@ func (superviseCmd) Run(ctx context.Context, s streams) error {
 	scheduled, stopJobs := context.WithCancel(ctx)
 	var jobs sync.WaitGroup
 	if cfg, err := config.FromVars(vars); err == nil && prepareConfig(&cfg) == nil { // otherwise, the node says why not
-		jobs.Go(func() { scheduleOf(s, &cfg).Run(scheduled) })
+		log, _ := newLogger(s, cfg.Log) // the settings were checked
+		defer ignoreHangups(log)()
+		jobs.Go(func() { scheduleOf(log, &cfg).Run(scheduled) })
 	}
 	node := upkeep.Command(ctx, s.out, s.err, "catbird-server", "serve")
 	err := node.Run()
@@ -51,8 +54,7 @@ func (superviseCmd) Run(ctx context.Context, s streams) error {
 	return err
 }
 
-func scheduleOf(s streams, cfg *config.Config) upkeep.Schedule {
-	log, _ := newLogger(s, cfg.Log) // the settings were checked
+func scheduleOf(log *slog.Logger, cfg *config.Config) upkeep.Schedule {
 	log = log.With("component", "housekeeping")
 	dir := cfg.Database.DataDir
 	return upkeep.Schedule{

@@ -17,7 +17,7 @@ const (
 )
 
 func private(c *config.Config) {
-	c.Moderation.Private, c.Moderation.Contact = true, " @operator.example\n"
+	c.Moderation.Private, c.Moderation.Contact = new(config.Switch(true)), " @operator.example\n"
 }
 
 // expectOutput runs a command at a node. Its standard error must contain warning, and be empty without one.
@@ -102,8 +102,8 @@ func TestPrivateService(t *testing.T) {
 func TestPublicNodesAreNamed(t *testing.T) {
 	t.Parallel()
 	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
-	closed := startModerated(t, database, private, harness.InCluster("closed", redis))
-	open := startModerated(t, database, harness.InCluster("open", redis, closed.GossipAddr()))
+	open := startModerated(t, database, harness.InCluster("open", redis))
+	closed := startModerated(t, database, private, harness.InCluster("closed", redis, open.GossipAddr()))
 	const secret = " --secret " + harness.ClusterSecret
 	expectOutput(t, open, "disallow "+allowedAccount+secret, exitOK, "was not allowed", "the service is public")
 	expectOutput(t, open, "allowed"+secret, exitOK, "The service is public", "")

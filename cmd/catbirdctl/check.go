@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"catbird/internal/printable"
@@ -80,7 +79,7 @@ func (c *checkCmd) findMissingFiles(ctx context.Context, t *tool, db database, s
 		}
 		defer release()
 		return filecopy.FindMissing(ctx, db, bucket, since)
-	case !isConnectionString(c.Database.Reveal()):
+	case !config.IsConnectionString(c.Database):
 		missing, err := filecopy.FindMissing(ctx, db, blob.ReadDir(server.FilesDir(c.Database.Reveal())), since)
 		if missing.Count > 0 {
 			fmt.Fprintln(t.err, "catbirdctl: if the node has a bucket, set S3_BUCKET to look for the files there")
@@ -109,7 +108,7 @@ func withDatabase(ctx context.Context, timeout time.Duration, location config.Se
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cfg := config.Default()
-	if isConnectionString(location.Reveal()) {
+	if config.IsConnectionString(location) {
 		cfg.Database.URL, cfg.Database.MaxConnections = location, 4
 	} else {
 		cfg.Database.DataDir = location.Reveal()
@@ -124,13 +123,4 @@ func withDatabase(ctx context.Context, timeout time.Duration, location config.Se
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	return f(ctx, db)
-}
-
-// isConnectionString reports whether location is a URL or key=value pairs, and not a directory.
-func isConnectionString(location string) bool {
-	if strings.Contains(location, "://") {
-		return true
-	}
-	_, err := os.Stat(location)
-	return err != nil && strings.Contains(location, "=")
 }

@@ -78,7 +78,7 @@ type cli struct {
 
 	JSON    bool             `name:"json" help:"Print JSON instead of tables."`
 	Node    []string         `name:"node" env:"CATBIRD_NODE" default:"https://127.0.0.1:8081" placeholder:"URL" help:"URL of the admin API of a node, on its internal port. With several, separated by commas, the first node that responds is used. If it is not set, the address and the secret come from /etc/catbird/catbird.env, if you may read that."`
-	Cluster config.Secret    `name:"secret" env:"CLUSTER_SECRET" help:"The CLUSTER_SECRET of the cluster, if it has one."`
+	Cluster config.Secret    `name:"secret" env:"CLUSTER_SECRET" help:"The CLUSTER_SECRET of the cluster. If empty, the secret that a node on this machine has created in DATA_DIR."`
 	Timeout time.Duration    `name:"timeout" placeholder:"DURATION" help:"How long to wait for a response. The default is 1m, 10m for check and files, 2m for smoke, and 30s for an operation of load."`
 	Version kong.VersionFlag `name:"version" help:"Print the version."`
 }
@@ -106,6 +106,7 @@ func main() {
 
 // run runs the command in args and returns the exit code. It calls exit after --help.
 func run(args []string, s streams, exit func(int)) int {
+	_ = config.CleanEnvironment() // status reports an invalid setting, and must be able to send its alert
 	var c cli
 	parser, err := kong.New(&c,
 		kong.Name("catbirdctl"),
@@ -123,16 +124,12 @@ func run(args []string, s streams, exit func(int)) int {
 	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	t := &tool{streams: s}
 	t.connect = func(ctx context.Context, timeout time.Duration) (*admin.Client, error) {
-		cfg, err := config.AdminClient(t.target.secret.Reveal(), timeout)
-		if err != nil {
-			return nil, err
-		}
-		return admin.FirstReachable(ctx, cfg, t.target.nodes)
+		return t.target.connect(ctx, timeout)
 	}
 	kongcompletion.Register(parser, kongcompletion.WithPredictor("node", completeNode(ctx, parser, &c, t)))
 	command, err := parser.Parse(args)
 	if err != nil {
-		return fail(s.err, err)
+		return fail(s.err, config.HideArgument(err))
 	}
 	t.json, t.timeout, t.target = c.JSON, c.Timeout, findTarget(&c, command)
 	command.BindTo(ctx, (*context.Context)(nil))
@@ -142,7 +139,7 @@ func run(args []string, s streams, exit func(int)) int {
 		return exitCheckFailed
 	}
 	if _, unreachable := errors.AsType[*admin.UnreachableError](err); unreachable {
-		err = errors.Join(err, t.target.unread)
+		err = t.target.explain(err)
 	}
 	if err != nil {
 		return fail(s.err, err)

@@ -39,6 +39,9 @@ func TestMain(m *testing.M) {
 	if err := os.Setenv("CATBIRD_ENV_FILE", ""); err != nil { // ignore a service on this machine
 		panic(err)
 	}
+	if err := os.Setenv("CLUSTER_SECRET", harness.ClusterSecret); err != nil {
+		panic(err)
+	}
 	// fasthttp's cleanup goroutines exit on their own, a few seconds after the last connection.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*Client).mCleaner"),
@@ -82,10 +85,14 @@ func startNodeWithConvo(t *testing.T, database harness.Option) *harness.Group {
 	return g
 }
 
-// startFakeNode serves h on the internal port of a node without CLUSTER_SECRET.
+// startFakeNode serves h on the internal port of a node.
 func startFakeNode(t *testing.T, name string, h http.HandlerFunc) (url string) {
 	t.Helper()
-	credentials, err := transport.NodeCredentials(nil, name)
+	secrets, err := config.Cluster{Secret: harness.ClusterSecret}.Secrets()
+	if err != nil {
+		t.Fatal(err)
+	}
+	credentials, err := transport.NodeCredentials(secrets, name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
+
+	"catbird/server/config"
 )
 
 type secretCmd struct{}
 
 // Run prints a secret.
 func (secretCmd) Run(t *tool) error {
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
-	_, err := fmt.Fprintln(t.out, base64.StdEncoding.EncodeToString(secret))
+	_, err := fmt.Fprintln(t.out, config.NewSecret().Reveal())
 	return err
 }

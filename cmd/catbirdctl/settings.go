@@ -2,18 +2,20 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
+	"catbird/router/admin"
 	"catbird/server/config"
 )
 
@@ -22,6 +24,8 @@ type target struct {
 	nodes  []string
 	secret config.Secret
 	named  bool
+	// dataDir is where a node on this machine keeps its own secret.
+	dataDir string
 	// unread is why the settings of the installed node could not be used.
 	unread error
 }
@@ -29,11 +33,16 @@ type target struct {
 // findTarget returns the node that the operator has named. Otherwise it returns the one on this machine, with the
 // address and the secret in the environment, or else in the installed settings.
 func findTarget(c *cli, command *kong.Context) target {
+	installed, err := config.InstalledSettings()
+	dataDir := cmp.Or(os.Getenv("DATA_DIR"), installed["DATA_DIR"])
+	if installed != nil {
+		dataDir = cmp.Or(dataDir, config.InstalledDataDir)
+	}
+	dataDir = cmp.Or(dataDir, config.Default().Database.DataDir)
 	_, named := os.LookupEnv("CATBIRD_NODE")
 	if named || slices.ContainsFunc(command.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "node" }) {
-		return target{nodes: c.Node, secret: c.Cluster, named: true}
+		return target{nodes: c.Node, secret: c.Cluster, named: true, dataDir: dataDir}
 	}
-	installed, err := config.InstalledSettings()
 	setting := func(name string) string { return strings.TrimSpace(cmp.Or(os.Getenv(name), installed[name])) }
 	secret, host := cmp.Or(c.Cluster, config.Secret(installed["CLUSTER_SECRET"])), setting("INTERNAL_HOST")
 	if secret != "" {
@@ -43,7 +52,33 @@ func findTarget(c *cli, command *kong.Context) target {
 		host = "127.0.0.1"
 	}
 	node := "https://" + net.JoinHostPort(host, cmp.Or(setting("INTERNAL_PORT"), "8081"))
-	return target{nodes: []string{node}, secret: secret, unread: explainUnread(err)}
+	return target{nodes: []string{node}, secret: secret, dataDir: dataDir, unread: explainUnread(err)}
+}
+
+// findSecret reads a local node's own secret each time, because a node that is starting may not have created it yet.
+func (t target) findSecret() (config.Secret, error) {
+	if t.secret != "" || !t.isLocal() {
+		return t.secret, nil
+	}
+	return config.ReadOwnSecret(t.dataDir)
+}
+
+// connect returns a client of the first node that responds.
+func (t target) connect(ctx context.Context, timeout time.Duration) (*admin.Client, error) {
+	secret, _ := t.findSecret() // explain reports the error, unless the node is down anyway
+	cfg, err := config.AdminClient(secret.Reveal(), timeout)
+	if err != nil {
+		return nil, err
+	}
+	return admin.FirstReachable(ctx, cfg, t.nodes)
+}
+
+// explain adds to the error of an unreachable node what the tool could not read.
+func (t target) explain(err error) error {
+	if _, unread := t.findSecret(); t.unread == nil && unread != nil && errors.Is(err, admin.ErrOtherSecret) {
+		return fmt.Errorf("%w; for a node without CLUSTER_SECRET, run this command as root or as the node's user, with its DATA_DIR: %w", err, unread)
+	}
+	return errors.Join(err, t.unread)
 }
 
 func explainUnread(err error) error {
@@ -69,7 +104,7 @@ func loadSettings() (settings config.Config, invalid, err error) {
 		return settings, nil, explainUnread(err)
 	}
 	config.SetDefaults(installed)
-	_, invalid = config.CheckNames(slices.Sorted(maps.Keys(installed)))
+	invalid = config.CheckInstalled()
 	vars := map[string]string{}
 	if installed != nil {
 		vars["DATA_DIR"] = config.InstalledDataDir

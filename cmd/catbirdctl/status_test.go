@@ -145,11 +145,11 @@ func TestUrgentStatus(t *testing.T) {
 	h.expectUnit("watch", exitCheckFailed)
 	h.expectDaily(exitCheckFailed, "/beat")
 
-	h.write("catbird.env", "MAX_UPLOAD_BYTES=100\nDATA_DIR="+h.dir+"\n")
+	h.write("catbird.env", "DATA_DIR="+h.dir+"\n")
 	h.write("catbird.starts", strings.Repeat(time.Now().Format(time.RFC3339)+"\n", 3))
 	h.expectUnit("watch", exitCheckFailed, "keeps crashing: 2 times")
 	_, out := h.run("status")
-	for _, want := range []string{"deleted after 30 days", "only 100 bytes", "set BACKUP_SHARE_FILES=true"} {
+	for _, want := range []string{"deleted after 30 days", "set BACKUP_SHARE_FILES=true"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("want %q in:\n%s", want, out)
 		}

@@ -20,6 +20,8 @@ services:
       ENABLE_ACTOR_SYSTEM: ${ENABLE_ACTOR_SYSTEM:-true}
       BACKUP_SHARE_FILES: ${BACKUP_SHARE_FILES:-true}
       NODE_NAME: catbird
+      # Refuse a misspelled setting or half a list in .env.
+      CATBIRD_CHECK_NAMES: "1"
     ports: ["80:80", "443:443"]
     volumes: ["data:/data", "backups:/backups"]
     restart: unless-stopped

@@ -63,3 +63,18 @@ func (s *Store) AdmitVisitor(ctx context.Context, account, inviter string) error
 func (s *Store) Admissions(ctx context.Context, accounts []string) ([]persistence.Admission, error) {
 	return selectAll[persistence.Admission](ctx, s, "read admissions", reads, admissionsSQL, pgx.NamedArgs{"accounts": accounts})
 }
+
+// IsPrivate reports whether the service is recorded as private.
+func (s *Store) IsPrivate(ctx context.Context) (bool, error) {
+	rows, err := selectAll[struct{ ID int64 }](ctx, s, "read whether the service is private", reads, `SELECT id FROM catbird_private_service`)
+	return len(rows) > 0, err
+}
+
+// SetPrivate records whether the service is private.
+func (s *Store) SetPrivate(ctx context.Context, private bool) error {
+	statement := `DELETE FROM catbird_private_service WHERE id = @id`
+	if private {
+		statement = `INSERT INTO catbird_private_service VALUES (@id) ON CONFLICT DO NOTHING`
+	}
+	return s.moderate(ctx, "record whether the service is private", statement, pgx.NamedArgs{"id": 1})
+}

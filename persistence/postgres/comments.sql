@@ -79,6 +79,10 @@ COMMENT ON TABLE catbird_push_subscriptions IS
 'The Web Push subscription of each device. Its endpoint and keys are secrets.
 Until the device ends it or is removed, or its push service reports that it has ended.';
 
+COMMENT ON TABLE catbird_private_service IS
+'One row if the service is private.
+Until a node starts with `PRIVATE_SERVICE=false`.';
+
 COMMENT ON TABLE catbird_push_key IS
 'The key with which all nodes sign Web Push requests, including its private half.
 Forever. One row, from the first call of `getPushKey`.';

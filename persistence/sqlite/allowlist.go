@@ -67,3 +67,19 @@ func (s *Store) Admissions(ctx context.Context, accounts []string) ([]persistenc
 	return queryAll(ctx, s, "read admissions", func(a *persistence.Admission) []any { return []any{&a.Access, &a.MayInvite, &a.InvitedBy} },
 		selectAdmissions, jsonList(append([]string{}, accounts...)))
 }
+
+// IsPrivate reports whether the service is recorded as private.
+func (s *Store) IsPrivate(ctx context.Context) (bool, error) {
+	rows, err := queryAll(ctx, s, "read whether the service is private", oneField[int64], `SELECT id FROM catbird_private_service`)
+	return len(rows) > 0, err
+}
+
+// SetPrivate records whether the service is private.
+func (s *Store) SetPrivate(ctx context.Context, private bool) error {
+	statement := `DELETE FROM catbird_private_service WHERE id = 1`
+	if private {
+		statement = `INSERT OR IGNORE INTO catbird_private_service VALUES (1)`
+	}
+	_, err := s.moderate(ctx, "record whether the service is private", statement)
+	return err
+}

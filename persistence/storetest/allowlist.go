@@ -75,3 +75,14 @@ func allowListAdmitsVisitors(_ *testing.T, f *fixture) {
 	f.ok(err, "erase the inviter")
 	expect(visitor, persistence.Admission{Access: persistence.ActionAllow})
 }
+
+func privateServiceIsRecorded(_ *testing.T, f *fixture) {
+	recorded := false
+	for _, private := range []bool{false, true, true, false, true} {
+		got, err := f.Store.IsPrivate(f.ctx)
+		f.ok(err, "read")
+		equal(f, got, recorded, "the service is private")
+		f.ok(f.Store.SetPrivate(f.ctx, private), "record")
+		recorded = private
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 var decisionTests = []test{
 	{name: "DecisionsFollowBansAndErasures", ownStore: true, run: decisionsFollowBansAndErasures},
+	{name: "PrivateServiceIsRecorded", ownStore: true, run: privateServiceIsRecorded},
 	{name: "AllowListIsMadeOfDecisions", ownStore: true, run: allowListIsMadeOfDecisions},
 	{name: "AllowListAdmitsVisitors", ownStore: true, run: allowListAdmitsVisitors},
 	{name: "LiveUploadsAreListed", ownStore: true, run: liveUploadsAreListed},

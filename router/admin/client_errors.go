@@ -40,10 +40,10 @@ func (e *UnreachableError) Error() string {
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-var (
-	errTimeout = errors.New("no response in time")
-	errSecret  = errors.New("its CLUSTER_SECRET is different, or you have not set it")
-)
+var errTimeout = errors.New("no response in time")
+
+// ErrOtherSecret is the cause of an [UnreachableError] if the node has another secret than the client.
+var ErrOtherSecret = errors.New("its CLUSTER_SECRET is different, or you have not set it")
 
 // unreachable shortens an error of net/http to one line that contains the URL once.
 func (c *Client) unreachable(ctx context.Context, err error) error {
@@ -59,7 +59,7 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		err = context.Cause(ctx)
 	case errors.As(err, &certErr):
-		err = errSecret
+		err = ErrOtherSecret
 	case errors.As(err, &netErr) && netErr.Timeout():
 		err = errTimeout
 	case errors.As(err, &syscallErr): // for example, connection refused

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -249,7 +250,9 @@ func (v *Verifier) checkSignature(ctx context.Context, t *token) error {
 		return invalid("the token's signature algorithm is not accepted")
 	}
 	if t.alg == algHS256 {
-		if !t.signedWithSecret(v.config.JWTSecret) {
+		// A secret store may have added a newline, which one signer keeps and another removes.
+		trimmed := bytes.TrimSpace(v.config.JWTSecret)
+		if !t.signedWithSecret(v.config.JWTSecret) && (len(trimmed) < minSecretSize || !t.signedWithSecret(trimmed)) {
 			return errSignature
 		}
 		return nil

@@ -397,3 +397,13 @@ func FuzzVerify(f *testing.F) {
 		}
 	})
 }
+
+func TestSecretThatEndsInANewline(t *testing.T) {
+	t.Parallel()
+	now := newClock()
+	v := newVerifier(t, Config{JWTSecret: []byte(secret + "\n"), Clock: now.Now})
+	for key, want := range map[string]conversation.Code{secret + "\n": "", secret: "", secret + "x": conversation.InvalidToken} {
+		_, err := v.Verify(t.Context(), signHS256(key, object{"alg": "HS256"}, validClaims(now, nil)), nsid, nil)
+		wantCode(t, err, want)
+	}
+}

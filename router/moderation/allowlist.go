@@ -32,7 +32,10 @@ func (a accounts) has(did string) bool {
 }
 
 // Private reports whether the Gate admits only allowed accounts.
-func (g *Gate) Private() bool { return g.policy.Private }
+func (g *Gate) Private() bool { return g.private.Load() }
+
+// MakePrivate admits only allowed accounts, whatever the policy is. Call it before the first request.
+func (g *Gate) MakePrivate() { g.private.Store(true) }
 
 // Allowed returns the allowed accounts as of the last Refresh, sorted. The caller must not change them.
 func (g *Gate) Allowed() []string { return *g.allowed.Load() }

@@ -44,6 +44,7 @@ type Gate struct {
 	policy        Policy
 	errNotAllowed error
 	onChange      func()
+	private       atomic.Bool
 	allowed       atomic.Pointer[accounts]
 	banned        atomic.Pointer[map[string]bool]
 	locked        atomic.Pointer[persistence.Locks] // the result of Restore
@@ -62,6 +63,7 @@ func NewGate(store GateStore, policy Policy, onChange func()) *Gate {
 	g.errNotAllowed = conversation.NewError(conversation.AccountNotAllowed,
 		"only allowed accounts can use this service: ask %s to allow yours", cmp.Or(policy.Contact, "its operator"))
 	allowed := accounts(slices.Compact(slices.Sorted(slices.Values(policy.Allowed))))
+	g.private.Store(policy.Private)
 	g.allowed.Store(&allowed)
 	g.banned.Store(&map[string]bool{})
 	g.locked.Store(&persistence.Locks{})
@@ -79,7 +81,7 @@ func (g *Gate) Check(did string) error {
 		return errBanned
 	case locked.Subject() == persistence.SubjectErasure:
 		return ErrErasing
-	case g.policy.Private && (locked == persistence.ActionDisallow || !g.allowed.Load().has(account)):
+	case g.Private() && (locked == persistence.ActionDisallow || !g.allowed.Load().has(account)):
 		return g.errNotAllowed
 	}
 	return nil

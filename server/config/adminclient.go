@@ -8,7 +8,8 @@ import (
 )
 
 // AdminClient returns the configuration for an admin API client. secret is the value of
-// CLUSTER_SECRET, or "" if the node has none. timeout limits each request; 0 means no limit.
+// CLUSTER_SECRET or of [ReadOwnSecret]. With "", a node refuses the client.
+// timeout limits each request; 0 means no limit.
 func AdminClient(secret string, timeout time.Duration) (admin.ClientConfig, error) {
 	secrets, err := Cluster{Secret: Secret(secret)}.Secrets()
 	if err != nil {

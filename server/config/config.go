@@ -67,7 +67,7 @@ type Cluster struct {
 	GossipJoin         []string `name:"gossip-join" env:"GOSSIP_JOIN" help:"Nodes to join: host:port, separated by commas. A DNS name stands for all its addresses."`
 	GossipKey          Secret   `name:"gossip-key" env:"GOSSIP_KEY" help:"Encryption key of gossip: 16, 24 or 32 bytes in base64. With several, separated by commas, all decrypt and the first one encrypts. If empty, it is derived from CLUSTER_SECRET."`
 	Label              string   `name:"cluster-label" env:"CLUSTER_LABEL" default:"catbird" help:"Name of the cluster. It separates clusters that share a network or Redis."`
-	Secret             Secret   `name:"cluster-secret" env:"CLUSTER_SECRET" help:"Authenticates nodes and operators: 32 random bytes in base64, as printed by catbirdctl secret. With several, separated by commas, all are accepted and the first one is used. Required with REDIS_URL or GOSSIP_JOIN."`
+	Secret             Secret   `name:"cluster-secret" env:"CLUSTER_SECRET" help:"Authenticates nodes and operators: 32 random bytes in base64, as printed by catbirdctl secret. With several, separated by commas, all are accepted and the first one is used. Required with REDIS_URL or GOSSIP_JOIN. If empty, a single node creates one in DATA_DIR/secrets."`
 	HandoffConcurrency int      `name:"handoff-concurrency" env:"HANDOFF_CONCURRENCY" default:"2" help:"How many batches of 256 conversations are handed over to other nodes at the same time."`
 
 	LeaseTTL time.Duration `name:"lease-ttl" env:"LEASE_TTL" default:"5s" help:"How long a node that has stopped responding keeps its conversations."`

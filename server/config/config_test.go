@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 // load parses, completes and checks the settings, as catbird-server does.
 func load(t *testing.T, args ...string) (Config, error) {
 	t.Helper()
-	if err := UnsetEmpty(); err != nil {
+	if err := CleanEnvironment(); err != nil {
 		return Config{}, err
 	}
 	var c Config
@@ -52,7 +52,7 @@ func TestVariables(t *testing.T) {
 		"PUSH_WEBHOOK_URL": "", "PUSH_WEBHOOK_SECRET": "", "WEB_PUSH": "true", "WEB_PUSH_CONTACT": "", "WEB_PUSH_ALLOW_HOSTS": "",
 		"ALERT_URL": "", "HEARTBEAT_URL": "", "BACKUP_DIR": "/var/backups/catbird", "BACKUP_DAYS": "7", "BACKUP_FILES": "true", "BACKUP_SHARE_FILES": "false", "BACKUP_PUBLIC_KEY": "",
 		"BACKUP_S3_BUCKET": "", "BACKUP_S3_ENDPOINT": "", "BACKUP_S3_REGION": "us-east-1", "BACKUP_S3_ACCESS_KEY_ID": "", "BACKUP_S3_SECRET_ACCESS_KEY": "",
-		"PRIVATE_SERVICE": "false", "OPERATOR_CONTACT": "",
+		"PRIVATE_SERVICE": "", "OPERATOR_CONTACT": "",
 		"ALLOWED_ACCOUNTS": "", "CONVERSATION_QUOTA": "10000", "MESSAGE_QUOTA_BYTES": "5368709120", "REPORT_WEBHOOK_URL": "", "REPORT_WEBHOOK_SECRET": "",
 		"DATABASE_URL": "", "DATABASE_MAX_CONNECTIONS": "20", "LEGACY_SERVER": "false", "DATA_DIR": "./data", "REDIS_URL": "",
 		"ENABLE_ACTOR_SYSTEM": "false", "ACTOR_ROLLOUT_PERCENT": "100", "ACTOR_IDLE_TIMEOUT": "1h",

@@ -53,14 +53,18 @@ func TestDataDirWithStrayCharacters(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, dir := range []string{"data\r", "data ", `"data"`} {
 		t.Setenv("DATA_DIR", dir)
-		if _, err := load(t); err == nil || !strings.HasPrefix(err.Error(), "DATA_DIR:") {
-			t.Errorf("%q: err = %v, want one that names DATA_DIR", dir, err)
+		if c, err := load(t); err != nil || c.Database.DataDir != "data" {
+			t.Errorf("%q: got %q, %v; want data", dir, c.Database.DataDir, err)
 		}
+		if _, err := load(t, "--data-dir", dir); err == nil || !strings.HasPrefix(err.Error(), "DATA_DIR:") {
+			t.Errorf("%q as a flag: err = %v, want one that names DATA_DIR", dir, err)
+		}
+		t.Setenv("DATA_DIR", dir)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := load(t); err != nil {
-			t.Errorf("%q, which exists: %v", dir, err)
+		if c, err := load(t); err != nil || c.Database.DataDir != dir {
+			t.Errorf("%q, which exists: got %q, %v", dir, c.Database.DataDir, err)
 		}
 	}
 }

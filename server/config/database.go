@@ -2,8 +2,6 @@ package config
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"regexp"
 	"strings"
 )
@@ -23,7 +21,7 @@ var (
 func checkDatabaseURL(v Secret) error {
 	rest := v.Reveal()
 	if urlStart.MatchString(rest) {
-		return checkScheme("DATABASE_URL", v, "postgres", "postgresql")
+		return checkPostgresURL(v)
 	}
 	for rest != "" {
 		pair := keywordValue.FindStringSubmatch(rest)
@@ -37,17 +35,4 @@ func checkDatabaseURL(v Secret) error {
 		rest = rest[len(pair[0]):]
 	}
 	return nil
-}
-
-// checkDataDir rejects a new directory whose name has quotes or white space around it, as a file of
-// variables with Windows line endings produces. The node would start on a second, empty database.
-func (c *Config) checkDataDir() error {
-	dir := c.Database.DataDir
-	if !c.Embedded() || dir == strings.Trim(dir, " \t\r\n\"'") {
-		return nil
-	}
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	return fmt.Errorf("DATA_DIR: %q begins or ends with white space or a quote; remove it", dir)
 }

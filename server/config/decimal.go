@@ -39,6 +39,9 @@ func decodeDecimal(ctx *kong.DecodeContext, target reflect.Value) error {
 	}
 	text := strings.TrimSpace(token.String())
 	if decimalNumber.MatchString(text) && setNumber(target, strings.ReplaceAll(text, "_", "")) {
+		if strings.HasSuffix(ctx.Value.Name, "-bytes") && len(ctx.Value.Tag.Envs) > 0 {
+			return checkSizeText(text)
+		}
 		return nil
 	}
 	if strings.HasSuffix(ctx.Value.Name, "-bytes") {

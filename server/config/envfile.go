@@ -27,18 +27,39 @@ const (
 // ParseEnvFile is like [ReadEnvFile] for the content of a file.
 func ParseEnvFile(text string) map[string]string {
 	vars := map[string]string{}
-	for {
+	for _, line := range parseEnvLines(text) {
+		if line.assigns {
+			vars[line.name] = line.value
+		}
+	}
+	return vars
+}
+
+// envLine is a line that is neither empty nor a comment, with the lines over which its value continues.
+type envLine struct {
+	number      int
+	name, value string // without "=", name is the whole line
+	assigns     bool
+}
+
+func parseEnvLines(all string) (lines []envLine) {
+	for text := all; ; {
 		text = strings.TrimLeft(text, envBlanks+envNewlines)
 		if text == "" {
-			return vars
+			return lines
 		}
-		line := text[:strings.IndexAny(text+"\n", envNewlines)]
-		name, _, assigns := strings.Cut(line, "=")
-		if !assigns || line[0] == '#' || line[0] == ';' {
-			text = text[len(line):]
-			continue
+		first := text[:strings.IndexAny(text+"\n", envNewlines)]
+		name, _, assigns := strings.Cut(first, "=")
+		line := envLine{number: 1 + strings.Count(all[:len(all)-len(text)], "\n"), name: strings.TrimRight(name, envBlanks), assigns: assigns}
+		comment := strings.IndexAny(strings.TrimPrefix(first, string(byteOrderMark)), "#;") == 0
+		if assigns && !comment {
+			line.value, text = cutEnvValue(text[len(name)+1:])
+		} else {
+			text = text[len(first):]
 		}
-		vars[strings.TrimRight(name, envBlanks)], text = cutEnvValue(text[len(name)+1:])
+		if !comment && trim(first) != "" {
+			lines = append(lines, line)
+		}
 	}
 }
 

@@ -12,15 +12,32 @@ const InstalledDataDir = "/var/lib/catbird"
 // InstalledSettings returns the variables in [EnvFile], or in the file that CATBIRD_ENV_FILE names instead. It returns
 // nil if there is no such file, or if CATBIRD_ENV_FILE is empty.
 func InstalledSettings() (map[string]string, error) {
-	path, named := os.LookupEnv("CATBIRD_ENV_FILE")
-	if !named {
-		path = EnvFile
-	}
+	path, named := installedPath()
 	vars, err := ReadEnvFile(path)
 	if errors.Is(err, fs.ErrNotExist) && (!named || path == "") {
 		return nil, nil
 	}
+	for _, name := range Vars() {
+		if value, invalid := cleanVariable(name, vars[name]); invalid == nil && value != vars[name] { // FromVars reports the others
+			vars[name] = value
+		}
+	}
 	return vars, err
+}
+
+// CheckInstalled returns the error of [CheckEnvFile] for the file that [InstalledSettings] reads, if there is one.
+func CheckInstalled() error {
+	path, _ := installedPath()
+	text, _ := os.ReadFile(path) // InstalledSettings reports a failure
+	_, err := CheckEnvFile(string(text))
+	return err
+}
+
+func installedPath() (path string, named bool) {
+	if path, named = os.LookupEnv("CATBIRD_ENV_FILE"); !named {
+		path = EnvFile
+	}
+	return path, named
 }
 
 // SetDefaults adds those of vars to the environment that it lacks. It skips empty values.

@@ -17,14 +17,25 @@ const (
 
 // Moderation configures who may use the service, the quotas of accounts, and where reports go.
 type Moderation struct {
-	Private         Switch `name:"private-service" env:"PRIVATE_SERVICE" default:"false" help:"Admit only the accounts that you allow with catbirdctl allow. Otherwise the service is public, unless ALLOWED_ACCOUNTS is set."`
-	Contact         string `name:"operator-contact" env:"OPERATOR_CONTACT" help:"Whom an account that is not allowed should ask, such as a handle or an email address. Required with PRIVATE_SERVICE."`
-	AllowedAccounts string `name:"allowed-accounts" env:"ALLOWED_ACCOUNTS" help:"Makes the service private: the DIDs of accounts that may use it until catbirdctl disallows them, separated by commas or white space."`
-	MaxConvos       int64  `name:"conversation-quota" env:"CONVERSATION_QUOTA" default:"10000" help:"Maximum number of conversations of one account, without invitations. 0 means no limit."`
-	MaxBytes        int64  `name:"message-quota-bytes" env:"MESSAGE_QUOTA_BYTES" default:"5368709120" help:"Maximum total size in bytes of the stored messages and commits that one account has sent. 0 means no limit."`
-	WebhookURL      Secret `name:"report-webhook-url" env:"REPORT_WEBHOOK_URL" help:"Webhook that receives each reported message. If empty, only catbirdctl shows reports."`
-	WebhookSecret   Secret `name:"report-webhook-secret" env:"REPORT_WEBHOOK_SECRET" help:"Key that signs the requests, in the same form as PUSH_WEBHOOK_SECRET. Required with REPORT_WEBHOOK_URL."`
+	Private         *Switch `name:"private-service" env:"PRIVATE_SERVICE" help:"Admit only the accounts that you allow with catbirdctl allow. If empty, a new service is public, and one that was private stays so. Only false opens it, and only without ALLOWED_ACCOUNTS."`
+	Contact         string  `name:"operator-contact" env:"OPERATOR_CONTACT" help:"Whom an account that is not allowed should ask, such as a handle or an email address. Required with PRIVATE_SERVICE."`
+	AllowedAccounts string  `name:"allowed-accounts" env:"ALLOWED_ACCOUNTS" help:"Makes the service private: the DIDs of accounts that may use it until catbirdctl disallows them, separated by commas or white space."`
+	MaxConvos       int64   `name:"conversation-quota" env:"CONVERSATION_QUOTA" default:"10000" help:"Maximum number of conversations of one account, without invitations. 0 means no limit."`
+	MaxBytes        int64   `name:"message-quota-bytes" env:"MESSAGE_QUOTA_BYTES" default:"5368709120" help:"Maximum total size in bytes of the stored messages and commits that one account has sent. 0 means no limit."`
+	WebhookURL      Secret  `name:"report-webhook-url" env:"REPORT_WEBHOOK_URL" help:"Webhook that receives each reported message. If empty, only catbirdctl shows reports."`
+	WebhookSecret   Secret  `name:"report-webhook-secret" env:"REPORT_WEBHOOK_SECRET" help:"Key that signs the requests, in the same form as PUSH_WEBHOOK_SECRET. Required with REPORT_WEBHOOK_URL."`
+
+	// WasPrivate is not a setting. It is true if PRIVATE_SERVICE is empty, and DATA_DIR records a private service.
+	WasPrivate bool `kong:"-"`
 }
+
+// IsPrivate reports whether m makes the service private. If it does not, and Private is nil, the database decides.
+func (m Moderation) IsPrivate() bool {
+	return m.SetsPrivate() || m.WasPrivate || strings.TrimSpace(m.AllowedAccounts) != ""
+}
+
+// SetsPrivate reports whether PRIVATE_SERVICE is true.
+func (m Moderation) SetsPrivate() bool { return m.Private != nil && bool(*m.Private) }
 
 // Allowed returns the DIDs in ALLOWED_ACCOUNTS.
 func (m Moderation) Allowed() (dids []string, err error) {
@@ -36,7 +47,7 @@ func (m Moderation) Allowed() (dids []string, err error) {
 		dids = append(dids, did)
 	}
 	if len(dids) == 0 && strings.TrimSpace(m.AllowedAccounts) != "" {
-		return nil, errors.New("ALLOWED_ACCOUNTS: names no account; leave it empty for a public service")
+		return nil, errors.New("ALLOWED_ACCOUNTS: names no account; leave it empty, and for a public service set PRIVATE_SERVICE=false")
 	}
 	return dids, nil
 }
@@ -49,7 +60,7 @@ func (c *Config) validateModeration() error {
 	switch _, err := m.Allowed(); {
 	case err != nil:
 		return err
-	case bool(m.Private) && m.OperatorContact() == "":
+	case m.SetsPrivate() && m.OperatorContact() == "":
 		return errors.New("OPERATOR_CONTACT: is required with PRIVATE_SERVICE, so that people see whom to ask; set it to your handle or email address")
 	case utf8.RuneCountInString(m.OperatorContact()) > maxContact || !utf8.ValidString(m.Contact) || strings.ContainsFunc(m.OperatorContact(), unicode.IsControl):
 		return fmt.Errorf("OPERATOR_CONTACT: must be plain text of at most %d characters", maxContact)

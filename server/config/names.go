@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -8,25 +9,67 @@ import (
 	"strings"
 )
 
-// ownEnvironment is set by the systemd unit, in which every variable comes from the settings file or from systemd.
+// ownEnvironment is set by the systemd unit and the Compose file, where the variables come from a file of settings.
 const ownEnvironment = "CATBIRD_CHECK_NAMES"
 
 // foreignName matches the variables of the Go runtime, the system and the libraries that a node uses.
 var foreignName = regexp.MustCompile(`^(GO[A-Z]+|PG[A-Z]+|(AWS|OTEL|SSL)_\w+|(?i:(https?|no)_proxy)|RUST_LOG|TZ|TMPDIR)$`)
 
-// CheckEnvironment refuses a misspelled setting in the environment of the systemd unit. Any other environment may
-// have variables of other programs, and is not checked.
+// CheckEnvironment refuses a misspelled setting or half a list in an environment that comes from a file of settings.
+// Any other environment may have variables of other programs, and is not checked.
 func CheckEnvironment() error {
 	if os.Getenv(ownEnvironment) == "" {
 		return nil
 	}
 	var names []string
 	for _, variable := range os.Environ() {
-		name, _, _ := strings.Cut(variable, "=")
+		name, value, _ := strings.Cut(variable, "=")
+		if err := checkListEnds(name, value); err != nil {
+			return err
+		}
 		names = append(names, name)
 	}
 	_, err := CheckNames(names)
 	return err
+}
+
+// checkListEnds finds a list whose second line was dropped by the program that read the file.
+func checkListEnds(name, value string) error {
+	if strings.HasSuffix(trim(value), ",") && name != "OPERATOR_CONTACT" && slices.Contains(Vars(), name) {
+		return fmt.Errorf("%s: ends with a comma; remove it, or if the list continues on the next line, put double quotes around the whole list", name)
+	}
+	return nil
+}
+
+// variableName matches the names that operators give to variables. Other text before "=" may be part of a secret.
+var variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
+
+// CheckEnvFile returns an error for the first line of a file of settings that would not have the intended effect. It
+// also returns the unknown names, like [CheckNames]. It does not check the values.
+func CheckEnvFile(text string) (unknown []string, err error) {
+	if strings.Contains(text, "\x00") {
+		return nil, errors.New("the file of settings is in UTF-16, or is not text; save it as UTF-8")
+	}
+	var names []string
+	settings, lines := Vars(), parseEnvLines(text)
+	for _, line := range lines {
+		word := line.name[:strings.IndexAny(line.name+" ", " \t:")]
+		switch {
+		case strings.HasPrefix(line.name, string(byteOrderMark)):
+			return nil, fmt.Errorf("line %d begins with a byte order mark, so systemd skips it; save the file as UTF-8 without BOM", line.number)
+		case word != line.name && slices.Contains(settings, word), !line.assigns && slices.Contains(settings, word):
+			return nil, fmt.Errorf("%[1]s: write its line as %[1]s=value", word)
+		case !line.assigns || !variableName.MatchString(line.name) && !foreignName.MatchString(line.name) && resembledSetting(line.name, settings) == "":
+			return nil, fmt.Errorf("line %d is not NAME=value; if it continues the line before, join the two, and otherwise begin it with #", line.number)
+		}
+		names = append(names, line.name)
+	}
+	for name, value := range ParseEnvFile(text) {
+		if err := checkListEnds(name, value); err != nil {
+			return nil, err
+		}
+	}
+	return CheckNames(names)
 }
 
 // CheckNames returns an error if one of names is a misspelled setting. It also returns the names that neither

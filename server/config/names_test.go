@@ -29,6 +29,7 @@ func TestOtherNamesAreAllowed(t *testing.T) {
 	others := []string{
 		"PDS_URL", "PATH", "HOME", "USER", "LOGNAME", "LANG", "SHELL", "INVOCATION_ID", "JOURNAL_STREAM", "STATE_DIRECTORY",
 		"SYSTEMD_EXEC_PID", "MEMORY_PRESSURE_WATCH", "LOG_NAMESPACE", "CATBIRD_NODE", ownEnvironment,
+		"HOSTNAME", "CATBIRD_CONTAINER", "IMAGE", "VERSION", "DATA_VOLUME", "COMPOSE_PROJECT_NAME",
 	}
 	if unknown, err := CheckNames(slices.Concat(Vars(), libraries, others)); err != nil || !slices.Equal(unknown, others) {
 		t.Errorf("got %v, %v; want %v", unknown, err, others)

@@ -2,7 +2,7 @@ package config
 
 import (
 	"fmt"
-	"os"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -50,20 +50,6 @@ func Vars() []string {
 	return vars
 }
 
-// UnsetEmpty unsets variables with an empty value, which deployment templates often use to mean
-// "not set". The exception is ENABLE_ACTOR_SYSTEM, whose empty value is an error. Call UnsetEmpty
-// before parsing, while no other goroutine uses the environment.
-func UnsetEmpty() error {
-	for _, name := range Vars() {
-		if v, ok := os.LookupEnv(name); ok && v == "" && name != "ENABLE_ACTOR_SYSTEM" {
-			if err := os.Unsetenv(name); err != nil {
-				return fmt.Errorf("unsetting %s: %w", name, err)
-			}
-		}
-	}
-	return nil
-}
-
 // FromVars returns the settings that a node has if vars is its environment. Call Complete and Check before use.
 func FromVars(vars map[string]string) (Config, error) {
 	var c Config
@@ -74,10 +60,16 @@ func FromVars(vars map[string]string) (Config, error) {
 	for _, f := range k.Model.Flags {
 		for _, name := range f.Tag.Envs {
 			text, set := vars[name]
-			if text == "" && (!set || name != "ENABLE_ACTOR_SYSTEM") {
+			if text, err = cleanVariable(name, text); err != nil {
+				return c, err
+			}
+			if text == "" && (!set || name != emptyIsInvalid) {
 				if text = f.Default; text == "" {
 					continue
 				}
+			}
+			if f.Target.Kind() == reflect.Pointer {
+				f.Target.Set(reflect.New(f.Target.Type().Elem()))
 			}
 			scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: text})
 			if err := f.Mapper.Decode(&kong.DecodeContext{Value: f.Value, Scan: scan}, f.Target); err != nil {

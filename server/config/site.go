@@ -43,8 +43,7 @@ func (c *Config) SignUpURL() string {
 // SignUpNeedsLink reports whether the chat app offers a new account only on the page of an invitation link. A private
 // service would refuse any other.
 func (c *Config) SignUpNeedsLink() bool {
-	private := bool(c.Moderation.Private) || strings.TrimSpace(c.Moderation.AllowedAccounts) != ""
-	return private && strings.TrimSpace(c.Site.SignUp) == ""
+	return c.Moderation.IsPrivate() && strings.TrimSpace(c.Site.SignUp) == ""
 }
 
 // isAppURL reports whether the chat app can send requests to text, which may be empty.

@@ -84,9 +84,9 @@ func TestSignUpURL(t *testing.T) {
 	}{
 		{"", Moderation{}, "https://bsky.social", false},
 		{" Off ", Moderation{}, "", false},
-		{"", Moderation{Private: true}, "https://bsky.social", true},
+		{"", Moderation{Private: new(Switch(true))}, "https://bsky.social", true},
 		{"", Moderation{AllowedAccounts: "did:plc:alice"}, "https://bsky.social", true},
-		{"https://pds.test ", Moderation{Private: true}, "https://pds.test", false},
+		{"https://pds.test ", Moderation{Private: new(Switch(true))}, "https://pds.test", false},
 	} {
 		cfg := Config{Site: Site{SignUp: c.given}, Moderation: c.access}
 		if got, link := cfg.SignUpURL(), cfg.SignUpNeedsLink(); got != c.want || link != c.link {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"strings"
 
@@ -60,18 +59,6 @@ func (c *Config) validateTraces() error {
 	return cmp.Or(
 		checkHTTPURL("OTEL_EXPORTER_OTLP_ENDPOINT", t.Endpoint),
 		checkHTTPURL("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", t.TracesEndpoint),
+		checkTraceHeaders(),
 	)
-}
-
-// checkHTTPURL checks that v is empty or an HTTP URL. The error omits v, which may include a
-// password.
-func checkHTTPURL(name, v string) error {
-	if v == "" {
-		return nil
-	}
-	u, err := url.Parse(v)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return fmt.Errorf("%s: must be http://… or https://…", name)
-	}
-	return nil
 }

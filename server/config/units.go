@@ -56,6 +56,9 @@ func decodeDuration(ctx *kong.DecodeContext, target reflect.Value) error {
 		return fmt.Errorf("%q is not a duration such as 30s, 5m, 12h, 90d or 6 months", token.String())
 	}
 	target.SetInt(int64(d))
+	if strings.HasSuffix(ctx.Value.Name, "-retention") {
+		return checkRetentionText(token.String())
+	}
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 
 	"filippo.io/age"
@@ -22,13 +21,8 @@ func (a *Alerts) Check() error {
 }
 
 func trimURL(name string, v *Secret) error {
-	if *v = Secret(strings.TrimSpace(v.Reveal())); *v == "" {
-		return nil
-	}
-	if u, err := url.Parse(v.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New(name + ": must begin with https:// or http:// and a host")
-	}
-	return nil
+	*v = Secret(strings.TrimSpace(v.Reveal()))
+	return checkHTTPURL(name, v.Reveal())
 }
 
 // Backups configures catbird-server backup --auto. A node only validates these settings.
@@ -68,7 +62,7 @@ func (b *Backups) Check(files Attachments) error {
 	case b.S3Bucket == "":
 		return nil
 	case !bucketName.MatchString(b.S3Bucket):
-		return fmt.Errorf("BACKUP_S3_BUCKET: %q is not the name of a bucket, such as catbird-backups", b.S3Bucket)
+		return errors.New("BACKUP_S3_BUCKET: must be the name of a bucket, such as catbird-backups") // a URL may have a key
 	case b.S3Bucket == files.S3Bucket && b.S3Endpoint == files.S3Endpoint:
 		return errors.New("BACKUP_S3_BUCKET: must be another bucket than S3_BUCKET")
 	case !regionName.MatchString(b.S3Region):

@@ -36,28 +36,18 @@ func (c *Config) Complete() error {
 		return err
 	}
 	c.Server.Host = cmp.Or(c.Server.Host, allAddresses)
-	if c.Cluster.Secret == "" { // without a secret, the port accepts every client that can connect
+	if c.Cluster.Secret == "" { // only this machine can read the node's own secret
 		c.Server.InternalHost = cmp.Or(c.Server.InternalHost, "127.0.0.1")
 	}
 	c.Server.InternalHost = cmp.Or(c.Server.InternalHost, c.Server.Host)
 	if c.Limits.RateBurst == 0 {
 		c.Limits.RateBurst = max(1, int(4*c.Limits.RateRPS))
 	}
-	c.Cluster.GossipJoin = trimList(c.Cluster.GossipJoin)
-	c.Server.CORSOrigins = trimList(c.Server.CORSOrigins)
+	c.Cluster.GossipJoin = splitList(c.Cluster.GossipJoin)
+	c.Server.CORSOrigins = splitList(c.Server.CORSOrigins)
+	c.Push.AllowHosts = splitList(c.Push.AllowHosts)
 	c.Attachments.trim()
 	return nil
-}
-
-// trimList trims the spaces around each value and drops empty values.
-func trimList(list []string) []string {
-	var out []string
-	for _, s := range list {
-		if s = strings.TrimSpace(s); s != "" {
-			out = append(out, s)
-		}
-	}
-	return out
 }
 
 // Check returns a one-line error that names the first invalid setting, or nil.
@@ -80,7 +70,7 @@ func (c *Config) CheckDatabase() error {
 // a cluster on the embedded database.
 func (c *Config) CheckWithSharedStore() error {
 	for _, check := range []func() error{
-		c.validateServer, c.validateSite, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
+		c.validateText, c.validateServer, c.validateSite, c.validateDatabase, c.validateActors, c.validateCluster, c.validatePush, c.validateModeration,
 		c.validatePolicy, c.validateAuth, c.validateLimits, c.validateAttachments, c.validateUpkeep, c.validateLog, c.validateTraces,
 	} {
 		if err := check(); err != nil {
@@ -101,7 +91,7 @@ func (c *Config) validateServer() error {
 		return fmt.Errorf("INTERNAL_PORT: %d is also SERVER_PORT", s.InternalPort)
 	}
 	if u := s.PublicURL; u != "" && (!isOrigin(u) || !strings.HasPrefix(u, "https:") && !strings.HasPrefix(u, "http:")) {
-		return fmt.Errorf("PUBLIC_URL: %q is not an origin such as https://chat.example.org", u)
+		return errors.New("PUBLIC_URL: must be an origin such as https://chat.example.org, without credentials or a path")
 	}
 	for _, origin := range s.CORSOrigins {
 		if origin != "*" && !isOrigin(strings.TrimSuffix(origin, ":*")) { // :* stands for any port
@@ -163,7 +153,7 @@ func (c *Config) validateCluster() error {
 		return err
 	}
 	return cmp.Or(
-		checkScheme("REDIS_URL", k.RedisURL, "redis", "rediss", "redis-sentinel", "rediss-sentinel", "redis+cluster", "rediss+cluster", "unix"),
+		checkRedisURL(k.RedisURL),
 		checkRange("HANDOFF_CONCURRENCY", k.HandoffConcurrency, 1, 64),
 		checkName("NODE_NAME", k.NodeName, 63),
 		checkName("CLUSTER_LABEL", k.Label, 63),
@@ -302,10 +292,7 @@ func (c *Config) validateLimits() error {
 // Proxies returns the networks of TRUSTED_PROXIES.
 func (l Limits) Proxies() ([]netip.Prefix, error) {
 	var out []netip.Prefix
-	for _, text := range l.TrustedProxies {
-		if text = strings.TrimSpace(text); text == "" {
-			continue
-		}
+	for _, text := range splitList(l.TrustedProxies) {
 		network, err := netip.ParsePrefix(text)
 		if address, addrErr := netip.ParseAddr(text); addrErr == nil {
 			address = address.Unmap()
@@ -403,8 +390,8 @@ func checkWebhook(kind string, endpoint, secret Secret) error {
 	if endpoint == "" {
 		return nil
 	}
-	if u, err := url.Parse(endpoint.Reveal()); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New(kind + "_WEBHOOK_URL: must begin with https:// or http:// and a host")
+	if err := checkHTTPURL(kind+"_WEBHOOK_URL", endpoint.Reveal()); err != nil {
+		return err
 	}
 	text, prefixed := strings.CutPrefix(secret.Reveal(), "whsec_")
 	minBytes := minSecretBytes

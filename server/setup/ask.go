@@ -79,14 +79,11 @@ func (q *interview) ask(question, proposal string, accept func(string) error) {
 	}
 }
 
-// set adds a setting if it is valid and plausible.
+// set adds a setting if it is valid.
 func (q *interview) set(name, value string) error {
 	cfg, err := config.FromVars(map[string]string{name: value})
 	if err := cmp.Or(err, cfg.Alerts.Check()); err != nil {
 		return err
-	}
-	if doubts := cfg.Implausible(); doubts != nil {
-		return errors.New(doubts[0])
 	}
 	q.vars[name] = value
 	fmt.Fprintf(&q.answers, "%s=%s\n", name, value)
@@ -95,7 +92,7 @@ func (q *interview) set(name, value string) error {
 
 func (q *interview) askAccess() (private bool) {
 	cfg, _ := config.FromVars(q.vars) // they are valid
-	private = bool(cfg.Moderation.Private) || cfg.Moderation.AllowedAccounts != ""
+	private = cfg.Moderation.IsPrivate()
 	host := q.askHandle("none")
 	if q.vars["PRIVATE_SERVICE"] == "" && !private {
 		q.ask("Make the service private, for you and the people whom you invite?", "no", func(answer string) error {

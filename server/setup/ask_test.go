@@ -30,7 +30,7 @@ func TestAsk(t *testing.T) {
 			"", " @Alice.example.org|Y|https://ntfy.test/a||",
 			alice + "PRIVATE_SERVICE=true|HOST=@alice.example.org|ALERT_URL=https://ntfy.test/a|MESSAGE_RETENTION=1 year|", "a year is recommended",
 		},
-		"mistakes": {"", "alice|alice@example.org|alice.example.org|maybe|no|ntfy.test/a||6m|90|6 months|", alice + "MESSAGE_RETENTION=6 months|", "only 6 minutes"},
+		"mistakes": {"", "alice|alice@example.org|alice.example.org|maybe|no|ntfy.test/a||6m|90|6 months|", alice + "MESSAGE_RETENTION=6 months|", "months or minutes"},
 		"private without a handle": {
 			"", "|yes||https://bsky.app/profile/alice.example.org||Forever|",
 			"PRIVATE_SERVICE=true|" + alice + "HOST=@alice.example.org|MESSAGE_RETENTION=0|", "needs your handle",

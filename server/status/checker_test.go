@@ -187,7 +187,7 @@ func TestFindings(t *testing.T) {
 	if !strings.Contains(badToken.Advice, "WEB_PUSH_CONTACT") {
 		t.Errorf("the advice after BadJwtToken is %q", badToken.Advice)
 	}
-	private := &Machine{Settings: config.Config{Moderation: config.Moderation{Private: true}}}
+	private := &Machine{Settings: config.Config{Moderation: config.Moderation{Private: new(config.Switch(true))}}}
 	for want, got := range map[string]Finding{
 		"ok backup: The last one is 25 hours old":          checkBackups(copied, true, now.Add(25*time.Hour)),
 		"note backup: The last one is 1 minute old":        checkBackups(local, true, now),

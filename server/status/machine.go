@@ -27,18 +27,12 @@ func (m *Machine) checkCrashes(now time.Time) Finding {
 	return ok("crashes", "The server has not crashed repeatedly in the last hour.")
 }
 
-func (m *Machine) checkSettings() (found []Finding) {
+func (m *Machine) checkSettings() []Finding {
 	if m.Invalid != nil {
-		found = append(found, problem("settings", "A setting is invalid, so the server cannot start again: %s.", strings.ReplaceAll(m.Invalid.Error(), "\n", "; ")).
-			advise("Correct it {settings}."))
+		return []Finding{problem("settings", "A setting is invalid, so the server ignores it or cannot start again: %s.", strings.ReplaceAll(m.Invalid.Error(), "\n", "; ")).
+			advise("Correct it {settings}.")}
 	}
-	for _, doubt := range m.Settings.Implausible() {
-		found = append(found, note("settings", "%s.", doubt).advise("Unless that is intended, correct it {settings}."))
-	}
-	if found == nil {
-		return []Finding{ok("settings", "The settings can be read.")}
-	}
-	return found
+	return []Finding{ok("settings", "The settings can be read.")}
 }
 
 func (m *Machine) check(ctx context.Context, platform Platform, embedded bool) []Finding {

@@ -110,7 +110,7 @@ func checkAccess(private bool, allowed int, m *Machine) Finding {
 		return note("access", "The service is private, and nobody is allowed yet.").advise("Let yourself in with: {ctl} allow --may-invite HANDLE")
 	case private:
 		return ok("access", "The service is private, for %s.", Count(allowed, "account"))
-	case m != nil && (bool(m.Settings.Moderation.Private) || strings.TrimSpace(m.Settings.Moderation.AllowedAccounts) != ""):
+	case m != nil && m.Settings.Moderation.IsPrivate():
 		return problem("access", "The settings make the service private, but it is still public.").advise("Apply them with: {restart}")
 	case allowed > 0:
 		return note("access", "The service is public, although it has a list of %s.", Count(allowed, "allowed account")).advise("To apply the list, %s.", makePrivate)

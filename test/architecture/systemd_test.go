@@ -86,7 +86,7 @@ func installedConfig(t *testing.T) config.Config {
 		}
 		t.Setenv(name, value)
 	}
-	if err := config.UnsetEmpty(); err != nil {
+	if err := config.CleanEnvironment(); err != nil {
 		t.Fatal(err)
 	}
 	var c config.Config
@@ -121,17 +121,18 @@ func unitSection(t *testing.T, file, name string) (out []string) {
 	return out
 }
 
-// The data check runs with the same restrictions as a node, and CLUSTER_SECRET is the only secret
-// that it can read.
+// The data check has the restrictions of a node, except that it can read the node's own secret. CLUSTER_SECRET is the
+// only secret in its environment.
 func TestCheckUnitRestrictions(t *testing.T) {
 	node, check := unitSection(t, unitFile, "Service"), unitSection(t, checkFile, "Service")
 	from := slices.Index(node, "AmbientCapabilities=")
-	if from < 0 || !slices.Contains(check, "DynamicUser=yes") {
+	if from < 0 || !slices.Contains(check, "CapabilityBoundingSet=CAP_DAC_READ_SEARCH") {
 		t.Fatal("a unit does not have the expected lines")
 	}
 	for _, line := range node[from:] {
 		want := strings.ReplaceAll(line, " AF_NETLINK", "") // only a node needs it, to read its addresses
-		if !slices.Contains(check, want) {
+		onlyNode := slices.Contains([]string{"CapabilityBoundingSet=", "PrivateUsers=yes", "RemoveIPC=yes"}, line)
+		if !onlyNode && !slices.Contains(check, want) {
 			t.Errorf("%s does not contain %s", checkFile, want)
 		}
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"catbird/internal/embeddedredis"
+	"catbird/server/config"
 	"catbird/test/harness"
 )
 
@@ -24,7 +24,7 @@ type cluster struct {
 	names     []string
 	ports     map[string][]string // settings of each node
 	tokenKey  string              // JWT_SECRET
-	adminKey  string              // CLUSTER_SECRET, "" for a single node
+	adminKey  string              // CLUSTER_SECRET
 	redis     *embeddedredis.Server
 	addresses map[string]addresses
 }
@@ -35,9 +35,9 @@ type addresses struct{ clients, internal string }
 // startCluster starts the nodes dev-1, dev-2 and so on. The caller must close the cluster, even
 // after an error.
 func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error) {
-	c := &cluster{ports: map[string][]string{}, addresses: map[string]addresses{}, tokenKey: rand.Text() + rand.Text()}
+	c := &cluster{ports: map[string][]string{}, addresses: map[string]addresses{}, tokenKey: rand.Text() + rand.Text(), adminKey: config.NewSecret().Reveal()}
 	env := []string{
-		"DATA_DIR=" + filepath.Join(f.Data, "data"), "SERVER_HOST=" + f.Host, "INTERNAL_HOST=127.0.0.1",
+		"DATA_DIR=" + filepath.Join(f.Data, "data"), "SERVER_HOST=" + f.Host, "INTERNAL_HOST=127.0.0.1", "CLUSTER_SECRET=" + c.adminKey,
 		"ENABLE_ACTOR_SYSTEM=true", "LEASE_TTL=" + f.Lease.String(), "DRAIN_TIMEOUT=5s", "REMOVE_POLICY=member", "RATE_LIMIT_RPS=0",
 		// Tokens can be used again, so that the printed requests can be pasted more than once.
 		"DEV_TOKENS=true", "JWT_SECRET=" + c.tokenKey, "ENFORCE_LXM=false", "ENFORCE_JTI=false",
@@ -49,10 +49,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 		if c.redis, err = embeddedredis.Start(); err != nil {
 			return c, err
 		}
-		secret := make([]byte, 32)
-		_, _ = rand.Read(secret) // never fails
-		c.adminKey = base64.StdEncoding.EncodeToString(secret)
-		env = append(env, "REDIS_URL="+c.redis.URL, "CLUSTER_SECRET="+c.adminKey, "GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT=0", "DRAIN_DELAY=500ms")
+		env = append(env, "REDIS_URL="+c.redis.URL, "GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT=0", "DRAIN_DELAY=500ms")
 	}
 	env = append(env, f.Set...)
 	logs := filepath.Join(f.Data, "logs")

@@ -151,7 +151,7 @@ As an operator:
   curl %s/health
 `, token, api(0), token, api(1), group.GroupID, token, group.GroupID, epoch, text, api(2), s.cluster.tokenKey, tool, node(0).clients, node(0).clients)
 	if len(names) == 1 {
-		fmt.Fprintf(s.out, "  %s --node=%s actors\n", tool, node(0).internal)
+		fmt.Fprintf(s.out, "  CLUSTER_SECRET=%s %s --node=%s actors\n", s.cluster.adminKey, tool, node(0).internal)
 	} else {
 		fmt.Fprintf(s.out, "\n  export CATBIRD_NODE=%s CLUSTER_SECRET=%s\n  %s nodes\n  %s owner %s\n  %s watch\n",
 			node(0).internal, s.cluster.adminKey, tool, tool, group.GroupID, tool)

@@ -32,10 +32,11 @@ const (
 	ClusterSecret = "YSBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ=="
 )
 
-// defaultEnv makes nodes listen on free loopback ports and accept tokens signed with Secret.
+// defaultEnv makes nodes listen on free loopback ports and accept tokens signed with Secret, and operators with
+// ClusterSecret.
 var defaultEnv = []string{
 	"SERVER_HOST=127.0.0.1", "SERVER_PORT=0", "INTERNAL_PORT=0", "GOSSIP_HOST=127.0.0.1", "GOSSIP_PORT=0",
-	"DEV_TOKENS=true", "JWT_SECRET=" + Secret,
+	"DEV_TOKENS=true", "JWT_SECRET=" + Secret, "CLUSTER_SECRET=" + ClusterSecret,
 }
 
 // Config describes the nodes of a [Cluster].

@@ -77,7 +77,7 @@ func Actors(on bool) Option {
 // join lists the gossip addresses of other members.
 func InCluster(name, redis string, join ...string) Option {
 	return func(c *config.Config) {
-		c.Cluster.NodeName, c.Cluster.RedisURL, c.Cluster.Secret = name, config.Secret(redis), ClusterSecret
+		c.Cluster.NodeName, c.Cluster.RedisURL = name, config.Secret(redis)
 		c.Cluster.GossipHost, c.Cluster.GossipPort, c.Cluster.GossipJoin = "127.0.0.1", 0, join
 	}
 }
@@ -87,7 +87,7 @@ func InCluster(name, redis string, join ...string) Option {
 func Settings(options ...Option) config.Config {
 	c := config.Default()
 	c.Server.Host, c.Server.Port, c.Server.InternalPort = "127.0.0.1", 0, 0
-	c.Cluster.NodeName, c.Cluster.LeaseTTL = "test", 2*time.Second
+	c.Cluster.NodeName, c.Cluster.LeaseTTL, c.Cluster.Secret = "test", 2*time.Second, ClusterSecret
 	c.Auth.DevTokens, c.Auth.JWTSecret = true, Secret
 	c.Limits.RequestTimeout = 15 * time.Second
 	c.Limits.RateRPS = 0 // tests send as fast as they can
@@ -128,7 +128,7 @@ func StartUnready(t testing.TB, options ...Option) *Node {
 // [Cluster.AwaitAgreement]. The test's cleanup stops the nodes.
 func StartCluster(t testing.TB, redis string, database Option, names ...string) []*Node {
 	t.Helper()
-	c := NewCluster(Config{Env: []string{"CLUSTER_SECRET=" + ClusterSecret}})
+	c := NewCluster(Config{})
 	for _, name := range names {
 		settings := Settings(database, Actors(true), InCluster(name, redis, c.gossipAddresses()...))
 		c.startForTest(t, NodeConfig{options: &server.Options{Config: settings, Logger: Logger(t)}})

@@ -37,6 +37,7 @@ func TestInstallRebootAndUninstall(t *testing.T) {
 	m := boot(t, usualLifetime)
 	m.run(install+direct+"PRIVATE_SERVICE=True OPERATOR_CONTACT=\"Al O'Neil\" MAX_UPLOAD_BYTES=100MB MESSAGE_RETENTION=90d", "private", running)
 	m.run("catbirdctl allow " + alice)
+	m.fails("setpriv --reuid=65534 --regid=65534 --clear-groups catbirdctl allowed", "as root")
 
 	m.powerOff()
 	m.powerOn()
@@ -101,8 +102,7 @@ func TestSettingsChangeWithoutTheRelease(t *testing.T) {
 		}
 	})
 	m.unchanged(installedFiles, func() { m.fails("catbirdctl set DATA_DIR=/usr/data", "previous programs and settings again") })
-	m.run("echo MAX_UPLOAD_BYTES=100 >>" + settings)
-	m.run("catbirdctl set 'MESSAGE_RETENTION=6 months' BACKUP_DAYS=14d", "only 100 bytes", "deleted after 180 days", "Changed MESSAGE_RETENTION, BACKUP_DAYS", running)
+	m.run("catbirdctl set 'MESSAGE_RETENTION=6 months' BACKUP_DAYS=14d", "deleted after 180 days", "Changed MESSAGE_RETENTION, BACKUP_DAYS", running)
 	m.fails("catbirdctl set MESSAGE_RETENTION=6 months", "with quotes")
 	m.run("systemctl disable catbird-watch.timer; catbirdctl set BACKUP_DIR=/var/backups/other",
 		"Found 1 problem", "Changed BACKUP_DIR", "earlier backups stay in /var/backups/catbird,")

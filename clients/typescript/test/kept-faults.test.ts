@@ -96,7 +96,7 @@ test('an upload that expires while its message waits is repeated', async t => {
 })
 
 test('a refused file fails with its message, stays through freeFiles(), and goes when that is discarded', async t => {
-  const own = await Cluster.start({ UPLOAD_QUOTA_BYTES: '100000', MAX_UPLOAD_BYTES: '90000' }, 1)
+  const own = await Cluster.start({ UPLOAD_QUOTA_BYTES: '100000', MAX_UPLOAD_BYTES: '90kB' }, 1)
   const [did, store] = [newDid(), limitedStore()]
   const me = await open(t, { did, store, service: own.url, token: () => own.token(did) })
   t.after(() => own.close())

@@ -114,7 +114,7 @@ test('the automatic backup', async t => {
 })
 
 test('a full backup says so', async t => {
-  const demo = await Demo.start({ HISTORY_QUOTA_BYTES: '100' })
+  const demo = await Demo.start({ HISTORY_QUOTA_BYTES: '100B' })
   t.after(() => demo.close())
   const alice = await demo.open('alice')
   await alice.evaluate(async () => (await me.create({ name: 'Climbing' })).post('Hello'))

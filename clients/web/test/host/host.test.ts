@@ -42,7 +42,7 @@ let bob: Page
 const visit = (path: string, options = {}) => request(https, path, { servername: DOMAIN, ca: pebble.root, ...options })
 const run = (program: string, ...args: string[]) =>
   execFileSync(installed(`usr/local/bin/${program}`), args, {
-    env: { CATBIRD_NODE: `https://127.0.0.1:${internal}` },
+    env: { CATBIRD_NODE: `https://127.0.0.1:${internal}`, DATA_DIR },
     encoding: 'utf8',
   })
 

@@ -1,0 +1,91 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// emptyIsInvalid is the only variable whose empty value does not mean "not set".
+const emptyIsInvalid = "ENABLE_ACTOR_SYSTEM"
+
+// CleanEnvironment removes from the variables of all settings what files and secret stores put around a value. It
+// unsets those that are empty, which deployment templates often use to mean "not set". The error names a variable that
+// has swallowed others. Call CleanEnvironment before parsing, while no other goroutine uses the environment.
+func CleanEnvironment() (invalid error) {
+	for _, name := range Vars() {
+		text, set := os.LookupEnv(name)
+		if !set {
+			continue
+		}
+		text, err := cleanVariable(name, text)
+		switch {
+		case err != nil:
+		case text == "" && name != emptyIsInvalid:
+			err = os.Unsetenv(name)
+		default:
+			err = os.Setenv(name, text)
+		}
+		if invalid == nil {
+			invalid = err
+		}
+	}
+	return invalid
+}
+
+// laterAssignment matches a line of a file of variables, inside the value of an earlier one.
+var laterAssignment = regexp.MustCompile(`[\r\n][ \t#]*([A-Z0-9_]+)[ \t]*=`)
+
+// cleanVariable returns the value that the operator meant.
+func cleanVariable(name, text string) (string, error) {
+	for _, line := range laterAssignment.FindAllStringSubmatch(text, -1) {
+		if slices.Contains(Vars(), line[1]) { // any other error would show the value, with the secrets in those lines
+			return "", fmt.Errorf("%s: includes the line of %s; close the quote around its value", name, line[1])
+		}
+	}
+	if name == "DATA_DIR" && exists(text) { // it may have the data, however odd its name is
+		return text, nil
+	}
+	if name == "JWT_SECRET" && clean(text) != "" { // other nodes and programs sign with these very bytes
+		return text, nil
+	}
+	return clean(text), nil
+}
+
+// clean removes white space, a byte order mark and a pair of quotes from around a value. It leaves a value that has
+// nothing but white space, which is more likely a secret that is missing than a setting that is not wanted.
+func clean(text string) string {
+	value := trim(text)
+	if value == "" && text != "\r" {
+		return text
+	}
+	for _, quote := range []string{`"`, `'`} {
+		if parts := strings.Split(value, quote); len(parts) == 3 && parts[0]+parts[2] == "" {
+			return trim(parts[1])
+		}
+	}
+	return value
+}
+
+func trim(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == byteOrderMark })
+}
+
+const byteOrderMark = '\ufeff'
+
+// splitList also separates the values of a list at white space, such as the end of a line, and drops empty ones.
+func splitList(list []string) []string {
+	var values []string
+	for _, text := range list {
+		values = append(values, strings.Fields(text)...)
+	}
+	return values
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
