@@ -178,20 +178,6 @@ test('an action that repeats a queued one fails with it', async t => {
   )
 })
 
-test('a server that cannot delete still gets typed messages', async t => {
-  const { alice, aliceChat, bobChat, id } = await pair(t, {
-    async fetch(url, init) {
-      const response = await fetch(url, init)
-      if (methodOf(url) !== 'createSession') return response
-      return Response.json({ ...((await response.json()) as object), features: ['protectedConversations'] })
-    },
-  })
-  await aliceChat.delete(await aliceChat.post({ text: 'gone', expiresIn: 1000 }))
-  await aliceChat.post('last')
-  await assertShown(bobChat, 'last')
-  assert.equal(await serverLog(alice, id), 'cmmm')
-})
-
 test('a disappeared message at the end of the log causes no gap, and leaves held messages', long, async t => {
   const store = copyableStore()
   const { alice, bob, aliceChat, id } = await pair(t, { protection: 'off' })

@@ -57,6 +57,23 @@ test('no response of a proxy rejects or swallows a message', async t => {
   assert.deepEqual(responses, [])
 })
 
+test('a call that reaches a node without its method is repeated', async t => {
+  const missing = new Set(['getBlocks', 'putNotice', 'deleteMessages'])
+  const rollout: typeof fetch = async (url, init) =>
+    missing.delete(methodOf(url) ?? '') ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)
+  const { alice, aliceChat, id } = await pair(t, { fetch: rollout })
+  await aliceChat.delete(await aliceChat.post('gone'))
+  assert.deepEqual([await alice.blocks(), [...missing]], [[], []])
+  const log = await cluster.call<{ messages: { seq: number }[] }>(alice.did, 'getMessages', {
+    convoId: id,
+    sinceSeq: 0,
+  })
+  assert.deepEqual(
+    log.messages.map(({ seq }) => seq),
+    [1, 3],
+  )
+})
+
 test("a message that exceeds a proxy's limit is rejected in the end, and does not block the others", async t => {
   let refusals = 0
   const proxy: typeof fetch = async (url, init) => {

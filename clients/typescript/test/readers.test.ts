@@ -18,14 +18,13 @@ import {
   copyableStore,
   joined,
   methodOf,
-  open,
   pair,
   reaches,
   texts,
   until,
 } from './support/clients.js'
 import type { Client } from './support/clients.js'
-import { counterfeit, enter, epochOf, Liar, readableWith, store } from './support/liar.js'
+import { counterfeit, enter, epochOf, Liar, openWithTrees as open, readableWith, store } from './support/liar.js'
 import { engine } from './support/mls.js'
 import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'

@@ -22,20 +22,19 @@ function textIn({ content, untyped }: Version): string {
   return untyped ? fromUtf8(bytes) : textOf(decodeContent(bytes).part).slice(0, 10)
 }
 
-/** Records Alice's accepted reports. With `old`, the server sees only the fields of release 0.3, and returns them. */
-async function reporting(t: TestContext, old = false) {
+/** Records Alice's accepted reports. */
+async function reporting(t: TestContext) {
   const accepted: string[] = []
   const clients = await pair(t, {
     async fetch(url, init) {
       if (methodOf(url) !== 'reportMessage') return fetch(url, init)
       const input = JSON.parse(init?.body as string) as Version & { reason: string; earlier?: Version[] }
-      const sent = old ? { ...input, earlier: undefined, sender: undefined } : input
-      const response = await fetch(url, { ...init, body: JSON.stringify(sent) })
+      const response = await fetch(url, init)
       if (!response.ok) return response
       const { reportId, proven } = (await response.json()) as { reportId: string; proven: boolean }
-      const versions = [sent, ...(sent.earlier ?? [])].map(textIn).join(' < ')
+      const versions = [input, ...(input.earlier ?? [])].map(textIn).join(' < ')
       accepted.push(`${versions}/${input.reason}/${proven ? 'proven' : 'unproven'}`)
-      return Response.json({ reportId, proven: old ? undefined : proven })
+      return Response.json({ reportId, proven })
     },
   })
   return { ...clients, accepted }
@@ -74,15 +73,6 @@ test('a message that was deleted or has disappeared is reported without proof', 
   await aliceChat.report(deleted, { text: 'rude' })
   await aliceChat.report(brief, { text: 'brief' })
   assert.deepEqual(accepted, ['/an insult/unproven', 'rude//unproven', 'brief//unproven'])
-})
-
-test('a node of release 0.3 gets a report for each version', async t => {
-  const { aliceChat, bobChat, accepted } = await reporting(t, true)
-  const id = await bobChat.post('rude')
-  await bobChat.edit(id, 'harmless')
-  await texts(aliceChat, 'harmless')
-  await aliceChat.report(id)
-  assert.deepEqual(accepted, ['harmless//proven', 'rude//proven'])
 })
 
 test('padding keeps no version out of the reports', long, async t => {

@@ -64,7 +64,6 @@ test('requests: pushes share a session, until the tenth or for an hour', async t
   for (let n = 2; n <= 10; n++) assert.deepEqual(await read(), ['getMessages'])
   assert.deepEqual(await read(), ['createSession', 'getMessages'])
   assert.doesNotMatch(Buffer.concat([...pushStore.values.values()]).toString('latin1'), /accessToken|alice/)
-  assert.deepEqual(await findOutdated({ ...options, fetch: record('getOutdated').fetch }, [push, left]), [left])
   shiftClock(t, 3_600_000)
   assert((await read()).includes('createSession'))
 })

@@ -58,17 +58,11 @@ async function signedInPhone(t: TestContext, more: Partial<Options> = {}) {
   return { pds, options, phone, bob, bobChat, id: bobChat.id }
 }
 
-/** Answers createSession as a node of release 0.4 does, whenever `isOld` says so. */
-function withOldNodes(isOld: () => boolean, onStored?: () => void): typeof fetch {
-  return async (url, init) => {
-    if (methodOf(url) !== 'createSession') return fetch(url, init)
-    const { signatureKey, ...input } = JSON.parse(init?.body as string) as { signatureKey?: unknown }
-    if (!isOld()) return fetch(url, init).finally(signatureKey ? onStored : undefined)
-    const isDeviceToken = new Headers(init?.headers).get('authorization')?.includes(btoa('{"alg":"MLS"'))
-    if (isDeviceToken) return Response.json({ error: 'InvalidToken', message: 'unknown algorithm' }, { status: 401 })
-    return fetch(url, { ...init, body: JSON.stringify(input) })
-  }
-}
+/** Keeps the server from storing the device's key, so that each session takes a service token. */
+const withoutKey: typeof fetch = (url, init) =>
+  methodOf(url) === 'createSession'
+    ? fetch(url, { ...init, body: JSON.stringify({ ...JSON.parse(init?.body as string), signatureKey: undefined }) })
+    : fetch(url, init)
 
 for (const days of [15, 700])
   test(`a device chats and reads notifications on day ${String(days)}, without its PDS session`, async t => {
@@ -125,7 +119,7 @@ test('a removed device is told so, keeps its messages, and needs a sign-in to re
 
 test('a removed device with a PDS session does not register again', async t => {
   const { options } = deviceOf(newDid(), 'phone')
-  const phone = await open(t, { ...options, fetch: withOldNodes(() => true) })
+  const phone = await open(t, { ...options, fetch: withoutKey })
   const laptop = await open(t, { did: phone.did })
   await laptop.removeDevice('phone')
   await until(phone, 'deviceRemoved', () => phone.deviceRemoved)
@@ -175,20 +169,27 @@ test('after all sessions were ended, one sign-in lasts again', async t => {
   await online(await open(t, options))
 })
 
-test('in a rolling upgrade, a device stores its key at a new node, and outlasts the old ones', async t => {
+test('a device stores its key after an outage, and outlasts two refusals of it', async t => {
   const { pds, options } = deviceOf(newDid(), 'phone')
   await (await open(t, { ...options, staySignedIn: false })).close()
-  let requests = 0
+  let outages = 1
   const stored = new Deferred()
-  const fetch = withOldNodes(() => ++requests % 3 !== 0, stored.resolve)
-  const upgraded = await open(t, { ...options, fetch })
+  const failing: typeof fetch = async (url, init) => {
+    if (methodOf(url) !== 'createSession' || !(init?.body as string).includes('signatureKey')) return fetch(url, init)
+    return outages-- > 0 ? Promise.reject(new TypeError('offline')) : fetch(url, init).finally(stored.resolve)
+  }
+  const phone = await open(t, { ...options, fetch: failing })
   await stored.promise
-  await upgraded.removeDevice('unknown') // By now, it has stored the outcome.
-  await upgraded.close()
+  await phone.removeDevice('unknown') // By now, it has stored the outcome.
+  await phone.close()
 
   pds.signedIn = false
-  requests = 0
-  const later = await open(t, { ...options, fetch })
+  let refusals = 4 // Each attempt is repeated with the server's time.
+  const refusing: typeof fetch = async (url, init) =>
+    methodOf(url) === 'createSession' && refusals-- > 0
+      ? Response.json({ error: 'InvalidToken' }, { status: 401 })
+      : fetch(url, init)
+  const later = await open(t, { ...options, fetch: refusing })
   const changes: boolean[] = []
   later.on('signedOut', signedOut => changes.push(signedOut))
   await online(later)

@@ -10,7 +10,7 @@ import type { Context } from './context.js'
 /** The service for which the server has stored the key. Only a service token names it, and those end. */
 const AUDIENCE = 'keyAudience'
 const ED25519_KEY_BYTES = 32
-/** A server of release 0.4 never stores the key, and each attempt takes one of the account's sessions. */
+/** Each attempt to store the key takes one of the account's sessions. */
 const MAX_RETRY_MS = 1_200_000
 
 /** Returns the key with which a device starts sessions, if the server has stored it. */
@@ -78,7 +78,6 @@ export class SignIn implements KeyHolder {
     this.task.wake()
   }
 
-  /** In a rolling upgrade, the next attempt may reach a node that stores keys. */
   #retry(): void {
     this.task.wakeWithin(backoff(++this.#attempts, MAX_RETRY_MS))
   }

@@ -1,6 +1,6 @@
 import type { Caller } from '../api/api.js'
 import { Task } from '../base/async.js'
-import { CatbirdError, hasCode, ignore } from '../base/errors.js'
+import { hasCode, ignore } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
 import type { PushOutcome, PushRegistration } from '../model/push.js'
 import type { Options } from '../model/types.js'
@@ -8,8 +8,6 @@ import type { Context } from './context.js'
 import { putSubscription, renewSubscription } from './pushregistration.js'
 
 const RECORD = 'push'
-/** The server has no Web Push, or has not been upgraded yet. */
-const NOT_OFFERED = ['PushUnavailable', 'MethodNotFound']
 
 /** `ended` stays in the store, because a restore can bring the subscription back. */
 type Stored = PushRegistration | 'ended' | undefined
@@ -32,7 +30,7 @@ export class WebPush {
   ) {}
 
   async key(api: Caller = this.context.api): Promise<string> {
-    return (await api.call('getPushKey', {}).catch(explainMissingMethod)).serverKey
+    return (await api.call('getPushKey', {})).serverKey
   }
 
   async isSubscribed(): Promise<boolean> {
@@ -40,15 +38,13 @@ export class WebPush {
   }
 
   subscribe(registration: PushRegistration): Promise<void> {
-    return this.#change(async () => {
-      await this.#put(this.context.api, registration).catch(explainMissingMethod)
-    })
+    return this.#change(() => this.#put(this.context.api, registration))
   }
 
   /** It is sent once, because a repeat could notify twice. */
   async test(): Promise<PushOutcome> {
     const { api, signer } = this.context
-    const { outcome } = await api.call('testPush', { deviceId: signer.deviceId }, 1).catch(explainMissingMethod)
+    const { outcome } = await api.call('testPush', { deviceId: signer.deviceId }, 1)
     return outcome === 'sent' || outcome === 'refused' || outcome === 'gone' ? outcome : 'failed'
   }
 
@@ -73,7 +69,7 @@ export class WebPush {
     const changes = this.#changes
     const stored = await this.context.records.get<Stored>(RECORD)
     if (stored === undefined) return
-    const next = stored === 'ended' ? stored : await this.#renewed(api, stored).catch(ignore(...NOT_OFFERED))
+    const next = stored === 'ended' ? stored : await this.#renewed(api, stored).catch(ignore('PushUnavailable'))
     await this.#inTurn(async () => {
       if (next === undefined || changes !== this.#changes) return
       await (next === 'ended' ? this.#delete(api) : this.#register(api, next))
@@ -98,7 +94,7 @@ export class WebPush {
     try {
       await this.#put(api, registration)
     } catch (error) {
-      if (hasCode(error, ...NOT_OFFERED)) return
+      if (hasCode(error, 'PushUnavailable')) return
       if (!hasCode(error, 'PushKeyChanged', 'InvalidRequest', 'PushEnded')) throw error
       // With renewPush, the next connect can still succeed.
       if (!this.renew) await records.set(RECORD, 'ended' satisfies Stored)
@@ -116,7 +112,7 @@ export class WebPush {
   }
 
   async #delete(api: Caller): Promise<void> {
-    await api.call('deletePushSubscription', { deviceId: this.context.signer.deviceId }).catch(ignore('MethodNotFound'))
+    await api.call('deletePushSubscription', { deviceId: this.context.signer.deviceId })
   }
 
   #change(work: () => Promise<void>): Promise<void> {
@@ -128,10 +124,4 @@ export class WebPush {
   #inTurn(work: () => Promise<void>): Promise<void> {
     return this.#queue.run(work)
   }
-}
-
-function explainMissingMethod(error: unknown): never {
-  throw hasCode(error, 'MethodNotFound')
-    ? new CatbirdError('PushUnavailable', 'the server is too old for Web Push')
-    : error
 }

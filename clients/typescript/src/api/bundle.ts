@@ -46,7 +46,7 @@ export class Bundle {
 
   /** Must be called before anything else reacts to the event. */
   noteEvent(kind: string): void {
-    // After a failure, as at a server of release 0.5, each query is sent by itself.
+    // After a failure, each query is sent by itself.
     if (kind === 'ready') this.#current = { state: this.fetch().catch(() => undefined), since: Date.now() }
     else if (!UNRELATED_EVENTS.includes(kind)) this.#current = undefined
     this.#firstEvent.resolve()

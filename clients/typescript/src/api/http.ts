@@ -120,7 +120,9 @@ export class ResponseError extends CatbirdError {
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
     const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
-    super(named ? error : 'NetworkError', text, { temporary: !refused || refusesAccount(error) })
+    // During a rolling upgrade, the next attempt can reach a node that has the method.
+    const temporary = !refused || refusesAccount(error) || error === 'MethodNotFound'
+    super(named ? error : 'NetworkError', text, { temporary })
     this.status = status
     this.serverTime = Date.parse(headers.get('date') ?? '') || undefined
     this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)

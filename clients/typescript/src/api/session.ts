@@ -14,8 +14,6 @@ const TIME_PATIENCE_MS = 2000
 const TIME_RETRY_MS = 5000
 // A single refusal may be a reused token or a key that the server has not fetched yet.
 const REFUSALS_UNTIL_SIGNED_OUT = 3
-// Nodes of release 0.4 refuse every key, and in a rolling upgrade the next attempt may reach a newer one.
-const KEY_REFUSALS_UNTIL_SIGNED_OUT = 8
 
 /** The names with which a PDS and the AT Protocol's client libraries report that the user must sign in again. */
 const SIGNED_OUT = [
@@ -196,8 +194,7 @@ export class Session {
     const result = key && (await this.#tryKey(key))
     if (result && !isRefusal(result)) return this.#begin(result)
     if (hasCode(result, 'DeviceRemoved') && this.holder?.believesRemoval()) throw this.noteRemoval()
-    const mayPass =
-      result && !hasCode(result, 'UnknownDeviceKey') && ++this.#keyRefusals < KEY_REFUSALS_UNTIL_SIGNED_OUT
+    const mayPass = result && !hasCode(result, 'UnknownDeviceKey') && ++this.#keyRefusals < REFUSALS_UNTIL_SIGNED_OUT
     try {
       return await this.signIn({ withKey: true })
     } catch (error) {
@@ -233,11 +230,11 @@ export class Session {
   async #begin({ accessToken, serverTime, features }: Created, admit?: Session['admit']): Promise<string> {
     this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
     this.#timeCheck = undefined
-    this.features = Array.isArray(features) ? features : [] // Release 21f0b9e sends none.
+    this.features = features
     this.#refusals = this.#keyRefusals = 0
     this.#set({ signedOut: false, removed: this.removed })
     await admit?.(accessToken)
-    this.latest = { accessToken, features: this.features, reading: { server: this.now(), wall: Date.now() } }
+    this.latest = { accessToken, features, reading: { server: this.now(), wall: Date.now() } }
     this.#ban = undefined
     this.#set({ signedOut: false, removed: false })
     return accessToken

@@ -1,7 +1,7 @@
 // The server's mailbox of history requests. Nothing in it is trusted.
 import type { HistoryRequestView } from '../api/methods.gen.js'
 import { Deferred } from '../base/async.js'
-import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { CatbirdError, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
 import { abortable } from './streams.js'
 
@@ -11,9 +11,8 @@ const LIFE_MS = 24 * 3600_000
 
 export const ended = () => new CatbirdError('TransferEnded', 'the request was rejected or canceled, or has expired')
 
-/** A server without the mailbox has no requests. */
 export async function listRequests(me: Catbird): Promise<HistoryRequestView[]> {
-  return (await me.link.call('getHistoryRequests').catch(ignore('MethodNotFound')))?.requests ?? []
+  return (await me.link.call('getHistoryRequests')).requests
 }
 
 /** Returns the current state of a request, or throws TransferEnded. */

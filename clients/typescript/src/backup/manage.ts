@@ -4,7 +4,7 @@ import { secretOf } from '../archive/code.js'
 import { exclusive } from '../archive/notes.js'
 import { abortable } from '../archive/streams.js'
 import { equal, randomId } from '../base/bytes.js'
-import { CatbirdError, fromData, hasCode, ignore, toData, toError } from '../base/errors.js'
+import { CatbirdError, fromData, hasCode, toData, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
 import { fetchBackup, openedBy, secretFor } from './manifest.js'
 import { BACKUP, readOwn, saveOwn, type Own, type Revision } from './own.js'
@@ -13,7 +13,7 @@ import type { BackupList } from './types.js'
 import { storeManifest, Writer } from './writer.js'
 
 export async function listBackups(me: Catbird): Promise<BackupList> {
-  const { backups = [], quota = 0 } = (await me.link.call('getBackups', {}).catch(ignore('MethodNotFound'))) ?? {}
+  const { backups, quota } = await me.link.call('getBackups', {})
   const own = await readOwn(me)
   return {
     backups: backups.map(({ backupId: id, deviceId, updatedAt, expiresAt, size }) => {
@@ -53,11 +53,7 @@ export function newOwn(code: string): Own {
 /** Stores an empty backup, so that a refusal of the server comes at once. */
 export async function create(me: Catbird, code: string): Promise<Own> {
   const own = newOwn(code)
-  await storeManifest(me, own).catch((error: unknown) => {
-    throw hasCode(error, 'MethodNotFound')
-      ? new CatbirdError('UploadsDisabled', 'the server is too old for backups')
-      : error
-  })
+  await storeManifest(me, own)
   return own
 }
 

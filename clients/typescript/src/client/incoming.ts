@@ -99,11 +99,9 @@ export class Reader {
       owner.link.lifetime.throwIfEnded()
       if (this.#failure) throw this.#failure
       this.#changed = new Deferred()
-      const skipped = [...busy]
-      const next = this.#hasTurn ? await owner.call('nextMessage', all, skipped) : undefined
+      const next = this.#hasTurn ? await owner.call('nextMessage', all, [...busy]) : undefined
       owner.link.lifetime.throwIfEnded()
-      // A tab of release 0.4 skips no conversation.
-      const message = next && !skipped.includes(next.convoId) && this.#toNewMessage(next)
+      const message = next && this.#toNewMessage(next)
       if (isAborted()) break
       if (message) return message
       await this.#changed.promise

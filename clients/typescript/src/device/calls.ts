@@ -172,9 +172,7 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     messageHandled: message => timelines.cursors.handled(message),
     scanStarts: () => scanStarts(timelines.follower.histories.values()),
     scan: scan => timelines.scan(scan),
-    // A tab of release 0.3 passes no text.
-    reportMessage: (convoId, id, reason, text?: string, reaction?) =>
-      timelines.report(convoId, id, reason, text ?? '', reaction),
+    reportMessage: (convoId, id, reason, text, reaction) => timelines.report(convoId, id, reason, text, reaction),
     clearHistory: convoId => timelines.clear(convoId),
     exportMessages: (convoId, cursor, disappearing) => timelines.export(convoId, cursor, disappearing),
     outline: ({ convoId }) => timelines.outline(convoId),
@@ -229,10 +227,7 @@ function ofAccount({ context, actors, directs, people }: Components) {
     async createHistoryRequest(input) {
       await api.call('getDevices', {}) // Renews the session, which has the features.
       if (!api.session.features.includes('historyTransfer'))
-        throw new CatbirdError(
-          'UploadsDisabled',
-          'the server cannot transfer history: it is too old, or lacks S3_BUCKET',
-        )
+        throw new CatbirdError('UploadsDisabled', 'the server cannot transfer history: it stores no files')
       await api.call('createHistoryRequest', input)
     },
     getHistoryRequests: () => api.call('getHistoryRequests', {}),

@@ -49,7 +49,7 @@ export class Directs {
       return Promise.all(open.map(({ id }) => this.actors.change(id, { kind: 'leave', id: randomId(), urgent: true })))
     }
     await leaveKnown()
-    if (!api.session.features.includes('directConversations') || did.includes('#')) return
+    if (did.includes('#')) return
     // Another device may have started or accepted one.
     const { convoId } = await api.call('getDirect', { did })
     if (convoId) await this.listing.fetch(convoId).then(leaveKnown)
@@ -144,10 +144,6 @@ export class Directs {
   }
 
   async #create(did: string): Promise<string> {
-    if (!this.context.api.session.features.includes('directConversations'))
-      throw new CatbirdError('Unavailable', 'direct conversations start once all nodes of the server are upgraded', {
-        temporary: true,
-      })
     const id = randomId()
     await this.actors.change(id, { kind: 'create', id, name: '', dids: [did], directWith: did })
     return id

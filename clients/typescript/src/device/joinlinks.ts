@@ -84,7 +84,6 @@ export class JoinLinks {
       const { api, engine, signer } = this.context
       const { links } = await this.#list()
       const listed = links.map(keyOf)
-      this.#requireFeature()
       const isUsable = ({ key, until }: Stored['made'][0]) => listed.includes(key) && until > Date.now() + MIN_LEFT_MS
       const known = (await this.#read()).made.findLast(link => link.convoId === convoId && isUsable(link))
       const full = links.some(link => keyOf(link) === known?.key && link.full)
@@ -166,8 +165,6 @@ export class JoinLinks {
   /** Returns the conversation if the account is in it already. */
   async ask(link: JoinLink): Promise<string | undefined> {
     const { api, engine, signer } = this.context
-    await api.session.accessToken()
-    this.#requireFeature()
     const request = await requestFor(link, signer.did)
     const { convoId, record: signed } = await api.call('requestToJoin', request)
     const opened = signed && (await openRecord(engine, link.creator, bytesOf(request.linkKey), bytesOf(signed)))
@@ -233,15 +230,14 @@ export class JoinLinks {
 
   /** Returns the list for a record. Only an admin's link has one. */
   #otherAdmins(convoId: string): string[] {
-    const { api, signer } = this.context
+    const { signer } = this.context
     const admins = this.#adminsOf(convoId)
-    if (!admins.includes(signer.did) || !api.session.features.includes('sharedLinks')) return []
+    if (!admins.includes(signer.did)) return []
     return admins.filter(did => did !== signer.did && did.length <= MAX_LISTED_DID).slice(0, MAX_LINK_ADMINS)
   }
 
   async #relist(): Promise<void> {
     const { api, engine, signer } = this.context
-    if (!api.session.features.includes('sharedLinks')) return
     for (const { key, convoId, admins: listed = [] } of (await this.#read()).made) {
       const admins = this.#otherAdmins(convoId)
       if (admins.join() === listed.join()) continue
@@ -259,7 +255,7 @@ export class JoinLinks {
   /** Tells the app that the requests may have changed. */
   noteChanged(): void {
     this.#listing = undefined
-    if (this.context.api.session.features.includes('links')) this.context.emit({ kind: 'requests' })
+    this.context.emit({ kind: 'requests' })
   }
 
   /** Returns undefined if the account is a member, or the device has no roster to tell. */
@@ -296,8 +292,6 @@ export class JoinLinks {
   /** Leaves out the links that this device has turned off, and deletes them again. */
   async #list(): Promise<Output<'getLinks'>> {
     const { api } = this.context
-    await api.session.accessToken() // The session has the features.
-    if (!api.session.features.includes('links')) return { links: [], asked: [] }
     const found = await api.call('getLinks', {})
     const off = (await this.#read()).off.map(link => link.key)
     const links = found.links.slice(0, MAX_LINKS)
@@ -310,11 +304,6 @@ export class JoinLinks {
       shared: shared.filter(link => !isOff(link)),
       asked: found.asked.slice(0, MAX_LINKS),
     }
-  }
-
-  #requireFeature(): void {
-    if (!this.context.api.session.features.includes('links'))
-      throw new CatbirdError('MethodNotFound', 'this server is too old for invitation links')
   }
 
   #read(): Promise<Stored> {

@@ -30,7 +30,7 @@ type Report =
   | { kind: 'event'; event: DeviceEvent }
   | { kind: 'elected' }
   | { kind: 'pong' }
-/** Each leader has a higher `term` than the one before. Release 0.3 sends none. */
+/** Each leader has a higher `term` than the one before. withoutTabs() sends none, because its packet is for every term. */
 type Packet = (Request | Report) & { term?: number }
 
 /** One turn of this tab as the leader. */

@@ -93,7 +93,7 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
     try {
       for (let failures = 0; ; failures++) {
         const { id, url, headers, partSize } = await ask(() => {
-          const created = link.call('createUpload', input).catch(explainOldServer)
+          const created = link.call('createUpload', input)
           const earlier = reserved
           reserved = created.catch(() => earlier)
           return created
@@ -149,7 +149,7 @@ async function putParts(
       const part = { ...options, onProgress, idempotencyKey: `${id}-${String(start)}`, isPart: true }
       parts.push(await putBytes(link, bytes.subarray(start, start + partSize), part))
     }
-    isJoined = (await join(parts)).joined === true // A node of an earlier release ignores the parts.
+    isJoined = (await join(parts)).joined === true
     if (isJoined) options.onProgress?.(bytes.length, bytes.length)
   } catch (error) {
     if (!hasCode(error, 'QuotaExceeded', 'UploadNotFound')) throw error
@@ -163,7 +163,7 @@ async function putParts(
 export async function checkRoom(link: Link, convoId: string, size: number, signal?: AbortSignal): Promise<void> {
   const input = { convoId, size, sha256: '0'.repeat(64), idempotencyKey: randomId() }
   await unlessAborted(signal, async () => {
-    const { id } = await link.call('createUpload', input).catch(explainOldServer)
+    const { id } = await link.call('createUpload', input)
     await link.call('deleteUpload', { convoId, id })
   })
 }
@@ -179,7 +179,7 @@ export function getBytes(
     let bytes: Uint8Array<ArrayBuffer> | undefined
     let received = 0
     for (let failures = 0; ; failures++) {
-      const found = await unlessAborted(signal, () => link.call('getDownload', input).catch(explainOldServer))
+      const found = await unlessAborted(signal, () => link.call('getDownload', input))
       // The size comes from another member, so nothing is allocated until the server has confirmed it.
       if (found.size !== size) throw damaged('does not have the size that its message states')
       if (size > MAX_BYTES) throw new CatbirdError('UploadTooLarge', 'the file is too large for this client')
@@ -269,10 +269,4 @@ function release(
     upload => upload && link.call('deleteUpload', { convoId, id: upload.id }),
   )
   return within(RELEASE_TIMEOUT_MS, deleted).catch(() => undefined)
-}
-
-function explainOldServer(error: unknown): never {
-  throw hasCode(error, 'MethodNotFound')
-    ? new CatbirdError('UploadsDisabled', 'the server is too old for files')
-    : error
 }

@@ -58,19 +58,18 @@ async function findSettled(api: Api, shown: Shown[]): Promise<Shown[]> {
   const settled: boolean[] = []
   for (let start = 0; start < shown.length; start += MAX_PER_REQUEST) {
     const some = shown.slice(start, start + MAX_PER_REQUEST)
-    const found = await api.call('getOutdated', { notifications: some.map(nameOf) }).catch(ignore('MethodNotFound'))
-    const check = async (one: Shown) =>
-      found && one.kind !== 'mention' ? found.outdated.includes(nameOf(one)) : isSettled(api, one)
+    const { outdated } = await api.call('getOutdated', { notifications: some.map(nameOf) })
+    const check = async (one: Shown) => (one.kind === 'mention' ? isSettled(api, one) : outdated.includes(nameOf(one)))
     settled.push(...(await Promise.all(some.map(check))))
   }
   return shown.filter((_, i) => settled[i])
 }
 
-/** For a mention, and for a server of release 0.5. */
-async function isSettled(api: Api, { convoId, seq, kind }: Shown): Promise<boolean> {
+/** For a mention, which can outlast a mute. */
+async function isSettled(api: Api, { convoId, seq }: Shown): Promise<boolean> {
   const { conversations } = await api.call('getConvos', { convoId, members: false })
   const convo = conversations.find(({ id }) => id === convoId)
-  if (!convo || (convo.muted && !(kind === 'mention' && convo.exceptMentions))) return true
+  if (!convo || (convo.muted && !convo.exceptMentions)) return true
   if (!convo.accepted) return false
   if (convo.unreadCount === 0 || seq === 0) return true
   const page = await api

@@ -1,5 +1,5 @@
 import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
-import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { addCopy, duplicateKey, marksOf } from '../messages/copies.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry } from '../model/types.js'
@@ -14,9 +14,7 @@ const MAX_DELETED_AT_ONCE = 100
 /** More than the user can queue, so that a full outbox still takes a retraction. */
 const MAX_QUEUED_WITH_RETRACTIONS = 500
 
-const tryAgain = (message: string) => new CatbirdError('Unavailable', message, { temporary: true })
-
-/** Deletes entries of the log. It does nothing if the server cannot delete messages. */
+/** Deletes entries of the log. */
 async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -41,9 +39,6 @@ export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
  * temporary error if contact with the server was interrupted since then.
  */
 async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promise<void> {
-  const session = api.session.accessToken()
-  await session
-  if (!api.session.features.includes('deletions')) return
   const { interruptions } = api
   const seqs: number[] = []
   for (const { seq, createdAt } of marks) {
@@ -52,13 +47,9 @@ async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promi
     if (entry?.seq === seq && entry.createdAt === createdAt) seqs.push(seq)
   }
   while (seqs.length > 0) {
-    if (interruptions !== api.interruptions) throw tryAgain('the connection was interrupted during a deletion')
-    const input = { convoId, seqs: seqs.splice(0, MAX_DELETED_AT_ONCE) }
-    await api.call('deleteMessages', input, 1).catch((error: unknown) => {
-      if (!hasCode(error, 'MethodNotFound')) throw error
-      api.session.discard(session) // The next session shows whether the server was downgraded.
-      throw tryAgain('a node of the server cannot delete messages')
-    })
+    if (interruptions !== api.interruptions)
+      throw new CatbirdError('Unavailable', 'the connection was interrupted during a deletion', { temporary: true })
+    await api.call('deleteMessages', { convoId, seqs: seqs.splice(0, MAX_DELETED_AT_ONCE) }, 1)
   }
 }
 

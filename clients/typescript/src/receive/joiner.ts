@@ -88,7 +88,7 @@ export class Joiner {
   /** A sender can add a member's new device, which then lacks messages that the account could read. */
   async #wasMemberBefore(seq: number): Promise<boolean> {
     const { api } = this.context
-    if (!api.session.features.includes('addDevices') || !this.state.current.guarded) return false
+    if (!this.state.current.guarded) return false
     const input = { convoId: this.state.id, sinceSeq: seq - 1, limit: 1, markRead: false }
     const { periods = [] } = await api.call('getMessages', input)
     return periods.some(({ fromSeq, toSeq = seq }) => fromSeq < seq && seq <= toSeq)

@@ -36,7 +36,7 @@ import type { TaskContext } from '../messages/taskcontext.js'
 import { addTimers, compareSettings, entryOf, isValidTimer, inheritedTimers } from '../messages/timers.js'
 import { addDeletions, hasSubject } from '../messages/trail.js'
 import type { Holds } from '../trust/holds.js'
-import { NO_ACCESS, putDeletion, putNotice, withNotices } from './putnotice.js'
+import { NO_ACCESS, putDeletion, putNotice } from './putnotice.js'
 import type { Stamps } from './stamps.js'
 
 const MAX_PAGES = 1000
@@ -328,11 +328,9 @@ export class Notices {
   async *#pages(kind: Notice['kind']): AsyncGenerator<Listed[], void> {
     const { context } = this
     const convoId = this.state.id
-    await context.wait(({ api }) => api.session.accessToken())
-    if (!context.api.session.features.includes('notices')) return
     for (let pages = 0, cursor: string | undefined; pages < MAX_PAGES; pages++) {
       const input = { convoId, kind, cursor }
-      const page = await withNotices(context, () => context.api.call('getNotices', input)).catch(ignore(...NO_ACCESS))
+      const page = await context.api.call('getNotices', input).catch(ignore(...NO_ACCESS))
       yield (page?.notices ?? []).flatMap(({ sender: did, notice, stamp = '', admin, createdAt }) => {
         const stamped = { notice: fromBase64(notice), stamp: fromBase64(stamp) }
         const opened = openNotice(context.engine, { convoId, did, kind }, stamped.notice)

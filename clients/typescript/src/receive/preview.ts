@@ -19,7 +19,6 @@ import { heldKeysOf } from '../trust/holds.js'
 const MAX_ENTRIES = 100
 const MAX_MESSAGES = 20
 const MAX_TEXT_LENGTH = 2000
-/** A server of release 0.3 answers NotAccepted. */
 const NO_ACCESS = ['NotAccepted', 'NotMember', 'ConvoNotFound', 'WelcomeNotFound']
 
 interface Read {

@@ -1,6 +1,6 @@
 // Stores this device's notices on the server.
 import { fromBase64 } from '../base/bytes.js'
-import { CatbirdError, hasCode, ignore } from '../base/errors.js'
+import { ignore } from '../base/errors.js'
 import type { MessagesView } from '../messages/messages.js'
 import { signNotice, type Notice, type Stamped } from '../protection/notice.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -9,7 +9,7 @@ export type NoticeContext = Pick<TaskContext, 'api' | 'engine' | 'signer' | 'wai
 
 export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 
-/** Returns undefined if the server keeps no notices. The stamp of a timer is empty. */
+/** Returns undefined if the engine cannot sign. The stamp of a timer is empty. */
 export async function putNotice(
   context: NoticeContext,
   convoId: string,
@@ -17,10 +17,10 @@ export async function putNotice(
   attempts = 1,
 ): Promise<Stamped | undefined> {
   const { api, engine, signer } = context
-  const signed = api.session.features.includes('notices') && (await signNotice(engine, signer, convoId, notice))
+  const signed = await signNotice(engine, signer, convoId, notice)
   if (!signed) return undefined
   const input = { convoId, kind: notice.kind, notice: { $bytes: signed }, sentAt: notice.sentAt, late: notice.late }
-  const { stamp } = await withNotices(context, () => api.call('putNotice', input, attempts))
+  const { stamp } = await api.call('putNotice', input, attempts)
   return { notice: signed, stamp: fromBase64(stamp) }
 }
 
@@ -38,19 +38,4 @@ export async function putDeletion(
   if (origin && origin.convoId !== state.id)
     await putNotice(context, origin.convoId, notice, attempts).catch(ignore(...NO_ACCESS))
   return stamped
-}
-
-/** During an upgrade, a node may lack the methods. The next session shows whether the server was downgraded. */
-export async function withNotices<T>(context: NoticeContext, call: () => Promise<T>): Promise<T> {
-  try {
-    return await call()
-  } catch (error) {
-    if (!hasCode(error, 'MethodNotFound')) throw error
-    await context.wait(async ({ api: { session } }) => {
-      const token = session.accessToken()
-      await token
-      session.discard(token)
-    })
-    throw new CatbirdError('Unavailable', 'a node of the server keeps no notices', { temporary: true })
-  }
 }

@@ -6,7 +6,7 @@ import type { Stamped } from '../protection/notice.js'
 import { forgetStamps, NOTICE_LIFE_MS, type Stamp } from '../state/review.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
-import { NO_ACCESS, putDeletion, withNotices } from './putnotice.js'
+import { NO_ACCESS, putDeletion } from './putnotice.js'
 
 export class Stamps {
   /** The notice that request() has stored, and the value of api.interruptions before that. */
@@ -20,7 +20,6 @@ export class Stamps {
   /** Stores the notice of a deletion that is about to be encrypted. A refusal is left to ensureStored(). */
   async request(target: string): Promise<Stamped | undefined> {
     const { context } = this
-    await context.wait(({ api }) => api.session.accessToken())
     const { interruptions } = context.api
     const stamped = await putDeletion(context, target, { attempts: MAX_ATTEMPTS }).catch(
       ignore(...NO_ACCESS, 'QuotaExceeded'),
@@ -56,7 +55,6 @@ export class Stamps {
   /** Makes the server announce notices, and store those that it has lost. Returns false if it has no room for them. */
   async passOn(stamps: Stamp[]): Promise<boolean> {
     const { context, state } = this
-    if (!context.api.session.features.includes('notices')) return true
     for (const kept of stamps) {
       const { sender, notice, stamp } = kept
       const input = {
@@ -67,7 +65,7 @@ export class Stamps {
         stamp: { $bytes: stamp },
       }
       try {
-        await withNotices(context, () => context.api.call('putNotice', input))
+        await context.api.call('putNotice', input)
       } catch (error) {
         if (hasCode(error, ...NO_ACCESS)) return true // Joining again causes the next review.
         if (hasCode(error, 'QuotaExceeded')) return false

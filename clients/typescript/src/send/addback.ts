@@ -39,7 +39,7 @@ export class AddBack {
   /** Reports whether find() should run before this change. It needs no request. */
   isDue(group: Group, change: Queued): boolean {
     if (change.kind !== 'send' || change.typed?.silent || !group.extension) return false
-    if (!this.context.api.session.features.includes('addDevices') || this.#absent(group).length === 0) return false
+    if (this.#absent(group).length === 0) return false
     if (this.#message.key !== change.key) this.#message = { key: change.key, deadline: performance.now() + PATIENCE_MS }
     return performance.now() < this.#message.deadline - CHECKS_MS && !this.guard.objection('invitation')
   }

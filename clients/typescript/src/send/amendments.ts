@@ -92,7 +92,7 @@ export class Amendments {
     const { creator } = this.state.current
     const wasProtected = isNeverPlain(this.state.current)
     const wanted = creator === signer.did && (this.context.protection !== 'off' || wasProtected)
-    if (!wanted || group.extension || !group.canProtect || !this.#serverValidates) return Infinity
+    if (!wanted || group.extension || !group.canProtect) return Infinity
     const unlisted = await this.roster.unlisted(group)
     const listed = listedIn(this.state.current)
     if (this.roster.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
@@ -124,7 +124,7 @@ export class Amendments {
       extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
       welcomeExtension: welcomeData(this.#profile(charter)),
       authenticatedData: encodeProtection({ sealedProfile, asks: this.#asks }),
-      omitTree: this.#serverValidates,
+      omitTree: true,
     }
   }
 
@@ -132,7 +132,7 @@ export class Amendments {
   joinOptions(): CommitOptions {
     const { info, profile } = this.state.current
     const asks = info.protected && !profile ? ASK_PROFILE : 0
-    return { authenticatedData: encodeProtection({ asks }), omitTree: this.#serverValidates }
+    return { authenticatedData: encodeProtection({ asks }), omitTree: true }
   }
 
   /** The hash of the group's profile, if this device has to ask the other members for it. */
@@ -203,9 +203,5 @@ export class Amendments {
 
   get #shown(): EncodedProfile | undefined {
     return shownProfile(this.state.current, this.context.signer.did)
-  }
-
-  get #serverValidates(): boolean {
-    return this.context.api.session.features.includes('protectedConversations')
   }
 }

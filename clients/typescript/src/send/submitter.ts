@@ -134,13 +134,12 @@ export class Submitter {
     await this.context.wait(device => device.api.session.accessToken())
     if (deletes !== undefined) await this.stamps.ensureStored(deletes)
     if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer }).catch(unlessRepeated)
-    const has = (feature: string) => api.session.features.includes(feature)
     const notify = repeated === undefined ? sending.notify : undefined
-    const input = { ...message, ...(has('deletions') && { silent, expiresIn }), ...(notify && { notify }) }
+    const input = { ...message, silent, expiresIn, ...(notify && { notify }) }
     const send = (ids: string[]) =>
       api.call('sendMessage', { ...input, ...(ids.length > 0 && { attachments: ids }) }, 1)
     try {
-      return await send(has('attachments') ? attachments : [])
+      return await send(api.session.features.includes('attachments') ? attachments : [])
     } catch (error) {
       if (!hasCode(error, 'UploadNotFound') || repeated === undefined) throw error
       const item = await this.context.messages.readAt(repeated)

@@ -94,14 +94,11 @@ export async function submitReport(context: Context, evidence: Evidence, reason:
     const [newest, ...earlier] = inputs
     if (!newest) continue
     const report = { ...newest, earlier, sender, reason }
-    const { proven } = await api.call('reportMessage', report).catch((error: unknown) => {
+    await api.call('reportMessage', report).catch((error: unknown) => {
       if (!hasCode(error, 'NotMember', 'ConvoNotFound', 'NotAccepted')) throw error
       // The server has no such conversation for this account, as after a restore or with imported history.
       return api.call('reportMessage', { ...report, convoId: evidence.convoId, seq: 0 })
     })
-    // A node of release 0.3 has stored only the newest version, and takes others only with proof.
-    for (const input of proven === undefined ? earlier : [])
-      await api.call('reportMessage', { ...input, reason }).catch(ignore('InvalidReport', 'NotMember', 'ConvoNotFound'))
   }
 }
 

@@ -30,7 +30,6 @@ const delayFor = (grants: number) => Math.min(grants ** 2 * 50, MAX_DELAY_MS) * 
 /** Returns the account's bookmark, if a device of the account has signed it. Throws if that cannot be checked now. */
 export async function fetchBookmark(context: Context, convoId: string): Promise<Vouched | undefined> {
   const { api, engine, lookups, signer } = context
-  if (!api.session.features.includes('bookmarks')) return undefined
   const found = await api
     .background(convoId)
     .call('getBookmark', { convoId })
@@ -89,7 +88,7 @@ export class Bookmarks {
     const { bookmarked, group, info, observed } = current
     const roster = rosterIn(current, signer.did)
     if (!group || !info.accepted || hasSuccessor(current) || info.unconfirmed || !hasStarted(roster)) return
-    if (!api.session.features.includes('bookmarks')) return
+    if (!api.session.latest) return // The first connect causes another review.
     const bytes = encodeRoster({ grants: roster.granted, replaces: inheritsFrom(current) })
     const period = toUtf8(String(Math.floor(group.epoch / EPOCHS_PER_BOOKMARK)))
     const next = { roster: hashOf(concat([bytes, period])), occasion: occasionIn(current, signer.did) }

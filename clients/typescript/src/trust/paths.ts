@@ -15,7 +15,7 @@ import type { Path } from '../protection/retrace.js'
 const MAX_COMMITS = 2000
 const LOOKUP_PATIENCE_MS = 10_000
 const MAX_RETRY_MS = 600_000
-const UNAVAILABLE = ['PublicStateNotFound', 'MethodNotFound', 'NotMember', 'NotAccepted', 'ConvoNotFound']
+const UNAVAILABLE = ['PublicStateNotFound', 'NotMember', 'NotAccepted', 'ConvoNotFound']
 
 /** Fetches the path from a bookmark once, and again with a backoff while a request or a lookup fails. */
 export class Paths {

@@ -13,7 +13,6 @@ import { Convo, timestamp, type Bookmark, type Entry, type Voucher } from './log
 import { placeOf } from './witness.js'
 
 const NEVER = '2100-01-01T00:00:00Z'
-const FEATURES = ['bookmarks', 'anyMemberRemoves', 'addDevices']
 
 type Bytes = { $bytes: string }
 
@@ -46,8 +45,7 @@ export interface Lies {
   /** Entries that getMessages leaves out. */
   withheld?: Set<Entry>
   noGroupInfo?: boolean
-  /** Features beyond those that this server has, and the responses that they need. */
-  features?: string[]
+  /** Responses that replace the true ones. */
   responses?: Partial<Record<Method, object>>
   /** How many more commits are acknowledged, but not stored. */
   droppedCommits?: number
@@ -149,7 +147,7 @@ export class Server {
         return {
           accessToken: String(this.peers.indexOf(peer)),
           serverTime: timestamp(),
-          features: [...FEATURES, ...(peer.lies.features ?? [])],
+          features: ['anyMemberRemoves'],
         }
       case 'getDevices':
         return { devices: this.#devicesOf(peer.did), status: 'registered' }
@@ -168,6 +166,10 @@ export class Server {
       }
       case 'getWelcomes':
         return { welcomes: [] }
+      case 'getLinks':
+        return { links: [], asked: [] }
+      case 'getNotices':
+        return { notices: [] }
       case 'createConvo': {
         const convo = this.convos.get(input.groupId) ?? new Convo(input.groupId, peer.did)
         this.convos.set(convo.id, convo)
@@ -237,8 +239,14 @@ export class Server {
         return this.#commit(peer, convo, input)
       case 'sendMessage':
         return this.#send(peer, convo, fromBase64(input.ciphertext.$bytes))
+      case 'getPublicState':
+        return refuse('PublicStateNotFound')
+      case 'putNotice':
+        return { stamp: '' }
+      case 'deleteMessages':
+        return {}
       default:
-        return refuse('MethodNotFound')
+        return refuse('InvalidRequest')
     }
   }
 

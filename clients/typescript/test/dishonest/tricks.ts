@@ -28,8 +28,7 @@ async function settled(world: World, isReady: () => unknown): Promise<void> {
 }
 
 async function install(world: World, account: Account): Promise<Device> {
-  const prepare = (peer: Peer) =>
-    (peer.lies = { features: ['links', 'notices'], responses: { getNotices: { notices: [] } } })
+  const prepare = (peer: Peer) => (peer.lies = { responses: {} })
   const device = await world.install(account, 'required', prepare, { acceptSubgroups: true })
   await settled(world, () => device.client.online)
   return device

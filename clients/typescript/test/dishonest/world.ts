@@ -7,6 +7,7 @@ import { minus } from '../../src/protection/extension.js'
 import { Account } from '../simulation/account.js'
 import { Clock } from '../simulation/clock.js'
 import { Random } from '../simulation/random.js'
+import { withTrees } from '../support/trees.js'
 import { Adversary, engine } from './adversary.js'
 import { Judge } from './judge.js'
 import { tick } from './logs.js'
@@ -102,7 +103,7 @@ export class World {
       fetch: this.server.fetchFor(peer),
       store: memoryStore(),
       identity: account.identity(this.accounts),
-      engine: { ...witnessed(engine, did, this.#witness(judgeOf)), createSigner: async () => signer },
+      engine: { ...witnessed(withTrees(engine), did, this.#witness(judgeOf)), createSigner: async () => signer },
       ...more,
     }
     const client = await clock.run(() => this.Client.open(options))

@@ -117,7 +117,7 @@ export class Device {
   async readBookmark(response: object): Promise<void> {
     const context = {
       signer,
-      api: { session: { features: ['bookmarks'] }, background: () => ({ call: async () => response }) },
+      api: { background: () => ({ call: async () => response }) },
       engine: { verify: async (key: DeviceKey, _: string, __: unknown, by: Uint8Array) => equal(key.signatureKey, by) },
       lookups: { hasSigned: async (key: DeviceKey) => equal(key.signatureKey, leafOf(key.did).signatureKey) },
     }

@@ -189,8 +189,10 @@ export const withEdited =
 
 /** Refuses getDeviceState, so that a test sees when the device makes each of its queries. */
 export const withoutBundle: typeof fetch = async (url, init) =>
-  methodOf(url) === 'getDeviceState' ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)
+  methodOf(url) === 'getDeviceState' ? Response.json({ error: 'InvalidRequest' }, { status: 400 }) : fetch(url, init)
 
-/** Answers getPublicState as release 0.4 does, so that a new device has only its bookmark. */
+/** Answers as a server that no longer has the group's past states, so that a new device has only its bookmark. */
 export const withoutPastStates: typeof fetch = async (url, init) =>
-  methodOf(url) === 'getPublicState' ? Response.json({ error: 'MethodNotFound' }, { status: 404 }) : fetch(url, init)
+  methodOf(url) === 'getPublicState'
+    ? Response.json({ error: 'PublicStateNotFound' }, { status: 404 })
+    : fetch(url, init)

@@ -1,21 +1,24 @@
 // A dishonest server. Requests go to the real one, but it never sees a GroupInfo, and so takes every conversation for
 // plain and stores any commit. The test then writes to the log in the name of any account, and rewrites responses.
 import type { TestContext } from 'node:test'
-import type { Commit, Group, Options, Signer } from '@catbird/client'
+import { tsMls, type Commit, type Group, type Options, type Signer } from '@catbird/client'
 import { fromBase64, fromUtf8, toBase64, toUtf8 } from '../../src/base/bytes.js'
 import { encodeCharter } from '../../src/protection/extension.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
+import { withTrees } from './trees.js'
 
 /** The prefix is no valid length, so the server never finds an extension by chance. */
 const PREFIX = '////////'
 export const hide = (groupInfo: string) => PREFIX + groupInfo
 
+/** Opens a device that can commit through a Liar's fetch, which has no ratchet tree to add to a GroupInfo. */
+export const openWithTrees = async (t: TestContext, options: Partial<Options> = {}) =>
+  open(t, { engine: withTrees(await tsMls()), ...options })
+
 export class Liar {
   /** Functions that change the response of a method in place. */
   readonly lies: Record<string, ((body: never) => void) | undefined> = {}
-  /** Without this feature, clients upload the tree, which this server does not compute. */
-  #validates = true
 
   readonly fetch: typeof fetch = async (url, init) => {
     const input = init?.body ? JSON.parse(await new Response(init.body).text()) : undefined
@@ -24,22 +27,19 @@ export class Liar {
     if (!response.ok) return response
     const body = await response.json()
     const method = methodOf(url)!
-    if (method === 'createSession' && !this.#validates)
-      body.features = body.features.filter((name: string) => name !== 'protectedConversations')
     if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(PREFIX.length)
     this.lies[method]?.(body as never)
     return Response.json(body)
   }
 
   open(t: TestContext, options: Partial<Options> = {}) {
-    return open(t, { ...options, fetch: this.fetch })
+    return openWithTrees(t, { ...options, fetch: this.fetch })
   }
 
   /** Returns a protected conversation of Alice and Bob, and Mallory: a real account that works with the server. */
   static async start(t: TestContext, policy = {}, kind: 'group' | 'direct' = 'group') {
     const liar = new Liar()
     const founder = await liar.open(t)
-    liar.#validates = false
     const [bob, accomplice] = await Promise.all([liar.open(t), open(t)])
     const { id } = await (kind === 'direct'
       ? founder.direct(bob.did)

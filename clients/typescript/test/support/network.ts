@@ -38,10 +38,8 @@ export function withServerClock(server: { aheadMs: number }, inner = fetch): typ
   }
 }
 
-/** Hides the feature with which a sender adds the devices that lack a leaf, as a server of release 0.5 does. */
-export const withoutAddBack: typeof fetch = async (url, init) => {
-  const response = await fetch(url, init)
-  if (methodOf(url) !== 'createSession' || !response.ok) return response
-  const body = (await response.json()) as { features: string[] }
-  return Response.json({ ...body, features: body.features.filter(name => name !== 'addDevices') }, response)
-}
+/** Refuses a sender's commit that adds the devices which lack a leaf, so that its message is sent without them. */
+export const withoutAddBack: typeof fetch = async (url, init) =>
+  methodOf(url) === 'addMembers' && (init?.body as string).includes('"didList":[]')
+    ? Response.json({ error: 'InvalidKeyPackage' }, { status: 400 })
+    : fetch(url, init)

@@ -226,7 +226,7 @@ export class OAuth {
       return { problem: pdsTooOld() }
     }
     localStorage.setItem(ACCOUNT_KEY, session.did)
-    const { did, pending, isSignUp } = (state?.startsWith('{') ? JSON.parse(state) : {}) as Errand // Release 0.4 has sent a link.
+    const { did, pending, isSignUp } = JSON.parse(state ?? '{}') as Errand
     return did === session.did ? { pending } : { isNew: did === undefined, isSignUp }
   }
 
