@@ -161,7 +161,7 @@ func (c Send) decide(env Env, convo string, s State, r *Request) (Change, State,
 	if header.Content == ContentProposal {
 		row.Expires = ExpiresWithCommit
 	} else if env.Policy.Retention > 0 {
-		row.Expires = env.Now.Add(env.Policy.Retention)
+		row.Expires, row.Evictable = env.Now.Add(env.Policy.Retention), env.Policy.Evictable
 	}
 	c.applyOptions(row, r)
 	c.attach(row, r)

@@ -74,6 +74,8 @@ type Policy struct {
 	NoCommitLimit bool
 	// Retention is how long application messages are kept. Zero means forever.
 	Retention time.Duration
+	// Evictable lets the store delete a message and its files after [ShortRetention] if space runs out.
+	Evictable bool
 	// Invitations limits invitations. Nil means no limit.
 	Invitations *InvitationLimits
 }
@@ -86,7 +88,7 @@ func (p Policy) RetentionCoversIdempotency() bool {
 
 // DefaultPolicy returns the default settings.
 func DefaultPolicy() Policy {
-	return Policy{MaxMembers: 1000, Retention: 720 * time.Hour}
+	return Policy{MaxMembers: 1000, Retention: ShortRetention}
 }
 
 // CipherSuites are the supported cipher suites: the seven of RFC 9420 section 17.1 and X-Wing.

@@ -54,6 +54,8 @@ type Row struct {
 	// ClientID is the client's msgId, "" for none.
 	ClientID string
 	Silent   bool // see [Send]
+	// Evictable is that of the [Policy] for an application message.
+	Evictable bool
 	// KeptUntil is set for a disappearing message. Its tombstone stays from Expires until then.
 	KeptUntil time.Time
 	// Attachments are distinct ids of uploads. The store refuses the row unless it can have them all.

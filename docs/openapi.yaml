@@ -724,6 +724,14 @@ paths:
                   keyStored:
                     description: True if signatureKey was stored.
                     type: boolean
+                  minRetentionSeconds:
+                    description: How long it keeps them even if space runs out. 0 means forever.
+                    format: int64
+                    type: integer
+                  retentionSeconds:
+                    description: How long the server keeps new messages and their files. 0 means forever. Nodes before release 0.7 omit it.
+                    format: int64
+                    type: integer
                   serverTime:
                     description: The current time on the node.
                     format: date-time

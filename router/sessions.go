@@ -25,6 +25,9 @@ type createSessionOutput struct {
 	ServerTime  xrpc.Time `json:"serverTime"`
 	Features    []string  `json:"features"`
 	KeyStored   bool      `json:"keyStored,omitempty"`
+
+	RetentionSeconds    *int64 `json:"retentionSeconds,omitempty"`
+	MinRetentionSeconds *int64 `json:"minRetentionSeconds,omitempty"`
 }
 
 // createSession exchanges a service token or a device's token for an access token. An access token cannot create
@@ -54,6 +57,7 @@ func (rt *Router) createSession(r *request, in *createSessionInput) (createSessi
 	}
 	token, expires, err := start(r, in.DeviceID, origin)
 	out := createSessionOutput{AccessToken: token, ExpiresAt: xrpc.Time{Time: expires}, ServerTime: viewTime(rt.now()), Features: rt.features()}
+	out.RetentionSeconds, out.MinRetentionSeconds = new(int64(rt.config.Policy.Retention.Seconds())), new(int64(rt.config.Policy.MinRetention().Seconds()))
 	if err == nil && len(in.SignatureKey) > 0 {
 		out.KeyStored, err = rt.config.Store.SaveDeviceKey(r.ctx, r.caller, in.DeviceID, in.SignatureKey, origin.Issued)
 	}

@@ -59,11 +59,12 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.watchDatabase()
-	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
+	if s.cleaner, err = newCleaner(s.store, s.policy().Retention, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
 	s.cleaner.delay = o.CleanupDelay
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
+	s.buildEvictor()
 	s.eraser = s.newEraser()
 	if err := s.buildRecord(o.Store != nil); err != nil {
 		return err
@@ -144,7 +145,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		return err
 	}
 	s.cluster, err = cluster.New(cluster.Config{
-		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
+		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.policy(), SessionTTL: c.LeaseTTL,
 		Flags: dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
 		Actors: actor.Config{
 			MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout,

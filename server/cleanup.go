@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,12 @@ const (
 	keepRequests = 25 * time.Hour // clients may repeat a request for 24 hours
 	keepWelcomes = 7 * 24 * time.Hour
 	keepSessions = 24 * time.Hour
-	// A welcome is useless once its key package has expired.
-	keepPendingWelcomes = conversation.MaxKeyPackageLife
 )
+
+// keepPendingWelcomes returns how long a welcome waits for its device, which cannot read the messages without it.
+func keepPendingWelcomes(messages time.Duration) time.Duration {
+	return min(max(cmp.Or(messages, conversation.LongRetention), conversation.MaxKeyPackageLife), conversation.LongRetention)
+}
 
 // The cleaner deletes a batch of each kind of row. If there is no more to delete, it pauses for
 // cleanupInterval. Otherwise it pauses for as long as the batch took, and not at all while it is
@@ -54,11 +58,11 @@ type cleaner struct {
 	delay     time.Duration // of the first run
 }
 
-func newCleaner(store cleanupStore, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
+func newCleaner(store cleanupStore, messages, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
 	c := &cleaner{
 		store: store, log: log.With("component", "housekeeping"),
 		retention: persistence.Retention{
-			Commits: commits, Requests: keepRequests, Welcomes: keepWelcomes, PendingWelcomes: keepPendingWelcomes, Sessions: keepSessions,
+			Commits: commits, Requests: keepRequests, Welcomes: keepWelcomes, PendingWelcomes: keepPendingWelcomes(messages), Sessions: keepSessions,
 			SweepInterval: cleanupInterval,
 		},
 		runs: prometheus.NewCounterVec(prometheus.CounterOpts{

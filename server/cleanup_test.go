@@ -29,7 +29,7 @@ func (f *fakeCleanupStore) DeleteExpired(_ context.Context, r persistence.Retent
 
 func newTestCleaner(t *testing.T, f *fakeCleanupStore) *cleaner {
 	t.Helper()
-	c, err := newCleaner(f, time.Hour, discardLogger(), prometheus.NewRegistry())
+	c, err := newCleaner(f, 200*24*time.Hour, time.Hour, discardLogger(), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestCleanupAdaptsToTheBacklog(t *testing.T) {
 func TestCleanupRetention(t *testing.T) {
 	f := &fakeCleanupStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{}, nil }}
 	newTestCleaner(t, f).deleteBatch(t.Context())
-	if f.retention.Commits != time.Hour || f.retention.Requests < 24*time.Hour || f.retention.Welcomes == 0 || f.retention.PendingWelcomes == 0 || f.retention.Sessions == 0 {
+	if f.retention.Commits != time.Hour || f.retention.Requests < 24*time.Hour || f.retention.Welcomes == 0 || f.retention.PendingWelcomes != 200*24*time.Hour || f.retention.Sessions == 0 {
 		t.Errorf("retention = %+v", f.retention)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 func (s *Server) newEraser() *erasure.Eraser {
 	return erasure.New(erasure.Config{
-		Store: s.eventStore, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.cfg.ConversationPolicy().Retention,
+		Store: s.eventStore, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.policy().Retention,
 		Released: s.releaseErased, Failed: s.fileCleaner.failed.Inc, Logger: s.cleaner.log,
 	})
 }

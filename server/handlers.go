@@ -68,7 +68,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		return err
 	}
 	api, err := router.New(router.Config{
-		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
+		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.policy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },
@@ -82,7 +82,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 			Ready: s.files.AllowUpload, BackupQuota: s.cfg.Attachments.HistoryQuotaBytes,
-			Total: s.cfg.Attachments.TotalBytes, CheckRoom: s.storage.checkUpload,
+			Total: s.cfg.Attachments.TotalBytes, CheckRoom: s.checkUpload,
 		},
 		AccountStatus:  status,
 		TracerProvider: s.traces.Provider(),

@@ -12,6 +12,7 @@ import (
 	"github.com/bluesky-social/indigo/atproto/syntax"
 
 	"catbird/events/push"
+	"catbird/persistence"
 	"catbird/router/admin"
 	"catbird/router/auth"
 	"catbird/router/moderation"
@@ -44,7 +45,11 @@ func (s *Server) buildModerator(o Options) error {
 	policy := moderation.Policy{Private: c.IsPrivate(), Allowed: allowed, Contact: c.OperatorContact()}
 	m.gate = moderation.NewGate(recordingStore{s.store, s.record}, policy, func() { s.events.EndRefused(m.gate.Check) })
 	m.gate.Restore = s.record.Compare
-	m.quotas = moderation.NewQuotas(s.store, c.MaxConvos, c.MaxBytes)
+	var usage persistence.Usage = s.store
+	if s.evictor != nil {
+		usage = s.evictor
+	}
+	m.quotas = moderation.NewQuotas(usage, c.MaxConvos, c.MaxBytes)
 	if c.WebhookURL != "" {
 		if m.webhook, err = push.NewWebhook(c.WebhookURL.Reveal(), c.WebhookSecret.Reveal()); err != nil {
 			return fmt.Errorf("REPORT_WEBHOOK_SECRET: %w", err)

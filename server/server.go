@@ -23,6 +23,7 @@ import (
 	"catbird/server/config"
 	"catbird/server/decisions"
 	"catbird/server/erasure"
+	"catbird/server/eviction"
 	"catbird/server/files"
 	"catbird/server/telemetry"
 )
@@ -74,6 +75,7 @@ type Server struct {
 	transfers   *transfers   // nil unless the files are in a directory
 	cleaner     *cleaner
 	fileCleaner *fileCleaner
+	evictor     *eviction.Evictor // nil unless the default retention of the database is a year
 	eraser      *erasure.Eraser
 	record      *decisions.Keeper
 	recorded    bool // the record has a place

@@ -89,6 +89,7 @@ func (s *Server) start(ctx context.Context) error {
 			background.Go(func() { s.fileCleaner.run(run, s.files) })
 			background.Go(func() { s.fileCleaner.runSweeps(run, s.files, s.store) })
 		}
+		background.Go(func() { s.runEvictor(run) })
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })
 		background.Go(func() { s.record.Run(run, s.moderator.interval) })

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"errors"
 	"io"
 
@@ -17,12 +18,15 @@ const (
 
 var errNoRoom = errors.New("the server's storage is full")
 
+// Space measures the disk, and returns the bytes that uploads leave free on it.
+func (d *Dir) Space() (space disk.Space, reserve int64) {
+	space = disk.Measure(d.path)
+	return space, cmp.Or(d.Reserve, min(space.Size/reserveShare, maxDefaultReserve))
+}
+
 // Room returns how many more bytes clients may upload, and the size of the disk.
 func (d *Dir) Room() (room, size int64) {
-	space, reserve := disk.Measure(d.path), d.Reserve
-	if reserve == 0 {
-		reserve = min(space.Size/reserveShare, maxDefaultReserve)
-	}
+	space, reserve := d.Space()
 	if space.FreeFiles <= reservedFiles {
 		return 0, space.Size
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"catbird/conversation"
 	"catbird/persistence"
 )
 
@@ -17,19 +16,12 @@ const (
 	expiredSQL = `
 SELECT m.id, m.convo_id, m.expires_at, now(),
 	m.catbird_v IS NOT NULL AND m.seq > (SELECT coalesce(c.catbird_folded_seq, 0) FROM conversations c WHERE c.id = m.convo_id),
-	CASE WHEN m.catbird_v IS NOT NULL THEN substring(m.ciphertext from 1 for 4096) END, m.catbird_kept_until IS NOT NULL
+	m.catbird_kept_until IS NOT NULL
 FROM messages m WHERE m.expires_at IS NOT NULL AND m.message_type = 'app' AND m.expires_at BETWEEN @from AND now()
 ORDER BY m.expires_at LIMIT @limit`
 
 	// expiresWithCommit is [conversation.ExpiresWithCommit].
 	expiresWithCommit = `'9999-01-01 00:00:00+00'::timestamptz`
-
-	// keepProposalsSQL keeps proposals that an earlier version stored with the expiry of a message,
-	// unless the commit that ended their epoch is already deleted.
-	keepProposalsSQL = `
-UPDATE messages p SET expires_at = ` + expiresWithCommit + ` WHERE p.id = ANY(@ids::text[]) AND (
-	p.epoch >= (SELECT c.current_epoch FROM conversations c WHERE c.id = p.convo_id)
-	OR (SELECT true FROM messages g WHERE g.convo_id = p.convo_id AND g.catbird_v IS NOT NULL AND g.message_type = 'commit' AND g.epoch = p.epoch + 1))`
 
 	// trimExpiredSQL deletes messages that are included in unread counts. It finds the rows by ID,
 	// because the index on expires_at would scan all expired rows.
@@ -64,22 +56,21 @@ SELECT count(*) FROM gone`
 
 // expiredMessages is a batch of expired messages.
 type expiredMessages struct {
-	ids, proposals []string
-	convos         map[string]bool
-	uncounted      map[string]bool     // conversations whose unread counts do not include all of them
-	disappeared    map[string][]string // the IDs of disappearing messages, by conversation; not in ids
-	rows           int
-	until          time.Time     // when the last one expired
-	overdue        time.Duration // how long ago that was
+	ids         []string
+	convos      map[string]bool
+	uncounted   map[string]bool     // conversations whose unread counts do not include all of them
+	disappeared map[string][]string // the IDs of disappearing messages, by conversation; not in ids
+	rows        int
+	until       time.Time     // when the last one expired
+	overdue     time.Duration // how long ago that was
 }
 
 func (e *expiredMessages) scan(rows pgx.Rows) error {
 	var id, convo string
 	var now time.Time
 	var uncounted *bool
-	var prefix []byte
 	var disappeared bool
-	if err := rows.Scan(&id, &convo, &e.until, &now, &uncounted, &prefix, &disappeared); err != nil {
+	if err := rows.Scan(&id, &convo, &e.until, &now, &uncounted, &disappeared); err != nil {
 		return err
 	}
 	e.rows, e.overdue = e.rows+1, now.Sub(e.until)
@@ -88,9 +79,6 @@ func (e *expiredMessages) scan(rows pgx.Rows) error {
 		return nil
 	}
 	e.ids, e.convos[convo] = append(e.ids, id), true
-	if conversation.IsProposal(prefix) {
-		e.proposals = append(e.proposals, id)
-	}
 	if uncounted != nil && *uncounted {
 		e.uncounted[convo] = true
 	}
@@ -118,13 +106,10 @@ func (c *cleanup) deleteMessages() error {
 	if err := c.updateUnread(slices.Collect(maps.Keys(found.uncounted))); err != nil {
 		return err
 	}
-	if err := c.keepProposals(found.proposals); err != nil {
-		return err
-	}
 	c.counts.Messages, err = c.deleteRows(trimExpiredSQL, found.convos, pgx.NamedArgs{"ids": found.ids})
 	if c.counts.Messages += erased; err == nil && found.rows == c.batch {
 		c.counts.Backlog = found.overdue
-		if c.counts.Messages > 0 || len(found.proposals) > 0 {
+		if c.counts.Messages > 0 {
 			c.counts.More = true
 			c.s.swapExpiredFrom(found.until)
 		}
@@ -138,13 +123,6 @@ func (s *Store) swapExpiredFrom(next time.Time) (from time.Time) {
 	defer s.expiredMu.Unlock()
 	from, s.expiredFrom = s.expiredFrom, next
 	return from
-}
-
-func (c *cleanup) keepProposals(ids []string) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	return c.sendWithRetry("keep proposals", func(b *pgx.Batch) { b.Queue(keepProposalsSQL, pgx.NamedArgs{"ids": ids}) })
 }
 
 // deleteRows deletes rows of the log while their conversations are locked.

@@ -17,7 +17,7 @@ A message stays until its `expires_at`, which `MESSAGE_RETENTION` sets when it i
 
 COMMENT ON TABLE welcome_messages IS
 'One row for each recipient of a welcome.
-7 days after it is confirmed, otherwise 90 days. Removing a device deletes its unconfirmed welcomes.';
+7 days after it is confirmed, otherwise as long as messages, but between 90 days and a year. Removing a device deletes its unconfirmed welcomes.';
 
 COMMENT ON TABLE catbird_welcomes IS
 'The data of each welcome, stored once for all recipients.

@@ -76,11 +76,8 @@ func (s *Store) Accept(ctx context.Context, convo, caller string) error {
 	return *memberErr
 }
 
-// lastRemoval is when m last removed a device. Removals that were transferred from an embedded database of
-// release 0.3 are dated 1970, so the time of the upgrade to migration 79 or later is used instead.
-const lastRemoval = `(SELECT max(CASE WHEN r.removed_at < '1971-01-01'
-		THEN (SELECT min(tstamp)::timestamptz FROM ` + versionTable + ` WHERE version_id >= 79) ELSE r.removed_at END)
-	FROM catbird_removed_devices r WHERE r.account = split_part(m.member_did, '#', 1) AND r.did = m.member_did)`
+// lastRemoval is when m last removed a device.
+const lastRemoval = `(SELECT max(r.removed_at) FROM catbird_removed_devices r WHERE r.account = split_part(m.member_did, '#', 1) AND r.did = m.member_did)`
 
 const consentSQL = `
 SELECT coalesce(c.creator_did, ''), ARRAY(SELECT m.member_did FROM members m WHERE m.convo_id = c.id AND m.left_at IS NULL AND ` + memberInvited + `),

@@ -108,6 +108,7 @@ func (s *Store) provider(db *sql.DB) (*goose.Provider, error) {
 			goose.NewGoMigration(20, &goose.GoFunc{RunDB: addTombstones}, nil),
 			goose.NewGoMigration(64, &goose.GoFunc{RunDB: buildLookupIndexes}, nil),
 			goose.NewGoMigration(74, &goose.GoFunc{RunDB: buildAbsenceIndex}, nil),
+			goose.NewGoMigration(127, &goose.GoFunc{RunDB: keepProposals}, nil),
 		),
 	)
 }

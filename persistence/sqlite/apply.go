@@ -61,10 +61,10 @@ func insertRows(c *conn, wb *conversation.WriteBatch) (no int64, err error) {
 		r := &wb.Rows[i]
 		res, err := c.result(`
 			INSERT INTO messages (id, convo_id, sender_did, message_type, epoch, seq, ciphertext, created_at, expires_at,
-				catbird_embed_type, catbird_embed_uri, catbird_client_id, catbird_silent, catbird_kept_until, catbird_digest)
-			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, nullif(?13, false), ?14, nullif(?15, x''))`,
+				catbird_embed_type, catbird_embed_uri, catbird_client_id, catbird_silent, catbird_kept_until, catbird_digest, catbird_evictable)
+			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, nullif(?13, false), ?14, nullif(?15, x''), nullif(?16, false))`,
 			r.ID, wb.Convo, r.Sender, string(r.Kind), r.Epoch, r.Seq, blob(r.Ciphertext), micros(r.At), microsOrNull(r.Expires),
-			textOrNull(r.EmbedType), textOrNull(r.EmbedURI), textOrNull(r.ClientID), r.Silent, microsOrNull(r.KeptUntil), r.Digest)
+			textOrNull(r.EmbedType), textOrNull(r.EmbedURI), textOrNull(r.ClientID), r.Silent, microsOrNull(r.KeptUntil), r.Digest, r.Evictable)
 		if err != nil {
 			return 0, err
 		}

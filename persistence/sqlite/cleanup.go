@@ -41,9 +41,6 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 		{"erase disappearing messages", &erased, func(c *conn) (int64, error) { return eraseDisappeared(c, micros(now), batch) }},
 		{"delete old tombstones", &tombstones, func(c *conn) (int64, error) { return deleteLogRows(c, deleteOldTombstones, micros(now), batch) }},
 		{"delete expired messages", &out.Messages, func(c *conn) (int64, error) {
-			if err := keepProposals(c, micros(now), batch); err != nil {
-				return 0, err
-			}
 			n, err := deleteLogRows(c, deleteExpiredMessages, micros(now), batch)
 			if err == nil && n == int64(batch) {
 				var oldest int64
@@ -150,33 +147,6 @@ func updateUnclaimedUnread(c *conn, batch int) (int64, error) {
 		}
 	}
 	return int64(len(convos)), nil
-}
-
-// keepProposals keeps proposals that an earlier version stored with the expiry of a message, unless
-// the commit that ended their epoch is already deleted. It returns when the next batch of expired
-// messages has no such proposal.
-func keepProposals(c *conn, until int64, batch int) error {
-	for {
-		var ids []string
-		err := c.eachRow(func(rows *sql.Rows) error {
-			var id string
-			var prefix []byte
-			err := rows.Scan(&id, &prefix)
-			if conversation.IsProposal(prefix) {
-				ids = append(ids, id)
-			}
-			return err
-		}, `SELECT m.id, CASE WHEN m.epoch >= c.current_epoch
-				OR EXISTS (SELECT 1 FROM messages WHERE convo_id = c.id AND message_type = 'commit' AND epoch = m.epoch + 1)
-			THEN substr(m.ciphertext, 1, 4096) END `+expiredMessages, until, batch)
-		if err != nil || len(ids) == 0 {
-			return err
-		}
-		_, err = c.exec(`UPDATE messages SET expires_at = `+expiresWithCommit+` WHERE id IN (SELECT value FROM json_each(?1))`, jsonList(ids))
-		if err != nil {
-			return err
-		}
-	}
 }
 
 // sweepPage is the number of conversations that one call examines for old commits. An index by age would

@@ -50,11 +50,6 @@ func (s *Store) LoadConsent(ctx context.Context, convo string) (consent conversa
 	return consent, err
 }
 
-// removalTime is the time of a row of catbird_removed_devices. Removals by release 0.3 are dated 1970, so the time of
-// migration 79 is used instead.
-const removalTime = `iif(number < unixepoch('1971-01-01') * 1000000,
-	(SELECT unixepoch(min(tstamp)) * 1000000 FROM ` + versionTable + ` WHERE version_id >= 79), number)`
-
 func loadConsent(c *conn, convo string) (consent conversation.Consent, err error) {
 	if err := c.row(`SELECT creator_did FROM conversations WHERE id = ?1`, convo).scan(&consent.Creator); err != nil {
 		return consent, err
@@ -77,7 +72,7 @@ func loadConsent(c *conn, convo string) (consent conversation.Consent, err error
 	consent.Absent, err = selectAll(c, oneField[string], `
 		SELECT value FROM json_each(?1) WHERE (SELECT max(at) FROM (
 			SELECT last_seen_at AS at FROM catbird_devices WHERE did = value
-			UNION ALL SELECT `+removalTime+` FROM catbird_removed_devices WHERE account = `+accountOf("value")+` AND did = value
+			UNION ALL SELECT number FROM catbird_removed_devices WHERE account = `+accountOf("value")+` AND did = value
 		)) <= ?2`,
 		jsonList(consent.Idle), micros(now.Add(-conversation.AbsentAfter)))
 	return consent, err

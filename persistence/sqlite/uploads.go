@@ -17,9 +17,10 @@ const (
 		UPDATE catbird_uploads SET writable_until = max(writable_until, @writable_until)
 		WHERE account = @account AND convo_id = @convo AND key = @key AND NOT deleted RETURNING id, size, sha256`
 
+	// selectUploadUsage omits old files that are being deleted, so that an eviction makes room at once.
 	selectUploadUsage = `
 		SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0), coalesce(sum(size) FILTER (WHERE deleted), 0), count(*)
-		FROM catbird_uploads WHERE account = @account AND (backup_id = '') = (@backup = '')`
+		FROM catbird_uploads WHERE account = @account AND (backup_id = '') = (@backup = '') AND NOT (deleted AND created_at < @old)`
 
 	selectUploadBytes = `SELECT bytes FROM catbird_upload_bytes`
 
@@ -42,6 +43,7 @@ func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, 
 		sql.Named("account", u.Account), sql.Named("id", u.ID), sql.Named("convo", u.Convo), sql.Named("key", u.Key),
 		sql.Named("backup", u.Backup), sql.Named("size", u.Size), sql.Named("sha256", u.SHA256), sql.Named("now", micros(now)),
 		sql.Named("writable_until", micros(now.Add(u.Writable))), sql.Named("expires_at", micros(now.Add(u.Life))),
+		sql.Named("old", micros(now.Add(-conversation.ShortRetention))),
 	}
 	if _, err := c.exec(releaseUploads, args...); err != nil {
 		return "", err
@@ -56,7 +58,17 @@ func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, 
 		return id, u.CheckRepeats(size, hash)
 	}
 	var used persistence.UploadUsage
-	if err := c.row(selectUploadUsage, args...).scan(&used.Bytes, &used.DeletedBytes, &used.Count); err != nil {
+	readUsage := func() error {
+		return c.row(selectUploadUsage, args...).scan(&used.Bytes, &used.DeletedBytes, &used.Count)
+	}
+	if err := readUsage(); err != nil {
+		return "", err
+	}
+	evicted, err := evictForUpload(c, u, used)
+	if evicted {
+		err = readUsage()
+	}
+	if err != nil {
 		return "", err
 	}
 	if err := c.row(selectUploadBytes).scan(&used.Total); err != nil {

@@ -163,8 +163,6 @@ func aSignOutCountsAsBeingSeen(_ *testing.T, f *fixture) {
 	expect(false, "with a forgotten device, within a year of a sign-out")
 	signOut("laptop", time.Now().AddDate(0, 0, -366))
 	expect(false, "within a year of the last sign-out")
-	f.ok(f.Raw.SetRemovedAt(f.ctx, alice, "phone", time.UnixMicro(1)), "set the time")
-	expect(false, "after a sign-out for which release 0.3 has stored no time")
 	f.ok(f.Raw.SetRemovedAt(f.ctx, alice, "phone", time.Now().AddDate(0, 0, -366)), "set the time")
 	expect(true, "a year after the last sign-out")
 	f.ok(f.Store.Accept(f.ctx, convo, bob), "accept")

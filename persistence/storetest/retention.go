@@ -21,13 +21,12 @@ func proposalsAreKeptWithTheirCommit(_ *testing.T, f *fixture) {
 			return f.request(h.convo, alice, conversation.Send{Epoch: epoch, Ciphertext: mlsMessage(h.convo, epoch, kind)})
 		}
 		wb, next := h.batch(expiredEnv(), content(conversation.ContentProposal), content(conversation.ContentProposal), content(conversation.ContentApplication))
-		wb.Rows[1].Expires = wb.Rows[2].Expires // as earlier versions store a proposal
 		equal(f, f.appendOne(wb), persistence.Appended, "outcome of the append")
 		if h.state = next; epoch < 2 {
 			h.appendAt(expiredEnv(), f.request(h.convo, alice, conversation.Commit{Commit: mlsCommit(h.convo, epoch)}))
 		}
 	}
-	f.expectSeqs(f.log(h.convo, bob), []int64{1, 4, 5, 8, 9}, "the log before a cleanup")
+	f.expectSeqs(f.log(h.convo, bob), []int64{1, 2, 4, 5, 6, 8, 9, 10}, "the log before a cleanup")
 	f.updateUnread(h.convo)
 	deleted := int64(0)
 	for range 6 {

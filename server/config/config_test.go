@@ -59,7 +59,7 @@ func TestVariables(t *testing.T) {
 		"ACTOR_MAX": "100000", "ACTOR_MAILBOX_SIZE": "1024", "NODE_NAME": "", "GOSSIP_HOST": "0.0.0.0",
 		"GOSSIP_PORT": "7946", "GOSSIP_ADVERTISE": "", "GOSSIP_JOIN": "", "GOSSIP_KEY": "",
 		"CLUSTER_LABEL": "catbird", "CLUSTER_SECRET": "", "LEASE_TTL": "5s", "HANDOFF_CONCURRENCY": "2", "MAX_MEMBERS": "1000",
-		"REMOVE_POLICY": "creator", "MESSAGE_RETENTION": "720h", "COMMIT_RETENTION": "0s",
+		"REMOVE_POLICY": "creator", "MESSAGE_RETENTION": "", "COMMIT_RETENTION": "0s",
 		"DRAIN_DELAY": "0s", "DRAIN_TIMEOUT": "30s", "JWT_SECRET": "", "SERVICE_DID": "", "DEV_TOKENS": "false", "ENFORCE_LXM": "true",
 		"PLC_URL": "", "ALLOW_PRIVATE_PDS": "false",
 		"ENFORCE_JTI": "true", "JTI_TTL_SECONDS": "120", "LOG_LEVEL": "info", "LOG_FORMAT": "json",

@@ -238,7 +238,7 @@ func (c *Config) validatePolicy() error {
 	}
 	return cmp.Or(
 		checkRange("MAX_MEMBERS", p.MaxMembers, 1, 100_000),
-		checkRetention("MESSAGE_RETENTION", p.MessageRetention),
+		checkRetention("MESSAGE_RETENTION", p.Retention()),
 		checkRetention("COMMIT_RETENTION", p.CommitRetention),
 	)
 }

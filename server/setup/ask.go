@@ -43,7 +43,7 @@ func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
 func askWithSpace(in io.Reader, out io.Writer, vars map[string]string, space disk.Space) (string, error) {
 	q := &interview{in: bufio.NewScanner(in), out: out, vars: maps.Clone(vars)}
 	fmt.Fprintln(out, "Enter accepts the answer in brackets. You can change each later with catbirdctl set.")
-	private := q.askAccess()
+	q.askAccess()
 	if vars["ALERT_URL"] == "" {
 		fmt.Fprint(q.out, "\nReports and failures can go to an ntfy topic, or a webhook of Slack, Mattermost or Discord.")
 		q.ask("URL for alerts", "none", func(url string) error {
@@ -54,7 +54,7 @@ func askWithSpace(in io.Reader, out io.Writer, vars map[string]string, space dis
 		})
 	}
 	if vars["MESSAGE_RETENTION"] == "" {
-		q.askRetention(private, space)
+		q.askRetention(space)
 	}
 	return q.answers.String(), q.err
 }
@@ -90,9 +90,9 @@ func (q *interview) set(name, value string) error {
 	return nil
 }
 
-func (q *interview) askAccess() (private bool) {
+func (q *interview) askAccess() {
 	cfg, _ := config.FromVars(q.vars) // they are valid
-	private = cfg.Moderation.IsPrivate()
+	private := cfg.Moderation.IsPrivate()
 	host := q.askHandle("none")
 	if q.vars["PRIVATE_SERVICE"] == "" && !private {
 		q.ask("Make the service private, for you and the people whom you invite?", "no", func(answer string) error {
@@ -113,7 +113,6 @@ func (q *interview) askAccess() (private bool) {
 	if private && host != "" {
 		fmt.Fprintf(&q.answers, "HOST=%s\n", host)
 	}
-	return private
 }
 
 // askHandle requires an answer if there is no proposal.
@@ -136,7 +135,7 @@ func (q *interview) askHandle(proposal string) (host string) {
 	return host
 }
 
-func (q *interview) askRetention(private bool, space disk.Space) {
+func (q *interview) askRetention(space disk.Space) {
 	cfg, _ := config.FromVars(q.vars) // they are valid
 	copies := uint64(1)
 	if b := cfg.Backups; b.Files && b.ShareFiles {
@@ -148,18 +147,18 @@ func (q *interview) askRetention(private bool, space disk.Space) {
 	fmt.Fprintf(q.out, "\nA new or restored phone gets only the photos that the server still has.\n"+
 		"With their backups, %d photos of %s a day take %s for 30 days, and %s for a year.\nThis disk has %s free.",
 		photosPerDay, humanize.Bytes(photoBytes), humanize.Bytes(30*daily), humanize.Bytes(365*daily), humanize.Bytes(free))
-	proposal := config.InWords(cfg.Policy.MessageRetention)
 	switch reserve := uint64(backups.Reserve(space.Size)); {
 	case 30*daily+reserve > free:
 		fmt.Fprintf(q.out, " Not even 30 days would fit, because %s must stay free.", humanize.Bytes(reserve))
 	case 365*daily+reserve > free:
 		fmt.Fprintf(q.out, " A year would not fit: it has room for about %d days.", (free-reserve)/daily)
-	case private:
-		proposal = "1 year"
-		fmt.Fprint(q.out, " For a private service, a year is recommended.")
 	}
-	q.ask("How long to keep messages and files, such as 6 months or forever", proposal, func(answer string) error {
+	fmt.Fprint(q.out, "\nBy default, they stay for a year, but those over 30 days old go early if space runs out.\n"+
+		"With a time of your own, nothing goes early, and a full disk refuses new ones.")
+	q.ask("How long to keep messages and files, such as 6 months or forever", "default", func(answer string) error {
 		switch answer = strings.Join(strings.Fields(answer), " "); strings.ToLower(answer) {
+		case "default":
+			return nil
 		case "forever":
 			answer = "0"
 		case "a year", "one year":

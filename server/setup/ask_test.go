@@ -10,13 +10,13 @@ import (
 	"catbird/server/config"
 )
 
-func TestAYearIsNotRecommendedOnASmallDisk(t *testing.T) {
+func TestASmallDiskIsPointedOut(t *testing.T) {
 	vars := map[string]string{"PRIVATE_SERVICE": "true", "OPERATOR_CONTACT": "Al", "BACKUP_SHARE_FILES": "true"}
 	for free, want := range map[int64]string{16e9: "A year would not fit", 12e9: "about 219 days", 2e9: "Not even 30 days"} {
 		var shown strings.Builder
 		got, err := askWithSpace(strings.NewReader("\n\n\n"), &shown, vars, disk.Space{Size: 20e9, Free: free})
-		if err != nil || got != "MESSAGE_RETENTION=30 days\n" || !strings.Contains(shown.String(), want) {
-			t.Errorf("got %q, %v; want 30 days, and %q in:\n%s", got, err, want, &shown)
+		if err != nil || got != "" || !strings.Contains(shown.String(), want) {
+			t.Errorf("got %q, %v; want no setting, and %q in:\n%s", got, err, want, &shown)
 		}
 	}
 }
@@ -25,10 +25,10 @@ func TestAsk(t *testing.T) {
 	const alice = "OPERATOR_CONTACT=@alice.example.org|"
 	lines := strings.NewReplacer("|", "\n").Replace
 	for name, c := range map[string]struct{ given, typed, want, shown string }{
-		"the defaults": {"BACKUP_SHARE_FILES=true", "||||", "MESSAGE_RETENTION=30 days|", "1.2 GB for 30 days, and 15 GB for a year"},
+		"the defaults": {"BACKUP_SHARE_FILES=true", "||||", "", "1.2 GB for 30 days, and 15 GB for a year"},
 		"a club": {
-			"", " @Alice.example.org|Y|https://ntfy.test/a||",
-			alice + "PRIVATE_SERVICE=true|HOST=@alice.example.org|ALERT_URL=https://ntfy.test/a|MESSAGE_RETENTION=1 year|", "a year is recommended",
+			"", " @Alice.example.org|Y|https://ntfy.test/a|a year|",
+			alice + "PRIVATE_SERVICE=true|HOST=@alice.example.org|ALERT_URL=https://ntfy.test/a|MESSAGE_RETENTION=1 year|", "nothing goes early",
 		},
 		"mistakes": {"", "alice|alice@example.org|alice.example.org|maybe|no|ntfy.test/a||6m|90|6 months|", alice + "MESSAGE_RETENTION=6 months|", "months or minutes"},
 		"private without a handle": {

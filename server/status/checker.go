@@ -67,7 +67,7 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(c.checkPublic(ctx, service)...)
 		r.add(checkDisk(service.Disk)...)
 		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
-		r.add(checkRetention(service.RetentionSeconds)...)
+		r.add(checkRetention(service.RetentionSeconds, service.Evictable)...)
 	}
 	if c.Machine != nil {
 		r.add(c.Machine.checkCrashes(time.Now()))

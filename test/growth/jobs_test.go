@@ -9,6 +9,7 @@ import (
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/persistence/filecopy"
+	"catbird/persistence/sqlite"
 	"catbird/router/moderation"
 	"catbird/server/decisions"
 	"catbird/server/erasure"
@@ -111,6 +112,13 @@ var jobSteps = []step{
 			w.Fatal("the device has not returned")
 		}
 	}},
+	call("runEvictor", 0, func(ctx context.Context, w *world) error {
+		db, embedded := w.store.(*sqlite.Store)
+		if !embedded { // PostgreSQL evicts nothing
+			return errorOf(w.store.UploadBytes(ctx))
+		}
+		return errors.Join(errorOf(db.UploadBytes(ctx)), errorOf(db.Room(ctx)), errorOf(db.DailyBackupBytes(ctx)), errorOf(db.EvictMessages(ctx, "", 1)))
+	}),
 	call("eraser.Run: one window of a log", members, func(ctx context.Context, w *world) error {
 		from := int64(100 + 20*w.round)
 		return errors.Join(w.store.EraseMessages(ctx, persistence.SentRange{Convo: live, Sender: bob, From: from, To: from + 20}),

@@ -92,7 +92,7 @@ func TestMistakesChangeNothing(t *testing.T) {
 
 func TestSettingsChangeWithoutTheRelease(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.run(install+direct, "deleted after 30 days", running)
+	m.run(install+direct, "deleted after 1 year", running)
 	m.run(breakRelease + `; sed -i '2s/.*/[ "$*" != version ] || exec echo 0.5.10/' /opt/broken/catbird-server`)
 	m.unchanged(installedFiles+";"+serverProcess, func() {
 		m.fails(installBroken+"MAX_MEMBERS=50", `older 0\.5\.10`, untouched, "catbirdctl set")

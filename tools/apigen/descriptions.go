@@ -223,6 +223,8 @@ var fields = map[string]field{
 	"createSession.signatureKey":    {text: "With a service token: the Ed25519 key of a registered device, which can then start sessions by itself."},
 	"putPushSubscription.ended":     {text: "True if the push service has ended this endpoint. Unsubscribe there, and register a new one."},
 	"testPush.outcome":              {text: "sent if the push service has accepted it, failed or refused if not, and gone if the device has no working subscription."},
+	".retentionSeconds":             {text: "How long the server keeps new messages and their files. 0 means forever. Nodes before release 0.7 omit it."},
+	".minRetentionSeconds":          {text: "How long it keeps them even if space runs out. 0 means forever."},
 	".keyStored":                    {text: "True if signatureKey was stored."},
 	".serverTime":                   {text: "The current time on the node."},
 	".available":                    {text: "Unused key packages, excluding the last-resort one."},

@@ -43,6 +43,7 @@ export type {
   Attachment,
   Custom,
   FileUsage,
+  Retention,
   FileKind,
   LastMessage,
   MessageContent,

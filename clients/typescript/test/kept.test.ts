@@ -14,6 +14,10 @@ test('kept files', async t => {
   const [small, large] = [photo(), photo((1 << 20) + 5)]
   let id = ''
 
+  await t.test('are on the server for as long as it says', async () => {
+    assert.deepEqual(await alice.retention(), { seconds: 365 * 86_400, minSeconds: 30 * 86_400 })
+  })
+
   await t.test('wait in the outbox with their progress, ahead of what refers to them', async () => {
     const timeline = await aliceChat.timeline()
     const put = network.hold('PUT')

@@ -62,8 +62,12 @@ test('photos', async t => {
 
   await t.test('can be removed to free their space', async () => {
     await alice.getByText('1 file,').scrollIntoViewIfNeeded()
+    const retention = /keeps encrypted messages and files for 1 year\. If space runs out, .* at least 30 days/
+    await alice.getByText(retention).scrollIntoViewIfNeeded()
     await screenshots(alice, 'files-settings')
     await press(alice, 'Free space')
+    await dialog(alice, 'Remove the photos').getByText(retention).waitFor()
+    await screenshots(alice, 'files-free')
     await button(dialog(alice, 'Remove the photos'), 'Remove').click()
     await alice.getByText('0 files,').waitFor()
     await reload()

@@ -66,7 +66,8 @@ var tables = []table{
 		same: `id convo_id sender_did message_type epoch seq created_at expires_at catbird_embed_type catbird_embed_uri
 			catbird_client_id catbird_silent catbird_kept_until catbird_digest catbird_report_tag ciphertext`,
 		computed: []computedColumn{{"catbird_v", "1"}},
-		omitted:  "catbird_no",
+		// PostgreSQL evicts nothing, so each message stays until it expires.
+		omitted: "catbird_no catbird_evictable",
 	},
 	{name: "catbird_group_infos", order: "convo_id", same: "convo_id epoch data"},
 	{name: "catbird_groups", order: "convo_id", same: "convo_id epoch seq admins budget proposals info tree"},
@@ -92,7 +93,7 @@ var tables = []table{
 	{
 		name: "catbird_removed_devices", order: "account, did, id",
 		same: "account did id",
-		// The number is a time. Removals of release 0.3 have small numbers, which become times in 1970.
+		// The number is a time.
 		computed: []computedColumn{{"removed_at", "number"}},
 		omitted:  "number",
 	},

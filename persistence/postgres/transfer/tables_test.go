@@ -13,6 +13,7 @@ import (
 // uncopied are the tables of SQLite that have no content of users.
 var uncopied = []string{
 	"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes", "catbird_member_changes", "catbird_departures", "catbird_jobs", "catbird_versions",
+	"catbird_long_retention",
 }
 
 // covers reports whether t copies a column of SQLite, or omits it on purpose.

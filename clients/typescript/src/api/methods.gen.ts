@@ -449,6 +449,10 @@ export interface Methods {
       features: string[]
       /** True if signatureKey was stored. */
       keyStored?: boolean
+      /** How long the server keeps new messages and their files. 0 means forever. Nodes before release 0.7 omit it. */
+      retentionSeconds?: number
+      /** How long it keeps them even if space runs out. 0 means forever. */
+      minRetentionSeconds?: number
     }
   }
   /** Ends this session, on all nodes within a minute. With a service token, ends all sessions of the account, revokes its earlier tokens, and deletes the keys of its devices. */

@@ -1,7 +1,7 @@
 import { backoff, within, type Lifetime } from '../base/async.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
-import type { AccountOptions } from '../model/types.js'
+import type { AccountOptions, Retention } from '../model/types.js'
 import { Clock, type Reading } from './clock.js'
 import { PREFIX, ResponseError, type Http, type Input, type Method, type Output } from './http.js'
 import { claimOf, deviceToken, type SessionKey } from './tokens.js'
@@ -64,6 +64,8 @@ export class Session {
   link?: Input<'createSession'>['link']
   /** What the server supports, according to the last session. */
   features: string[] = []
+  /** What the last session has said, unless the server is of release 0.6. */
+  retention?: Retention
   /** Called when `signedOut` or `removed` has changed. */
   onChange?: () => void
   /** The last session that this process has started. */
@@ -227,7 +229,9 @@ export class Session {
     })
   }
 
-  async #begin({ accessToken, serverTime, features }: Created, admit?: Session['admit']): Promise<string> {
+  async #begin(created: Created, admit?: Session['admit']): Promise<string> {
+    const { accessToken, serverTime, features, retentionSeconds: seconds, minRetentionSeconds } = created
+    this.retention = seconds === undefined ? undefined : { seconds, minSeconds: minRetentionSeconds ?? seconds }
     this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
     this.#timeCheck = undefined
     this.features = features

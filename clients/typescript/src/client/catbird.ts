@@ -39,6 +39,7 @@ import type {
   NewDevice,
   Options,
   RemoveDeviceOptions,
+  Retention,
 } from '../model/types.js'
 import type { MessageEntry } from '../timeline/types.js'
 import { Conversation, type Owner } from './conversation.js'
@@ -418,6 +419,11 @@ export class Catbird {
    */
   async removeDevice(deviceId: string, how?: RemoveDeviceOptions): Promise<void> {
     await this.#backend.call('removeDevice', checkListedDeviceId(deviceId), checkRetire(how))
+  }
+
+  /** Returns how long the server keeps new messages and files, or undefined if it is too old to say. */
+  retention(): Promise<Retention | undefined> {
+    return this.#backend.call('retention')
   }
 
   /** Returns what the files of all conversations take on this device. */

@@ -221,6 +221,10 @@ function ofAccount({ context, actors, directs, people }: Components) {
     async deleteUpload(input) {
       await api.call('deleteUpload', input)
     },
+    async retention() {
+      await api.session.accessToken()
+      return api.session.retention
+    },
     getBackups: input => api.call('getBackups', input),
     putBackup: input => api.background().call('putBackup', input),
     deleteBackup: input => api.call('deleteBackup', input),

@@ -4,7 +4,7 @@ import type { JoinLink, JoinRequest, OwnJoinRequest } from '../model/joining.js'
 import type { Person } from '../model/person.js'
 import type { Previewed } from '../model/preview.js'
 import type { PushOutcome, PushRegistration } from '../model/push.js'
-import type { Change, DeviceInfo, MemberDevice, Unconfirmed } from '../model/types.js'
+import type { Change, DeviceInfo, MemberDevice, Retention, Unconfirmed } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { TimelineOperations } from '../timeline/types.js'
 
@@ -40,6 +40,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
   getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>
   deleteUpload(input: Input<'deleteUpload'>): Promise<void>
+  retention(): Promise<Retention | undefined>
   getBackups(input: Input<'getBackups'>): Promise<Output<'getBackups'>>
   putBackup(input: Input<'putBackup'>): Promise<unknown>
   deleteBackup(input: Input<'deleteBackup'>): Promise<unknown>

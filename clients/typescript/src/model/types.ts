@@ -230,6 +230,13 @@ export interface NewFile extends Appearance {
   description?: string
 }
 
+/** How long the server keeps new messages and their files. 0 means forever. */
+export interface Retention {
+  seconds: number
+  /** Less than `seconds` if the server deletes old ones early when it runs out of space. */
+  minSeconds: number
+}
+
 /** The files that a device keeps. */
 export interface FileUsage {
   files: number

@@ -5,6 +5,7 @@ import { formatSize } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
+import { useRetention } from './retention.js'
 
 /** Files also arrive in the background, which no event reports. */
 const REFRESH_MS = 5000
@@ -16,6 +17,7 @@ const describeUsage = ({ files, bytes }: FileUsage) =>
 export function FileSpace({ of }: { of: Catbird | Conversation }) {
   const { value, error, reload } = useLoaded(() => of.fileUsage(), [of])
   const { busy, run } = useAction(toast)
+  const retention = useRetention()
   useEffect(() => {
     const timer = setTimeout(reload, REFRESH_MS)
     return () => {
@@ -23,9 +25,8 @@ export function FileSpace({ of }: { of: Catbird | Conversation }) {
     }
   }, [value])
   const free = async () => {
-    const text = t(
-      'The messages stay. A file can be downloaded again only while the server has it, which is usually for 30 days.',
-    )
+    const warning = t('The messages stay. A file can be downloaded again only while the server has it.')
+    const text = retention ? `${warning} ${retention}` : warning
     if (!(await confirm({ title: t('Remove the photos and files from this device?'), text, action: t('Remove') })))
       return
     await of.freeFiles()
@@ -47,6 +48,20 @@ export function FileSpace({ of }: { of: Catbird | Conversation }) {
         {t('Free space')}
       </button>
     </>
+  )
+}
+
+/** An item that says how long the server keeps messages and files. */
+export function ServerSpace() {
+  const retention = useRetention()
+  if (!retention) return null
+  return (
+    <li>
+      <div>
+        <strong>{t('On the server')}</strong>
+        <small>{retention}</small>
+      </div>
+    </li>
   )
 }
 

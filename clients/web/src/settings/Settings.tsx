@@ -3,7 +3,7 @@ import { CreateBackup, RestoreBackup } from '../backup/FileBackup.js'
 import { useBackupComponents } from '../backup/load.js'
 import { ReceiveHistory } from '../backup/Transfer.js'
 import { DeviceList } from '../devices/DeviceList.js'
-import { FileSpace } from '../media/FileSpace.js'
+import { FileSpace, ServerSpace } from '../media/FileSpace.js'
 import { NotificationSettings } from '../notifications/Notifications.js'
 import { OwnLink } from '../people/OwnLink.js'
 import { Face, Who } from '../people/Person.js'
@@ -110,6 +110,7 @@ export function Settings({ onBack }: { onBack: () => void }) {
           <li>
             <FileSpace of={me} />
           </li>
+          <ServerSpace />
         </ul>
         <h3>{t('Privacy')}</h3>
         <ul class="card">

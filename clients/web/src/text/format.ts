@@ -98,6 +98,13 @@ export function formatTimer(seconds: number): string {
   return withUnit(seconds / size, unit, { unitDisplay: 'long' })
 }
 
+const YEAR_SECONDS = 365 * TIMER_UNITS.day
+
+export const formatRetention = (seconds: number): string =>
+  seconds % YEAR_SECONDS === 0
+    ? withUnit(seconds / YEAR_SECONDS, 'year', { unitDisplay: 'long' })
+    : formatTimer(seconds)
+
 /** Keeps the id of a device if an app has chosen it. A random one means nothing to people. */
 export const idName = (deviceId: string): string =>
   /^([\da-f-]{24,})?$/.test(deviceId) ? t('Unnamed device') : isolate(deviceId)

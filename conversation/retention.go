@@ -1,0 +1,20 @@
+package conversation
+
+import "time"
+
+// The defaults for how long application messages and their files are kept.
+const (
+	// ShortRetention is the default with PostgreSQL, and for an embedded database that release 0.6 or an earlier one
+	// has created. Nothing younger is ever evicted.
+	ShortRetention = 30 * 24 * time.Hour
+	// LongRetention is the default for other embedded databases. Messages that have it are evictable.
+	LongRetention = 365 * 24 * time.Hour
+)
+
+// MinRetention returns how long messages and files are kept even if space runs out. Zero means forever.
+func (p Policy) MinRetention() time.Duration {
+	if p.Evictable {
+		return ShortRetention
+	}
+	return p.Retention
+}

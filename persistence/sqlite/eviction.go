@@ -1,0 +1,187 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"catbird/conversation"
+	"catbird/persistence"
+)
+
+// evictionBatch bounds the rows that one transaction evicts for a background job.
+const evictionBatch = 1000
+
+const (
+	markLongRetention = `BEGIN;
+		CREATE TABLE catbird_long_retention (id INTEGER PRIMARY KEY) STRICT;
+		INSERT INTO catbird_long_retention VALUES (1);
+		COMMIT`
+
+	// evictable is true if g, a row of messages, may be evicted now.
+	evictable = `g.catbird_evictable AND g.created_at < @old AND g.expires_at > @now`
+
+	// An upload is evictable if no report keeps it, and all its messages are evictable. It expires with the newest
+	// of them. The parts of backups have no message, and never expire.
+	evictableFiles = `SELECT account, id, size FROM catbird_uploads u
+		WHERE attached AND NOT deleted AND backup_id = '' AND expires_at > @now AND expires_at < @old + @retention
+			AND NOT EXISTS (SELECT 1 FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id)
+			AND NOT EXISTS (SELECT 1 FROM catbird_attachments a WHERE a.account = u.account AND a.upload_id = u.id AND a.expires_at > @now
+				AND NOT EXISTS (SELECT 1 FROM messages g WHERE g.convo_id = a.convo_id AND g.seq = a.seq AND ` + evictable + `))`
+	oldestFiles          = evictableFiles + ` ORDER BY expires_at LIMIT @limit`
+	oldestFilesOfAccount = evictableFiles + ` AND account = @account ORDER BY +expires_at LIMIT @limit`
+
+	evictFile = `UPDATE catbird_uploads SET deleted = 1, expires_at = created_at WHERE account = ?1 AND id = ?2`
+
+	// Messages are deleted only after they are included in the unread counts.
+	evictableMessages = ` CROSS JOIN conversations c ON c.id = g.convo_id AND g.seq <= c.catbird_folded_seq WHERE ` + evictable
+	evictedColumns    = `SELECT g.convo_id, g.seq, length(g.ciphertext) + @overhead FROM `
+	oldestMessages    = evictedColumns + `messages g INDEXED BY catbird_messages_evictable` + evictableMessages + ` ORDER BY g.created_at LIMIT @limit`
+
+	oldestMessagesOfAccount = evictedColumns + `members m CROSS JOIN messages g ON g.convo_id = m.convo_id AND g.sender_did = m.member_did` +
+		evictableMessages + ` AND m.user_did = @account ORDER BY +g.created_at LIMIT @limit`
+
+	evictMessage = `DELETE FROM messages WHERE convo_id = ?1 AND seq = ?2 RETURNING convo_id, seq`
+
+	// dailyBackupBytes finds the files of the last day by their expiry, which has an index.
+	dailyBackupBytes = `SELECT (page_count - freelist_count) * page_size + (SELECT coalesce(sum(size), 0) FROM catbird_uploads
+			WHERE expires_at BETWEEN @now + @retention - 86400000000 AND @now + @retention)
+		FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
+)
+
+// readLongRetention reports whether the database has no tables yet, and whether [conversation.LongRetention] is its
+// default.
+func readLongRetention(c *conn) (empty, long bool, err error) {
+	if err := c.row(`SELECT count(*) = 0 FROM sqlite_schema`).scan(&empty); err != nil || empty {
+		return empty, empty, err
+	}
+	if found, err := hasTable(c, "catbird_long_retention"); !found {
+		return false, false, err
+	}
+	long, err = c.row(`SELECT id FROM catbird_long_retention`).found(new(int))
+	return false, long, err
+}
+
+// HasLongRetention reports whether [conversation.LongRetention] is the default of this database. That is so unless
+// release 0.6 or an earlier one has created it. It may be called before Prepare.
+func (s *Store) HasLongRetention() bool { return s.longRetention }
+
+func evictionArgs(account string, limit int) []any {
+	now := time.Now()
+	return []any{
+		sql.Named("account", account), sql.Named("limit", limit), sql.Named("now", micros(now)), sql.Named("overhead", persistence.EntryOverhead),
+		sql.Named("old", micros(now.Add(-conversation.ShortRetention))), sql.Named("retention", conversation.LongRetention.Microseconds()),
+	}
+}
+
+// EvictFiles ends the oldest evictable uploads of all accounts, until they add up to bytes or fill a batch. It returns
+// their size. Their messages stay, and TakeExpiredUploads returns them for the deletion of their bytes.
+func (s *Store) EvictFiles(ctx context.Context, bytes int64) (freed int64, err error) {
+	err = s.write(ctx, "evict files", func(c *conn) (err error) {
+		freed, err = evictFiles(c, oldestFiles, evictionArgs("", evictionBatch), bytes, 0)
+		return err
+	})
+	return freed, err
+}
+
+// evictForUpload makes room for u in the quota of its account. It evicts nothing for the part of a backup, which has
+// a quota of its own. If u is refused anyway, the caller's transaction undoes the evictions.
+func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUsage) (evicted bool, err error) {
+	bytes, count := used.Bytes+u.Size-u.Quota, used.Count+1-u.MaxCount
+	if u.Backup != "" || bytes <= 0 && count <= 0 {
+		return false, nil
+	}
+	freed, err := evictFiles(c, oldestFilesOfAccount, evictionArgs(u.Account, conversation.MaxUploads), bytes, count)
+	return freed > 0, err
+}
+
+// evictFiles evicts the uploads that a query returns, until it has freed both bytes and count.
+func evictFiles(c *conn, query string, args []any, bytes, count int64) (freed int64, err error) {
+	type file struct{ account, id string }
+	var files []file
+	err = c.eachRow(func(rows *sql.Rows) error {
+		var f file
+		var size int64
+		if err := rows.Scan(&f.account, &f.id, &size); err != nil {
+			return err
+		}
+		if files, freed = append(files, f), freed+size; freed >= bytes && int64(len(files)) >= count {
+			return errStop
+		}
+		return nil
+	}, query, args...)
+	if err != nil {
+		return 0, err
+	}
+	for _, f := range files {
+		if _, err := c.exec(evictFile, f.account, f.id); err != nil {
+			return 0, err
+		}
+	}
+	return freed, nil
+}
+
+// EvictMessages deletes the oldest evictable messages of an account, or of all accounts for "", until they add up to
+// bytes or fill a batch. It returns their size as [Store.CountUsage] counts it. Their files expire, unless another
+// message or a report keeps them.
+func (s *Store) EvictMessages(ctx context.Context, account string, bytes int64) (freed int64, err error) {
+	type message struct {
+		convo     string
+		seq, size int64
+	}
+	query := oldestMessagesOfAccount
+	if account == "" {
+		query = oldestMessages
+	}
+	// The search does not hold up writes. A message that is evictable stays so.
+	found, err := queryAll(ctx, s, "find messages to evict", func(m *message) []any { return []any{&m.convo, &m.seq, &m.size} },
+		query, evictionArgs(account, evictionBatch)...)
+	if err != nil || len(found) == 0 {
+		return 0, err
+	}
+	err = s.write(ctx, "evict messages", func(c *conn) error {
+		freed = 0
+		for _, m := range found {
+			if freed >= bytes {
+				break
+			}
+			if err := detach(c, m.convo, m.seq); err != nil {
+				return err
+			}
+			if _, err := deleteLogRows(c, evictMessage, m.convo, m.seq); err != nil {
+				return err
+			}
+			freed += m.size
+		}
+		return nil
+	})
+	return freed, err
+}
+
+// DailyBackupBytes estimates what a nightly backup adds to its disk if it shares its files: the database, and the
+// evictable files of the last day.
+func (s *Store) DailyBackupBytes(ctx context.Context) (bytes int64, err error) {
+	err = s.query(ctx, "estimate the next backup", func(c *conn) error {
+		return c.row(dailyBackupBytes, evictionArgs("", 0)...).scan(&bytes)
+	})
+	return bytes, err
+}
+
+// HasEvictableMessages reports whether the database in dir has messages that were stored under
+// [conversation.LongRetention] as its default.
+func HasEvictableMessages(ctx context.Context, dir string) (found bool, err error) {
+	r, err := OpenReader(ctx, filepath.Join(dir, fileName))
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	err = r.use(func(c *conn) error {
+		if migrated, err := hasTable(c, "catbird_long_retention"); !migrated {
+			return err
+		}
+		return c.row(`SELECT EXISTS (SELECT 1 FROM messages WHERE catbird_evictable)`).scan(&found)
+	})
+	return found, err
+}

@@ -1,0 +1,285 @@
+package eviction_test
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/fxamacker/cbor/v2"
+	"go.uber.org/goleak"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/internal/disk"
+	"catbird/server"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/smalldisk"
+	"catbird/test/sqlitetest"
+	"catbird/test/tier"
+)
+
+const (
+	day = 24 * time.Hour
+	mib = 1 << 20
+	// The members of the group.
+	alice, bob = 0, 1
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// host is a node with a new embedded database and one group.
+type host struct {
+	t     *testing.T
+	dir   string
+	node  *harness.Node
+	api   *catbird.Client
+	group *harness.Group
+	db    *sql.DB
+}
+
+// item is a message, with or without a file.
+type item struct {
+	seq  int64
+	file string
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func newHost(t *testing.T, dir string, settings harness.Option) *host {
+	h := &host{t: t, dir: dir}
+	h.start(settings)
+	h.group = harness.NewAcceptedGroup(t, h.api, 2)
+	h.db = must(sql.Open("sqlite", filepath.Join(dir, server.EmbeddedFile)+"?_pragma=busy_timeout(30000)"))
+	t.Cleanup(func() { _ = h.db.Close() })
+	return h
+}
+
+// start stops the node if it runs, and starts it with these settings.
+func (h *host) start(settings harness.Option) {
+	if h.node != nil {
+		if err := h.node.Server.Stop(context.WithoutCancel(h.t.Context())); err != nil {
+			h.t.Fatal(err)
+		}
+	}
+	h.node = harness.StartWithOptions(h.t, server.Options{
+		Config: harness.Settings(harness.DataDir(h.dir), harness.Actors(true), settings), Logger: harness.Logger(h.t),
+		ModerationInterval: 50 * time.Millisecond, UnreadInterval: 20 * time.Millisecond,
+	})
+	h.api = harness.Client(h.t, nil, h.node.URL)
+}
+
+func (h *host) as(member int) *catbird.Caller { return h.api.As(h.group.Members[member]) }
+
+func (h *host) upload(member, size int) (string, error) {
+	return h.as(member).Upload(h.t.Context(), h.group.ID, bytes.NewReader(make([]byte, size)), int64(size))
+}
+
+func (h *host) trySend(member, size int, files ...string) (int64, error) {
+	epoch := must(h.as(member).GetEpoch(h.t.Context(), h.group.ID))
+	sent, err := h.as(member).SendMessage(h.t.Context(), catbird.SendMessage{ConvoID: h.group.ID, Epoch: epoch, Ciphertext: make([]byte, size), Attachments: files})
+	return sent.Seq, err
+}
+
+func (h *host) text(member, size int) item { return item{seq: must(h.trySend(member, size))} }
+
+func (h *host) photo(member, size int) item {
+	file := must(h.upload(member, size))
+	return item{seq: must(h.trySend(member, 1, file)), file: file}
+}
+
+// pass makes all messages and files older.
+func (h *host) pass(d time.Duration) {
+	must(h.db.ExecContext(h.t.Context(), fmt.Sprintf(`BEGIN IMMEDIATE;
+		UPDATE messages SET created_at = created_at - %[1]d, expires_at = expires_at - %[1]d;
+		UPDATE catbird_attachments SET expires_at = expires_at - %[1]d;
+		UPDATE catbird_uploads SET created_at = created_at - %[1]d, writable_until = writable_until - %[1]d, expires_at = expires_at - %[1]d;
+		COMMIT`, d.Microseconds())))
+}
+
+// has reports whether a member can still get the file of an item, or the message if it has none.
+func (h *host) has(i item) bool {
+	if i.file == "" {
+		return slices.ContainsFunc(harness.ReadLog(h.t, h.api, h.group.ID, h.group.Members[bob]), func(m catbird.Message) bool { return m.Seq == i.seq })
+	}
+	err := h.as(bob).Download(h.t.Context(), h.group.ID, i.file, io.Discard)
+	if err != nil && catbird.NameOf(err) != conversation.UploadNotFound {
+		h.t.Fatal(err)
+	}
+	return err == nil
+}
+
+func (h *host) wantKept(items map[string]item) {
+	h.t.Helper()
+	for name, i := range items {
+		if !h.has(i) {
+			h.t.Errorf("%s is gone", name)
+		}
+	}
+	if found, err := h.node.Admin(h.t).Integrity(h.t.Context(), ""); err != nil || !found.Clean() {
+		h.t.Errorf("integrity check: %+v, %v", found, err)
+	}
+}
+
+func (h *host) awaitGone(name string, i item) {
+	h.t.Helper()
+	harness.Await(h.t, name+" to go", func() bool { return !h.has(i) })
+}
+
+func (h *host) wantRefusal(err error, what string) {
+	h.t.Helper()
+	if catbird.NameOf(err) != conversation.QuotaExceeded {
+		h.t.Fatalf("%s: got %v, want QuotaExceeded", what, err)
+	}
+}
+
+// report reports a photo of alice, with the MIMI content that names its file.
+func (h *host) report(i item) {
+	const render, external = 1, 2
+	part := []any{render, "", external, "image/jpeg", "catbird:" + h.group.ID + "/" + i.file}
+	content := must(cbor.Marshal([]any{make([]byte, 16), nil, []byte{}, nil, nil, map[int]string{}, part}))
+	must(h.as(bob).ReportMessage(h.t.Context(), catbird.ReportMessage{ConvoID: h.group.ID, Seq: i.seq, Sender: h.group.Members[alice], Content: content}))
+}
+
+// backUp stores a backup of alice, and returns a function that checks it.
+func (h *host) backUp() (check func()) {
+	const id = "abababababababababababababababab"
+	ctx := h.t.Context()
+	part := must(h.as(alice).UploadToBackup(ctx, id, bytes.NewReader(make([]byte, 1000)), 1000))
+	must(0, h.as(alice).PutBackup(ctx, id, 1, []byte("manifest"), part))
+	return func() {
+		if err := h.as(alice).Download(ctx, "", part, io.Discard); err != nil {
+			h.t.Errorf("download the backup: %v", err)
+		}
+	}
+}
+
+// withChosenYear lets the operator choose the same time as the default.
+func withChosenYear(settings harness.Option) harness.Option {
+	return func(c *config.Config) {
+		settings(c)
+		c.Policy.MessageRetention = new(conversation.LongRetention)
+	}
+}
+
+func TestFilesGiveWayAtTheirAccountsQuota(t *testing.T) {
+	t.Parallel()
+	settings := func(c *config.Config) { c.Attachments.MaxUploadBytes, c.Attachments.QuotaBytes = 40_000, 60_000 }
+	h := newHost(t, sqlitetest.Dir(t), withChosenYear(settings))
+	kept := map[string]item{"a file with a chosen retention": h.photo(alice, 10_000)}
+	h.start(settings)
+	checkBackup := h.backUp()
+	kept["another account's file"], kept["a reported file"] = h.photo(bob, 10_000), h.photo(alice, 10_000)
+	h.report(kept["a reported file"])
+	forwarded, oldest := h.photo(alice, 10_000), h.photo(alice, 10_000)
+	h.pass(day)
+	old := h.photo(alice, 10_000)
+	h.pass(2 * day)
+	kept["a file of 29 days"] = h.photo(alice, 10_000)
+	h.pass(29 * day)
+	must(h.trySend(alice, 1, forwarded.file))
+	kept["an old file in a new message"], kept["the message of an evicted file"] = forwarded, item{seq: oldest.seq}
+
+	_, err := h.upload(alice, 30_000)
+	h.wantRefusal(err, "a file for which the old ones are not enough")
+	h.wantKept(map[string]item{"the oldest file, after a refusal": oldest})
+	h.photo(alice, 10_000)
+	h.awaitGone("the oldest file", oldest)
+	h.wantKept(map[string]item{"a file that need not go yet": old})
+	h.photo(alice, 10_000)
+	h.awaitGone("the next file", old)
+	_, err = h.upload(alice, 10_000)
+	h.wantRefusal(err, "a file when nothing can give way")
+	h.wantKept(kept)
+	checkBackup()
+}
+
+func TestMessagesGiveWayAtTheirAccountsQuota(t *testing.T) {
+	t.Parallel()
+	settings := func(c *config.Config) { c.Moderation.MaxBytes = 100_000 }
+	h := newHost(t, sqlitetest.Dir(t), withChosenYear(settings))
+	kept := map[string]item{"a message with a chosen retention": h.text(alice, 15_000)}
+	h.start(settings)
+	must(h.as(alice).AddMembers(t.Context(), catbird.AddMembers{ConvoID: h.group.ID, DIDs: []string{"did:plc:carol"}, Commit: []byte("commit")}))
+	log := harness.ReadLog(t, h.api, h.group.ID, h.group.Members[bob])
+	kept["a commit"], kept["another account's message"] = item{seq: log[len(log)-1].Seq}, h.text(bob, 15_000)
+	reported := h.photo(alice, 1000)
+	h.report(reported)
+	oldest := h.text(alice, 20_000)
+	h.pass(day)
+	old := h.text(alice, 20_000)
+	h.pass(2 * day)
+	kept["a message of 29 days"] = h.text(alice, 20_000)
+	h.pass(29 * day)
+
+	h.text(alice, 30_000)
+	h.awaitGone("the oldest message", oldest)
+	h.wantKept(map[string]item{"a message that need not go yet": old})
+	h.text(alice, 50_000)
+	h.awaitGone("the next message", old)
+	harness.Await(t, "a refusal when nothing can give way", func() bool {
+		_, err := h.trySend(alice, 1)
+		return catbird.NameOf(err) == conversation.QuotaExceeded
+	})
+	h.wantKept(kept)
+	var live bool
+	err := h.db.QueryRowContext(t.Context(), `SELECT NOT deleted AND expires_at > ? FROM catbird_uploads WHERE id = ?`, time.Now().UnixMicro(), reported.file).Scan(&live)
+	if err != nil || !live {
+		t.Errorf("the reported file of an evicted message is gone: %v", err)
+	}
+}
+
+// occupy writes a file that leaves only this much of the disk free.
+func occupy(t *testing.T, dir string, free int64) {
+	f := must(os.CreateTemp(dir, "other"))
+	must(f.Write(make([]byte, disk.Measure(dir).Free-free)))
+	must(0, f.Close())
+}
+
+func TestOldDataGivesWayAtTheReserve(t *testing.T) {
+	tier.More(t)
+	smalldisk.Run(t, 64*mib, func(t *testing.T, d smalldisk.Disk) {
+		dir := string(d)
+		h := newHost(t, dir, func(c *config.Config) {
+			c.Attachments.MaxUploadBytes, c.Attachments.ReserveBytes, c.Backups.Days = 4*mib, 24*mib, 0
+		})
+		checkBackup := h.backUp()
+		reported, oldText := h.photo(alice, mib), h.text(alice, 1000)
+		h.report(reported)
+		oldest := h.photo(bob, 4*mib)
+		h.pass(day)
+		old := h.photo(alice, 4*mib)
+		h.pass(2 * day)
+		kept := map[string]item{"a file of 29 days": h.photo(bob, mib), "a message of 29 days": h.text(bob, 1000)}
+		h.pass(29 * day)
+		h.wantKept(map[string]item{"the oldest file, while there is room": oldest})
+
+		occupy(t, dir, 30*mib) // less than the reserve and two files
+		h.awaitGone("the oldest file", oldest)
+		harness.Await(t, "its space", func() bool { return disk.Measure(dir).Free > 32*mib })
+		h.wantKept(map[string]item{"a file that need not go yet": old})
+
+		occupy(t, dir, 14*mib)
+		h.awaitGone("the next file", old)
+		_, err := h.upload(alice, 4*mib)
+		h.wantRefusal(err, "a file when no other can give way")
+		h.wantKept(map[string]item{"a reported file": reported, "an old message, while the database has room": oldText})
+
+		occupy(t, dir, mib/2)
+		h.awaitGone("the old message", oldText)
+		h.wantKept(kept)
+		checkBackup()
+	})
+}

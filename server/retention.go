@@ -1,0 +1,67 @@
+package server
+
+import (
+	"context"
+
+	"catbird/conversation"
+	"catbird/internal/disk"
+	"catbird/persistence/sqlite"
+	"catbird/router/moderation"
+	"catbird/server/eviction"
+	"catbird/server/files"
+)
+
+// withLongRetention returns the store if its default retention is a year, and otherwise nil.
+func (s *Server) withLongRetention() *sqlite.Store {
+	if db, ok := s.store.(*sqlite.Store); ok && db.HasLongRetention() {
+		return db
+	}
+	return nil
+}
+
+// policy returns the settings for conversations, with the default retention of the database.
+func (s *Server) policy() conversation.Policy {
+	p := s.cfg.ConversationPolicy()
+	if s.cfg.Policy.MessageRetention == nil && s.withLongRetention() != nil {
+		p.Retention, p.Evictable = conversation.LongRetention, true
+	}
+	return p
+}
+
+// buildEvictor also does so with MESSAGE_RETENTION, because the messages from before that setting stay evictable.
+func (s *Server) buildEvictor() {
+	db := s.withLongRetention()
+	if db == nil {
+		return
+	}
+	s.evictor = eviction.New(eviction.Config{
+		Store: db, DatabaseDisk: disk.Measure(s.cfg.Database.DataDir).Size, Dir: s.blobDir, DeleteFiles: s.deleteExpiredFiles,
+		MaxFile: s.cfg.Attachments.MaxUploadBytes, Total: s.cfg.Attachments.TotalBytes, MessageQuota: s.cfg.Moderation.MaxBytes,
+		Backups: s.cfg.Backups.Days > 0, Logger: s.cleaner.log,
+	})
+}
+
+func (s *Server) runEvictor(ctx context.Context) {
+	if s.evictor != nil {
+		moderation.Repeat(ctx, s.moderator.interval, s.log, "evict old messages and files", s.evictor.MakeRoom)
+	}
+}
+
+// deleteExpiredFiles returns false while the store for files does not belong to the database.
+func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
+	if s.files == nil || s.files.Status().State != files.Owned {
+		return false, nil
+	}
+	for more := true; more && err == nil; {
+		more, err = s.fileCleaner.deleteExpired(ctx, s.files.Hold)
+	}
+	return err == nil, err
+}
+
+// checkUpload returns QuotaExceeded if the disk has no room for a file, even without the evictable ones.
+func (s *Server) checkUpload(ctx context.Context, size int64) error {
+	if s.evictor != nil {
+		s.fileCleaner.report(ctx, s.evictor.MakeRoomFor(ctx, size))
+	}
+	return s.storage.checkUpload(size)
+}
