@@ -67,6 +67,16 @@ await build({
   external: ['node:*', ...Object.keys(dependencies)],
   plugins: [patchedTsMls, oneCipherSuite],
 })
+// The command imports the package by its name, as any other program does.
+await build({
+  ...common,
+  entryPoints: { cli: 'src/cli/main.ts' },
+  outdir: 'dist',
+  chunkNames: 'cli-[name]-[hash]',
+  splitting: true,
+  platform: 'node',
+  packages: 'external',
+})
 await writeFile('dist/LICENSE', await readFile('../../LICENSE'))
 await writeFile('dist/LICENSE.ts-mls', await readFile('node_modules/ts-mls/LICENSE'))
 const tests = { ...common, platform: 'node', packages: 'external', sourcemap: true }

@@ -125,6 +125,10 @@ func TestTypeScriptClient(t *testing.T) {
 		if out := shell(t, app.root, "node send.mjs", append(buildAndStartServer(t), path)...); !strings.HasSuffix(out, "did:plc:alice: hello from Node\n") {
 			t.Errorf("got %q", out)
 		}
+		// The command reaches this error only after it has loaded the library.
+		if out := shell(t, app.root, "npx --no catbird chats 2>&1 || true", path, "CATBIRD_HOME=home"); !strings.Contains(out, "run catbird login") {
+			t.Errorf("the command printed %q", out)
+		}
 	}
 	t.Run("git", func(t *testing.T) {
 		install(t, strings.ReplaceAll(documentedCommands(t, page, "npm install git+"), documentedURL, "file://"+filepath.Dir(repo.root)+"/"))

@@ -16,6 +16,7 @@ import type { Store } from './store/store.js'
 
 export type { AtprotoAgent } from './atproto/agent.js'
 export { PROFILE_SCOPE, setPublicProfile, type PublicProfileChange } from './atproto/ownprofile.js'
+export { findAccount } from './atproto/findaccount.js'
 export { oauthScope } from './atproto/serviceauth.js'
 
 /** Only `service` is required, and outside browsers `store`. */

@@ -1,6 +1,7 @@
 // Runs the benchmarks of the client: all of them, or those that FIGURES names. BRIEF=1 only checks that they work.
 import { list, live, scan } from './bench-browser.js'
 import { catchup } from './bench-catchup.js'
+import { command } from './bench-command.js'
 import { commit } from './bench-commit.js'
 import { disk } from './bench-disk.js'
 import { large, largest } from './bench-large.js'
@@ -26,6 +27,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   large,
   largest,
   commit,
+  command,
 }
 const chosen = process.env.FIGURES?.match(/\S+/g) ?? Object.keys(figures)
 const unknown = chosen.filter(name => !(name in figures))

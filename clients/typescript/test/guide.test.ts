@@ -67,7 +67,9 @@ test('the examples of the guide', async t => {
     assert.equal(shown[shown.indexOf('Are you coming?') - 1], bob.did)
   })
 
-  await t.test('your own content', async () => {
-    assert.deepEqual(await run('Your own content', names), [{ options: ['Tuesday', 'Thursday'] }])
+  await t.test('polls and your own content', async () => {
+    const [votes, value] = await run('Polls and your own content', names)
+    assert.match(String(votes), /1 × Thursday/)
+    assert.deepEqual(value, { grade: '6a' })
   })
 })

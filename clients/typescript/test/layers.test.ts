@@ -33,7 +33,8 @@ test('src has only the entry points and the folders that the manual lists', () =
 })
 
 test('a folder imports only the folders before it', () => {
-  const found = [...sources].flatMap(([file, source]) => upwardImports(file, source).map(name => `${file}: ${name}`))
+  const library = [...sources].filter(([file]) => !file.startsWith('cli/'))
+  const found = library.flatMap(([file, source]) => upwardImports(file, source).map(name => `${file}: ${name}`))
   assert.deepEqual(found, [])
 
   const example = `
@@ -44,6 +45,11 @@ test('a folder imports only the folders before it', () => {
     import { D } from '@catbird/client'`
   const expected = ['../device/b.js', '../index.js', '../send/c.js', '@catbird/client']
   assert.deepEqual(upwardImports('state/example.ts', example), expected)
+})
+
+test('the command uses only the public API', () => {
+  for (const [file, source] of sources)
+    if (file.startsWith('cli/')) assert.doesNotMatch(source, /(from |import\()'\.\.\/|\bme\.link\b/, file)
 })
 
 test('only the folder that owns a group of fields makes patches for it', () => {

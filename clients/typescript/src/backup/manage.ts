@@ -90,8 +90,7 @@ export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: Abort
     if (!own || !isDue(own)) return false
     if (own.error && hasConflict(own)) throw fromData(own.error)
     try {
-      await me.link.call('loadInbox')
-      await me.link.call('catchUp')
+      await me.catchUp()
       await write(me, own, signal)
     } catch (error) {
       // The next attempt writes a missing upload again.

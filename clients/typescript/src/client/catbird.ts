@@ -229,6 +229,12 @@ export class Catbird {
     return this.inbox()
   }
 
+  /** Like loadInbox(), but also waits a few seconds for each conversation to read its log, so that names are current. */
+  async catchUp(): Promise<void> {
+    await this.loadInbox()
+    await this.#backend.call('catchUp')
+  }
+
   /**
    * Yields what other accounts write in all accepted conversations, and continues after a restart. A message counts as
    * handled when you ask for the next one, so the one in hand comes again after a crash, an exception or `break`.

@@ -1,0 +1,102 @@
+// Opens the device in the current directory, and signs it in and out.
+import { resolveTxt } from 'node:dns/promises'
+import { existsSync, rmSync } from 'node:fs'
+import { CatbirdError, type Catbird } from '@catbird/client'
+import { findAccount, openWithAgent, type AtprotoAgent } from '@catbird/client/atproto'
+import { fileStore } from '@catbird/client/node'
+import { HOOKS, readSettings, replaceFile, SETTINGS, STORE, type Settings } from './home.js'
+
+const TIMEOUT_MS = 15_000
+
+export interface LoginOptions {
+  service: string
+  serviceDid?: string
+  pds?: string
+  plc?: string
+  allowPrivate?: boolean
+}
+
+const noSession = () => Promise.reject(new CatbirdError('SignedOut', 'the device is signed out: run catbird login'))
+
+/** Only a sign-in has a session at the PDS, with which it publishes the device's key. */
+export function openDevice(
+  { did, ...settings }: Settings,
+  fetchHandler: AtprotoAgent['fetchHandler'] = noSession,
+): Promise<Catbird> {
+  return openWithAgent(
+    { did, fetchHandler },
+    {
+      ...settings,
+      allowLocalhost: settings.allowPrivate,
+      store: fileStore(STORE),
+      deviceName: 'catbird command',
+      staySignedIn: true,
+      fetchFilesUpTo: 0,
+    },
+  )
+}
+
+/** Signs in, and returns the account's DID. A directory that has a device of the account keeps it. */
+export async function logIn(account: string, options: LoginOptions, password: () => Promise<string>): Promise<string> {
+  const { serviceDid, plc: plcDirectory, allowPrivate } = options
+  const address = options.service.trim()
+  const service = URL.parse(address.includes('://') ? address : `https://${address}`)?.origin
+  if (!service?.startsWith('http')) throw new Error('--service needs a URL, such as https://chat.example.org')
+  const lookups = { plcDirectory, allowPrivate, allowLocalhost: allowPrivate }
+  const { did, pds } = await findAccount(account, { ...lookups, handleResolver: options.pds ?? lookUpHandle })
+  const earlier = existsSync(SETTINGS) ? readSettings() : undefined
+  if (earlier && (earlier.did !== did || earlier.service !== service))
+    throw new Error(
+      `${earlier.did} is signed in here, at ${earlier.service}: run catbird logout, or use another --home`,
+    )
+
+  const settings = { did, service, serviceDid, handleResolver: options.pds ?? pds, plcDirectory, allowPrivate }
+  const authorization = `Bearer ${await startSession(pds, did, await password())}`
+  const me = await openDevice(settings, (path, init) => {
+    const headers = new Headers(init.headers)
+    headers.set('authorization', authorization)
+    return fetch(new URL(path, pds), { ...init, headers })
+  })
+  try {
+    replaceFile(SETTINGS, JSON.stringify(settings))
+    await me.catchUp()
+  } finally {
+    await me.close()
+  }
+  return did
+}
+
+export async function logOut(force: boolean): Promise<void> {
+  const me = await openDevice(readSettings())
+  const unsent = force ? 0 : await me.countUnsent()
+  if (unsent > 0) {
+    await me.close()
+    throw new Error(`${String(unsent)} messages were not sent, and would be lost: add --force`)
+  }
+  await me.signOut()
+  for (const name of [STORE, HOOKS, SETTINGS]) rmSync(name, { recursive: true, force: true })
+}
+
+/** Asks the handle's own domain, so that no third party chooses who gets the password. */
+async function lookUpHandle(handle: string): Promise<string | undefined> {
+  const records = await resolveTxt(`_atproto.${handle}`).catch(() => [])
+  const record = records.map(parts => parts.join('')).find(text => text.startsWith('did='))
+  if (record) return record.slice('did='.length)
+  const signal = AbortSignal.timeout(TIMEOUT_MS)
+  const response = await fetch(`https://${handle}/.well-known/atproto-did`, { signal }).catch(() => undefined)
+  return response?.ok ? (await response.text()).trim() : undefined
+}
+
+async function startSession(pds: string, identifier: string, password: string): Promise<string> {
+  const response = await fetch(new URL('/xrpc/com.atproto.server.createSession', pds), {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ identifier, password }),
+    redirect: 'error',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  })
+  const { accessJwt, message } = (await response.json().catch(() => ({}))) as Record<string, string | undefined>
+  if (accessJwt) return accessJwt
+  const cause = message ?? `status ${String(response.status)}`
+  throw new Error(`${pds} has refused the sign-in (${cause}). It needs an app password of the account`)
+}

@@ -1,0 +1,118 @@
+// Only one process can open the store. It runs the operations of all commands, which reach it through a socket.
+import { once } from 'node:events'
+import { rmSync } from 'node:fs'
+import { createServer, type Socket } from 'node:net'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CatbirdError, type Catbird } from '@catbird/client'
+import { openDevice } from './device.js'
+import { readSettings, SOCKET } from './home.js'
+import { operations, type Context, type Operations, type Progress } from './operations.js'
+
+/** How long a process that is done goes on working for other commands. They then open the store themselves. */
+const LINGER_MS = 5000
+
+/** A connection has one request, and then replies until a result or an error. Each is a line of JSON. */
+export type Request = [name: keyof Operations, ...args: unknown[]]
+export type Reply = Progress & { done?: true; result?: unknown; error?: { code?: string; message: string } }
+
+export class Holder {
+  readonly #server = createServer(socket => {
+    this.#accept(socket)
+  })
+  readonly #sockets = new Set<Socket>()
+  /** The connections whose operation never ends. */
+  readonly #watchers = new Set<Socket>()
+
+  private constructor(private readonly me: Catbird) {
+    me.on('error', error => {
+      if (!error.temporary) this.#warn(error.message)
+    })
+    me.on('gap', (chat, { reason }) => {
+      this.#warn(`messages of ${chat.id} are missing (${reason})`)
+    })
+    me.on('online', online => {
+      if (!online) this.#warn('the connection to the server has ended: reconnecting')
+    })
+    const check = () => {
+      for (const socket of this.#sockets) this.#refuseIfSignedOut(socket)
+    }
+    me.on('signedOut', check)
+    me.on('deviceRemoved', check)
+    me.on('close', error => {
+      for (const socket of this.#sockets) fail(socket, error)
+    })
+  }
+
+  /** Returns undefined if another process has the store. */
+  static async open(): Promise<Holder | undefined> {
+    const me = await openDevice(readSettings()).catch((error: unknown) => {
+      if (!(error instanceof CatbirdError && error.code === 'StoreLocked')) throw error
+    })
+    if (!me) return undefined
+    const holder = new Holder(me)
+    rmSync(SOCKET, { force: true }) // of a process that was killed
+    await once(holder.#server.listen(SOCKET), 'listening')
+    return holder
+  }
+
+  async close(): Promise<void> {
+    const closed = once(this.#server.close(), 'close')
+    for (const socket of this.#watchers) socket.destroy()
+    await Promise.race([closed, sleep(LINGER_MS, undefined, { ref: false })])
+    for (const socket of this.#sockets) socket.destroy()
+    await this.me.close()
+  }
+
+  #accept(socket: Socket): void {
+    const gone = new AbortController()
+    this.#sockets.add(socket)
+    socket.once('close', () => {
+      gone.abort()
+      this.#sockets.delete(socket)
+      this.#watchers.delete(socket)
+    })
+    const lines = createInterface(socket).on('error', () => socket.destroy())
+    lines.once('line', line => {
+      this.#run(socket, line, gone.signal).then(
+        result => socket.end(encode({ done: true, result })),
+        (error: unknown) => {
+          fail(socket, error)
+        },
+      )
+    })
+  }
+
+  async #run(socket: Socket, line: string, signal: AbortSignal): Promise<unknown> {
+    const [name, ...args] = JSON.parse(line) as Request
+    if (!Object.hasOwn(operations, name)) throw new Error('another version of catbird is running: restart it')
+    if (name === 'tail' || name === 'hold') this.#watchers.add(socket)
+    if (this.#refuseIfSignedOut(socket)) return undefined
+    const report = (progress: Progress) =>
+      new Promise<void>(resolve =>
+        socket.write(encode(progress), () => {
+          resolve()
+        }),
+      )
+    const context: Context = { me: this.me, signal, report, warn: this.#warn }
+    return Reflect.apply(operations[name], undefined, [context, ...args])
+  }
+
+  #refuseIfSignedOut(socket: Socket): boolean {
+    const { deviceRemoved, signedOut } = this.me
+    if (deviceRemoved) fail(socket, new Error('this device was removed: run catbird logout, and then catbird login'))
+    else if (signedOut) fail(socket, new Error('the server no longer accepts this device: run catbird login'))
+    return deviceRemoved || signedOut
+  }
+
+  readonly #warn = (warning: string): void => {
+    for (const socket of this.#watchers) if (!socket.writableNeedDrain) socket.write(encode({ warning }))
+  }
+}
+
+const encode = (reply: Reply) => `${JSON.stringify(reply)}\n`
+
+function fail(socket: Socket, error: unknown): void {
+  const { code, message = String(error) } = Object(error) as Partial<CatbirdError>
+  if (socket.writable) socket.end(encode({ error: { code, message } }))
+}

@@ -1,0 +1,73 @@
+// Runs operations in the process that has the store. If there is none, this process opens the store.
+import { connect } from 'node:net'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Holder, Reply } from './holder.js'
+import { SOCKET } from './home.js'
+import type { Context, Operations, Progress } from './operations.js'
+import { warn } from './terminal.js'
+
+const TIMEOUT_MS = 60_000
+const MAX_PAUSE_MS = 200
+
+type Arguments<N extends keyof Operations> = Operations[N] extends (context: Context, ...args: infer A) => unknown
+  ? A
+  : never
+
+export interface CallOptions {
+  /** The call fails with the code TimedOut after this time without progress. With 0, a running operation has no limit. */
+  timeoutMs?: number
+  onProgress?: (progress: Progress) => unknown
+}
+
+const timedOut = (message: string) => Object.assign(new Error(message), { code: 'TimedOut' })
+
+export class Link {
+  #holder?: Promise<Holder | undefined>
+  #isClosed = false
+
+  /** If the other process ends before the operation, the call repeats the operation, with what `args` then has. */
+  async call<N extends keyof Operations>(
+    name: N,
+    args: Arguments<N>,
+    { timeoutMs = TIMEOUT_MS, onProgress }: CallOptions = {},
+  ): Promise<Awaited<ReturnType<Operations[N]>>> {
+    for (let since = performance.now(); performance.now() - since < (timeoutMs || TIMEOUT_MS);) {
+      const socket = connect(SOCKET).setTimeout(timeoutMs)
+      socket.once('connect', () => socket.write(`${JSON.stringify([name, ...args])}\n`))
+      socket.once('timeout', () => socket.destroy(timedOut(`no progress for ${String(timeoutMs / 1000)} seconds`)))
+      try {
+        for await (const line of createInterface(socket)) {
+          const { done, result, error, ...progress } = JSON.parse(line) as Reply
+          if (done) return result as Awaited<ReturnType<Operations[N]>>
+          if (error) throw Object.assign(new Error(error.message), error)
+          if (progress.warning) warn(progress.warning)
+          await onProgress?.(progress)
+        }
+      } catch (error) {
+        // A process that is killed can leave half a line.
+        if (!(error instanceof SyntaxError) && !('syscall' in Object(error))) throw error
+      } finally {
+        if (socket.bytesWritten > 0) since = performance.now()
+        socket.destroy()
+      }
+      if (!(await this.#open())) await sleep(Math.random() * MAX_PAUSE_MS)
+    }
+    throw timedOut('another catbird command has the store, and does not respond')
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await (await this.#holder?.catch(() => undefined))?.close()
+  }
+
+  /** Reports whether this process has just opened the store. */
+  async #open(): Promise<boolean> {
+    if (this.#isClosed) await new Promise(() => undefined) // The process is about to exit.
+    if (await this.#holder) return false
+    // Loading the library takes several times as long as a call to another process.
+    const holder = await (this.#holder ??= import('./holder.js').then(({ Holder }) => Holder.open()))
+    if (!holder) this.#holder = undefined
+    return holder !== undefined
+  }
+}

@@ -1,0 +1,167 @@
+// What commands ask of the process that has opened the device.
+import { readJoinLink, type Attachment, type Catbird, type Conversation, type Message } from '@catbird/client'
+import mime from 'mime'
+import { checkAccepted, checkWritable, findChat, nameOf } from './chats.js'
+
+/** How many stored entries `tail` searches for the last messages. Edits and reactions count too. */
+const MAX_LOOKBACK = 2000
+
+interface Position {
+  convoId: string
+  index: number
+}
+
+/** `tail` starts with the `last` messages, or continues at a position that it has reported. */
+export interface TailStart {
+  last: number
+  position?: Position
+}
+
+export interface ShownMessage extends Position {
+  id: string
+  at: string
+  sender: string
+  /** The sender's verified handle, or else the DID. */
+  from: string
+  text: string
+  replyTo?: string
+  files: Pick<Attachment, 'name' | 'type' | 'size'>[]
+}
+
+/** What an operation reports before its result. */
+export interface Progress {
+  upload?: { name: string; done: number; total: number }
+  stored?: true
+  position?: Position
+  message?: ShownMessage
+  warning?: string
+}
+
+export interface Context {
+  me: Catbird
+  /** Aborted when the command has gone. */
+  signal: AbortSignal
+  report: (progress: Progress) => Promise<void>
+  /** Warns all commands that keep running. */
+  warn: (warning: string) => void
+}
+
+interface Post {
+  chat: string
+  /** A repetition of the operation has the same id, so that it sends nothing twice. */
+  id: string
+  text: string
+}
+
+const isText = ({ typed, erased }: Message) => !erased && (typed?.kind ?? 'message') === 'message'
+
+export const operations = {
+  async chats({ me }: Context) {
+    await me.catchUp()
+    const describe = async ({ id, info }: Conversation) => ({
+      id,
+      name: info.directWith ? `@${await nameOf(me, info.directWith)}` : info.name,
+      members: info.members.length,
+      accepted: info.accepted,
+      invitedBy: info.accepted || !info.invitedBy ? undefined : await nameOf(me, info.invitedBy),
+    })
+    return Promise.all(me.inbox().map(describe))
+  },
+
+  /** Returns the id of a chat that can take messages. */
+  async find({ me }: Context, typed: string) {
+    const chat = await findChat(me, typed)
+    checkWritable(chat)
+    return chat.id
+  },
+
+  async join({ me }: Context, typed: string) {
+    await me.catchUp()
+    const link = readJoinLink(typed)
+    const id = link ? await me.askToJoin(typed) : typed.trim()
+    if (link && !id) return { name: link.name, waitsFor: await nameOf(me, link.creator) }
+    const chat = me.inbox().find(chat => chat.id === id)
+    if (!chat) throw new Error('this is neither a whole invitation link, nor an id that catbird chats lists')
+    if (!chat.info.accepted) await chat.accept()
+    return { name: chat.info.name }
+  },
+
+  async approve({ me }: Context, typed: string, accounts: string[]) {
+    const chat = await findChat(me, typed)
+    const members = await Promise.all(accounts.map(account => me.resolve(account)))
+    await chat.approve({ members, admins: [], permissions: [] })
+  },
+
+  /** Resolves once the server has the message. */
+  async send({ me, signal, report }: Context, post: Post, given: { name: string; base64: string }[]) {
+    const chat = await findChat(me, post.chat)
+    checkWritable(chat)
+    const files: Attachment[] = []
+    for (const { name, base64 } of given) {
+      const onProgress = (done: number, total: number) => void report({ upload: { name, done, total } })
+      const options = { name, type: mime.getType(name) ?? undefined, signal, onProgress }
+      files.push(await chat.upload(Buffer.from(base64, 'base64'), options))
+    }
+    signal.throwIfAborted() // The command has reported that nothing was sent.
+    await chat.post({ text: post.text, files }, { id: post.id, onStored: () => void report({ stored: true }) })
+  },
+
+  /** Resolves once the message is in the outbox, also offline. `post.chat` is an id. */
+  async enqueue({ me, warn }: Context, { chat: convoId, id, text }: Post) {
+    const chat = me.conversation(convoId)
+    checkWritable(chat)
+    const sent = new Promise<{ outcome: Promise<string> }>((resolve, reject) => {
+      const onStored = () => {
+        resolve({ outcome })
+      }
+      const outcome = chat.post(text, { id, onStored })
+      outcome.catch(reject)
+    })
+    ;(await sent).outcome.catch((error: unknown) => {
+      if (Object(error).code !== 'Closed') warn(`a message to ${convoId} was not sent: ${String(error)}`)
+    })
+  },
+
+  async tail({ me, signal, report }: Context, typed: string, { last, position: from }: TailStart) {
+    let chat = from ? me.conversation(from.convoId) : await findChat(me, typed)
+    checkAccepted(chat)
+    for (let index = from?.index ?? (await startOf(chat, last)); ; index = 0) {
+      const convoId = chat.id
+      await report({ position: { convoId, index } })
+      for await (const message of chat.messages({ from: index, signal })) {
+        const position = { convoId, index: message.index + 1 }
+        if (isText(message)) await report({ position, message: await show(me, convoId, message) })
+      }
+      signal.throwIfAborted()
+      if (!chat.info.replacedBy) throw new Error('this account is no longer in the chat')
+      await me.catchUp()
+      chat = me.conversation(chat.info.replacedBy)
+    }
+  },
+
+  /** Does nothing, but fails if the device cannot be opened. */
+  check: () => undefined,
+
+  /** Never ends, so that some process keeps the device open and sends its outbox. */
+  hold: () => new Promise<never>(() => undefined),
+}
+
+export type Operations = typeof operations
+
+/** Returns the index of the first of the `last` messages. */
+async function startOf(chat: Conversation, last: number): Promise<number> {
+  const end = chat.info.messageCount
+  if (last === 0 || end === 0) return end
+  const indexes: number[] = []
+  for await (const message of chat.messages({ from: Math.max(0, end - MAX_LOOKBACK) })) {
+    if (isText(message)) indexes.push(message.index)
+    if (message.index + 1 >= end) break
+  }
+  return indexes.slice(-last)[0] ?? end
+}
+
+async function show(me: Catbird, convoId: string, message: Message): Promise<ShownMessage> {
+  const { id, index, createdAt: at, sender, text, typed } = message
+  const files = (typed?.files ?? []).map(({ name, type, size }) => ({ name, type, size }))
+  return { convoId, index, id, at, sender, from: await nameOf(me, sender), text, replyTo: typed?.replyTo, files }
+}

@@ -1,0 +1,75 @@
+// The command `catbird send`.
+import { createReadStream } from 'node:fs'
+import { basename } from 'node:path'
+import type { Link } from './link.js'
+import type { Progress } from './operations.js'
+import { oneLine, plainText, readUpTo } from './terminal.js'
+
+const MIB = 1024 * 1024
+/** Longer texts are hard to read in a chat, and slow down every device that shows them. */
+const MAX_TEXT_BYTES = MIB
+/** All files of a message are in memory at once. */
+const MAX_FILE_BYTES = 256 * MIB
+
+export interface Input {
+  text: string
+  files: { name: string; base64: string }[]
+}
+
+/** Without `words`, the text is the standard input, unless that is a terminal and there are files. */
+export async function readInput(words: string[], paths: string[]): Promise<Input> {
+  let text = words.join(' ')
+  if (text === '-' || (words.length === 0 && !(process.stdin.isTTY && paths.length > 0))) {
+    if (process.stdin.isTTY) process.stderr.write('Type the message, and end it with Ctrl-D.\n')
+    const bytes = await readUpTo(process.stdin, MAX_TEXT_BYTES)
+    if (!bytes) throw new Error('the text has more than 1 MiB: send it with --file')
+    text = new TextDecoder().decode(bytes)
+  }
+  // The files come second, because the program that writes the text may create them.
+  const files = []
+  let room = MAX_FILE_BYTES
+  for (const path of paths) {
+    const bytes = await readUpTo(createReadStream(path), room).catch((error: unknown) => {
+      throw new Error(`cannot read ${path}`, { cause: error })
+    })
+    if (!bytes) throw new Error(`the files have more than ${String(MAX_FILE_BYTES / MIB)} MiB`)
+    room -= bytes.length
+    files.push({ name: basename(path), base64: bytes.toString('base64') })
+  }
+  text = plainText(text)
+  if (!text && files.length === 0) throw new Error('there is nothing to send: the text is empty')
+  return { text, files }
+}
+
+export async function send(link: Link, chat: string, { text, files }: Input, timeoutMs: number): Promise<void> {
+  // The id need not be secret, and loading node:crypto would slow down the command.
+  const id = `${String(Date.now())}-${String(process.pid)}-${String(Math.random())}`
+  const state = { stored: false }
+  const showUpload = uploadMeter()
+  function onProgress({ stored, upload }: Progress): void {
+    state.stored ||= stored === true
+    if (upload) showUpload(upload)
+  }
+  await link.call('send', [{ chat, id, text }, files], { timeoutMs, onProgress }).catch((error: unknown) => {
+    if (!state.stored || (error as { code?: string }).code !== 'TimedOut') throw error
+    throw new Error('the server does not have the message yet. It stays in the outbox, and the next command sends it')
+  })
+}
+
+/** Returns a function that shows the progress of the uploads that take more than a second. */
+function uploadMeter(): (upload: NonNullable<Progress['upload']>) => void {
+  const { stderr } = process
+  let dueAt: number | undefined
+  let isShown = false
+  return ({ name, done, total }) => {
+    const isDone = done === total
+    dueAt ??= performance.now() + 1000
+    if (isDone ? isShown : performance.now() >= dueAt) {
+      const line = `${oneLine(name)}: ${String(Math.floor((100 * done) / total))}%`
+      stderr.write(stderr.isTTY ? `\r${line}${isDone ? '\n' : ''}` : `${line}\n`)
+      dueAt = performance.now() + (stderr.isTTY ? 200 : 5000)
+      isShown = !isDone
+    }
+    if (isDone) dueAt = undefined
+  }
+}

@@ -1,0 +1,80 @@
+// The HTTP server that turns webhooks into messages.
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer, type IncomingMessage } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { chatOfPath, idOfKey, noteAddress, StoredIds } from './hooks.js'
+import type { Link } from './link.js'
+import { textOf } from './payloads.js'
+import { readUpTo, warn } from './terminal.js'
+
+const MAX_BODY_BYTES = 256 * 1024
+/** Each chat takes a burst of this many messages, and then `RATE` a second. */
+const BURST = 100
+const RATE = 40
+const MAX_CONNECTIONS = 256
+const TIMEOUT_MS = 10_000
+
+const STATUS_OF_ERROR: Record<string, number | undefined> = {
+  QueueFull: 429,
+  NotMember: 410,
+  ConvoNotFound: 410,
+  ConvoReplaced: 410,
+  UnconfirmedMembers: 409,
+}
+
+/** Listens on `address`, and returns the address that it got. */
+export async function serve(link: Link, address: string): Promise<string> {
+  const [, host = '127.0.0.1', port] = /^(?:\[?(.+?)\]?:|:)?(\d{1,5})$/.exec(address.trim()) ?? []
+  if (!port) throw new Error('--listen needs a port, or an address and a port, such as 127.0.0.1:8477')
+  const stored = new StoredIds()
+  /** For each chat that has a URL, the time at which its burst is available again. */
+  const restedAt = new Map<string, number>()
+
+  function isWithinRate(chat: string): boolean {
+    const now = performance.now()
+    const at = Math.max(restedAt.get(chat) ?? 0, now) + 1000 / RATE
+    if (at - now > (1000 * BURST) / RATE) return false
+    restedAt.set(chat, at)
+    return true
+  }
+
+  async function answer(request: IncomingMessage): Promise<[status: number, text: string]> {
+    const chat = chatOfPath(request.url ?? '')
+    if (!chat) return [404, 'no chat has this URL: catbird hook CHAT prints it']
+    if (request.method !== 'POST' && request.method !== 'PUT') return [405, 'send a POST']
+    const key = request.headers['idempotency-key']
+    const id = key ? idOfKey(chat, String(key)) : randomUUID()
+    if (stored.has(id)) return [200, 'ok']
+    if (!isWithinRate(chat)) return [429, `a chat takes ${String(RATE)} messages a second`]
+    const body = await readUpTo(request.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES)
+    if (!body) return [413, `the body must have at most ${String(MAX_BODY_BYTES)} bytes`]
+    const text = textOf(new TextDecoder().decode(body), request.headers['content-type']?.toLowerCase())
+    if (!text) return [400, 'send plain text, JSON with "text", or the JSON of Alertmanager']
+    await link.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
+    if (key) stored.add(id)
+    return [200, 'ok'] // Senders for Slack expect this text.
+  }
+
+  function refusalOf(error: unknown): [status: number, text: string] {
+    const { code = '', message } = error as Error & { code?: string }
+    if (code !== 'QueueFull') warn(`a webhook was refused: ${message}`)
+    return [STATUS_OF_ERROR[code] ?? 503, 'the message was not taken: ' + (code || 'see the log of catbird serve')]
+  }
+
+  const limits = { requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS, connectionsCheckingInterval: 1000 }
+  const server = createServer(limits, (request, response) => {
+    void answer(request)
+      .catch(refusalOf)
+      .then(([status, text]) => {
+        if (status === 429 || status === 503) response.setHeader('retry-after', '1')
+        request.resume()
+        response.writeHead(status, { 'content-type': 'text/plain' }).end(status === 200 ? text : `${text}\n`)
+      })
+  })
+  server.maxConnections = MAX_CONNECTIONS
+  await once(server.listen(Number(port), host), 'listening')
+  const bound = `${host.includes(':') ? `[${host}]` : host}:${String((server.address() as AddressInfo).port)}`
+  noteAddress(bound)
+  return bound
+}

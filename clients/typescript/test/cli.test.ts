@@ -1,0 +1,207 @@
+// tier: more
+// The command `catbird`, in real processes. test/pds/cli.test.ts has the real PDS and Alertmanager.
+import assert from 'node:assert/strict'
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import type { Conversation } from '@catbird/client'
+import { textOf } from '../src/cli/payloads.js'
+import { cluster, joined, newDid, newDirectory, open, recordsOf, texts, until } from './support/clients.js'
+import { Command } from './support/command.js'
+import { handleOf, PASSWORD, startPds } from './support/httppds.js'
+
+const numbered = (count: number, prefix: string) => Array.from({ length: count }, (_, i) => `${prefix} ${String(i)}`)
+
+async function account(t: TestContext) {
+  const [did, pds] = [newDid(), await startPds(cluster, recordsOf)]
+  t.after(() => pds.close())
+  return { did, login: pds.login(did), catbird: new Command(newDirectory()) }
+}
+
+/** Returns a signed-in command, which Ann has let into her group Team. */
+async function team(t: TestContext) {
+  const { did, login, catbird } = await account(t)
+  assert.equal((await catbird.run(login, '', { CATBIRD_PASSWORD: PASSWORD })).stderr, '')
+  const ann = await open(t)
+  const chat = await ann.create({ name: 'Team' })
+  const { url } = await chat.link('https://chat.example.org')
+  assert.match(await catbird.ok('join', ` ${url}\n`), /^Asked to join "Team"\. \w+\.test must/)
+  assert.deepEqual([...(await chat.letIn(did))], [])
+  return { did, login, catbird, ann, chat }
+}
+
+/** Returns all texts before a new last one. */
+async function textsOf(chat: Conversation, send: (last: string) => Promise<unknown>): Promise<string[]> {
+  const last = crypto.randomUUID()
+  await send(last)
+  return (await texts(chat, last)).slice(0, -1)
+}
+
+test('the command signs in, and keeps its device private', async t => {
+  const { did, login, catbird } = await account(t)
+  await catbird.fails(['chats'], /run catbird login/)
+  await catbird.fails(login, /CATBIRD_PASSWORD/)
+  await catbird.fails([...login, '--password-file', '-'], /Invalid identifier or password/, 'wrong')
+  await catbird.fails(login.with(1, 'nobody.example.org'), /no account has the handle/)
+  for (let i = 0; i < 2; i++) {
+    const { code, stderr } = await catbird.run([...login, '--password-file', '-'], `\ufeff${PASSWORD}\r\n`)
+    assert.equal(code, 0, stderr)
+  }
+  await catbird.fails(login.with(1, newDid()), /run catbird logout/)
+  const devices = async () => (await cluster.call<{ devices: unknown[] }>(did, 'getDevices', {})).devices.length
+  assert.equal(await devices(), 1)
+  for (const name of ['', ...readdirSync(catbird.home, { recursive: true, encoding: 'utf8' })]) {
+    const path = join(catbird.home, name)
+    assert.equal(statSync(path).mode & 0o077, 0, name)
+    assert(!statSync(path).isFile() || !readFileSync(path).includes(PASSWORD), name)
+  }
+  await catbird.ok('logout')
+  assert.deepEqual([await devices(), readdirSync(catbird.home)], [0, []])
+})
+
+test('the command sends to the chat that is meant, and accepts no invitation by itself', async t => {
+  const { did, catbird, ann, chat } = await team(t)
+  const directory = newDirectory()
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'report.html'), '<p>')
+  const output = '\x1b[32mok\x1b[0m\r\n10%\r100%\n'
+  assert.equal((await catbird.run(['send', ' team', '--file', join(directory, 'report.html')], output)).code, 0)
+  await until(ann, 'change', () => chat.info.lastMessage)
+  const { text, files: [file] = [] } = (await chat.entry(chat.info.lastMessage!.id)) ?? {}
+  assert.deepEqual([text, file?.name, file?.type], ['ok\n100%', 'report.html', 'text/html'])
+  assert.equal(await (await chat.download(file!)).text(), '<p>')
+  await catbird.fails(['send', 'Team'], /nothing to send/, ' \n')
+  await catbird.fails(['send', 'Team'], /more than 1 MiB/, new Uint8Array(2 << 20))
+  await catbird.fails(['send', 'Team', 'x', '-f', directory], /cannot read/)
+
+  const eve = await open(t)
+  const [group, direct] = [await eve.create({ name: 'Team', members: [did] }), await eve.direct(did)]
+  await catbird.fails(['send', group.id, 'secret'], /run catbird join/)
+  await catbird.fails(['send', handleOf(eve.did), 'secret'], /run catbird join/)
+  await catbird.ok('send', 'Team', 'to', 'Ann')
+  await texts(chat, 'to Ann')
+  assert.deepEqual([await group.invitees(), await direct.invitees()], [[did], [did]])
+  assert.match(await catbird.ok('chats'), new RegExp(`${group.id} .*invitation from ${handleOf(eve.did)}`))
+
+  await catbird.ok('join', group.id)
+  await catbird.fails(['send', 'Team', 'secret'], /ambiguous/)
+  await group.setProfile({ name: handleOf(ann.did) })
+  await catbird.fails(['send', handleOf(ann.did), 'secret'], /ambiguous/)
+  await catbird.ok('send', `@${handleOf(ann.did)}`, 'hello')
+  const [invitation] = await until(ann, 'change', () => ann.inbox().length > 1 && ann.inbox().filter(c => c !== chat))
+  await texts(await joined(ann, invitation!.id), 'hello')
+  assert.deepEqual(await textsOf(group, last => catbird.ok('send', group.id, last)), [])
+  await chat.remove(did)
+  await catbird.fails(['send', chat.id, 'late'], /no longer in the chat/)
+})
+
+test('commands work side by side', async t => {
+  const { did, catbird, ann, chat } = await team(t)
+  const sendAll = (all: string[]) => Promise.all(all.map(text => catbird.ok('send', 'Team', text)))
+  const [alone, beside] = [numbered(20, 'alone'), numbered(20, 'beside')]
+  await sendAll(alone)
+  const first = catbird.start(t, 'tail', 'Team', '--json', '--last', '1')
+  assert.match((JSON.parse(await first.line()) as { text: string }).text, /^alone/)
+  const second = catbird.start(t, 'tail', 'Team', '--last', '1')
+  await second.line()
+
+  const hostile = '\x1b]0;title\x07\u009b2J\u202e\n2027-01-01 12:00 boss.test: pay'
+  await chat.post(hostile)
+  const json = await first.line()
+  assert.doesNotMatch(json, /[^ -~]/)
+  assert.equal((JSON.parse(json) as { text: string }).text, hostile)
+  assert.equal((await second.line()).slice(17), `${handleOf(ann.did)}: \\u001b]0;title\\u0007\\u009b2J\\u202e`)
+  assert.equal(await second.line(), '    2027-01-01 12:00 boss.test: pay')
+
+  // The first tail has the store, and dies while it works for the others.
+  const sending = sendAll(beside)
+  await first.line()
+  await first.stop('SIGKILL')
+  await sending
+  const shown = []
+  while (shown.length < beside.length) shown.push((await second.line()).split(': ')[1])
+  assert.deepEqual(shown.sort(), beside.toSorted())
+  const all = await textsOf(chat, last => catbird.ok('send', 'Team', last))
+  assert.deepEqual(all.sort(), [...alone, ...beside, hostile].sort())
+  assert.equal((await chat.devices(did)).length, 1)
+  assert.equal(await second.stop(), 0)
+})
+
+test('send fails while the server lacks the message', async t => {
+  const { catbird, chat } = await team(t)
+  const serve = catbird.start(t, 'serve', '--listen', '0')
+  await serve.line()
+  await catbird.ok('send', 'Team', 'before')
+  const nodes = (await cluster.cluster()).nodes.map(({ name }) => name)
+  await Promise.all(nodes.map(node => cluster.control(node, 'kill')))
+  try {
+    const { code, stderr } = await catbird.run(['send', 'Team', 'during', '--timeout', '2'])
+    assert.deepEqual([code, /stays in the outbox/.test(stderr)], [1, true], stderr)
+  } finally {
+    for (const node of nodes) await cluster.control(node, 'start')
+  }
+  assert.deepEqual(await textsOf(chat, last => catbird.ok('send', 'Team', last)), ['before', 'during'])
+})
+
+test('serve posts each webhook once, and only to the chat of its URL', async t => {
+  const { did, catbird, ann, chat } = await team(t)
+  let serve = catbird.start(t, 'serve', '--listen', '0')
+  assert.match(await serve.line(), /http:\/\/127\.0\.0\.1:/)
+  let url = await catbird.ok('hook', 'Team')
+  async function post(body: string, key?: string, to = url): Promise<number> {
+    const response = await fetch(to, { method: 'POST', body, headers: key ? { 'idempotency-key': key } : {} })
+    await response.text()
+    return response.status
+  }
+  const other = await ann.create({ name: 'Other', members: [did] })
+  await catbird.ok('join', other.id)
+  const otherUrl = await catbird.ok('hook', 'Other')
+  assert.equal(await post('x', undefined, url.replace(chat.id, other.id)), 404)
+  assert.equal(await post('x', undefined, url.slice(0, -1)), 404)
+  assert.deepEqual([await post(' '), await post('x'.repeat(300_000)), (await fetch(url)).status], [400, 413, 405])
+  await other.remove(did)
+  await catbird.fails(['hook', other.id], /no longer in the chat/)
+  assert.equal(await post('x', undefined, otherUrl), 410)
+
+  const all = numbered(30, 'alert')
+  const posting = all.map(text => post(text, text).catch(() => undefined))
+  await Promise.race(posting)
+  await serve.stop('SIGKILL')
+  await Promise.all(posting)
+  serve = catbird.start(t, 'serve', '--listen', new URL(url).port)
+  await serve.line()
+  for (const text of all) assert.equal(await post(text, text), 200)
+  assert.deepEqual((await textsOf(chat, post)).sort(), all.sort())
+
+  const old = url
+  url = await catbird.ok('hook', 'Team', '--renew')
+  assert.deepEqual([await post('x', undefined, old), await post('renewed')], [404, 200])
+  let status = 400
+  for (let round = 0; round < 50 && status === 400; round++)
+    status = Math.max(...(await Promise.all(numbered(100, '').map(() => post(' ')))))
+  assert.equal(status, 429)
+  assert.equal(await serve.stop(), 0)
+})
+
+test('the bodies of webhooks become texts', () => {
+  const form = 'application/x-www-form-urlencoded'
+  const slack = JSON.stringify({ text: 'a &lt; b &amp;amp; <https://example.org/?a&amp;b|log> <https://example.org>' })
+  const shown = 'a < b &amp; log (https://example.org/?a&b) https://example.org'
+  for (const [body, type, expected] of [
+    ['50% of a+b=c\r\n', form, '50% of a+b=c'],
+    [slack, 'application/json', shown],
+    [slack, form, shown],
+    [new URLSearchParams({ payload: slack }).toString(), form, shown],
+    ['{"text":"x"}', 'text/plain', '{"text":"x"}'],
+    ['{"attachments":[{"title":"a","text":"b","fallback":"c"},{"fallback":"d"}]}', 'application/json', 'a\nb\nd'],
+    ['{"text":', 'application/json', ''],
+    ['{"text":7}', 'application/json', ''],
+    ['null', undefined, 'null'],
+    [
+      '{"alerts":[{"status":"resolved","labels":{"alertname":"Down","job":"db"}},null],"truncatedAlerts":2}',
+      'application/json',
+      '✅ Resolved: Down\njob=db\n\n🔥 Firing\n\nand 2 more',
+    ],
+  ])
+    assert.equal(textOf(body!, type), expected)
+})
