@@ -31,7 +31,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		"after id": {messagesText(afterID, 51), 3}, "unchanged members": {unchangedRosterSQL, 3}, "usual page": {usualPageTexts.of(101), 4}, "commits": {commitsText(101), 5}, "epoch": {epochSQL, 2},
 		"convo": {st.convo, 2}, "convos": {st.convoOrder, 7}, "first convos": {st.firstConvos.members, 2}, "first convos alone": {st.firstConvos.noMembers, 2}, "fetch": {st.fetchWelcome, 3}, "confirm": {st.confirmWelcome, 4},
 		"publish": {st.insertKeyPackage, 7}, "find": {st.findKeyPackages, 4},
-		"sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3},
+		"sweep": {sweepText, 3}, "old commits": {oldCommitsSQL, 3}, "keep proposals": {keepProposalsSQL, 2},
 		"delete requests": {deleteRequestsSQL, 2}, "delete key packages": {st.deleteKeyPackages, 1}, "delete uses": {deleteKeyPackageUsesSQL, 2}, "delete welcomes": {deleteWelcomesSQL, 3},
 		"unused welcomes": {unusedWelcomesSQL, 2}, "delete welcome data": {deleteWelcomeDataSQL, 1}, "legacy welcomes": {fillLegacyWelcomesSQL, 1},
 		"devices": {st.listDevices, 1}, "device details": {st.deviceDetails, 1}, "present devices": {st.presentDevices, 2}, "siblings": {siblingDevicesSQL, 2}, "touch": {touchConvosSQL, 1}, "replace": {replaceSQL, 2},
@@ -49,7 +49,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		st.convosByID.members, insertPeriodsSQL, nextWelcomeSQL, st.confirmWelcomes, allPendingWelcomesSQL, deviceSeenSQL, deviceRemovedAtSQL,
 		checkBlocksSQL, checkSuccessorSQL, checkInvitationsSQL, insertInvitationsSQL, deleteInvitationsSQL, insertBlockSQL, listBlocksSQL, invitationsFromSQL,
 		expiredSQL, trimExpiredSQL, trimCommitsSQL, recordAbsencesSQL,
-		keepProposalsSQL, deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
+		deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
 	} {
 		sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, named, nil)
 		if err != nil {

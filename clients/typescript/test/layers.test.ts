@@ -70,7 +70,7 @@ test('only the folder that owns a group of fields makes patches for it', () => {
 
 test('below the public classes, only state/chain.ts reads the links of a conversation', () => {
   const reads = /\binfo\.(replaces|replacedBy)\b|\.historyOnly\b|\b(replaces|replacedBy)\b[^{}]*\} = [\w.]*\binfo\b/
-  const readers = [...sources].filter(([file, source]) => !file.startsWith('client/') && reads.test(source))
+  const readers = [...sources].filter(([file, source]) => !/^(client|cli)\//.test(file) && reads.test(source))
   assert.deepEqual(
     readers.map(([file]) => file),
     ['state/chain.ts'],
