@@ -1,4 +1,5 @@
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { errno, lock } from './store/lockfile.js'
 import { move } from './store/move.js'
@@ -11,7 +12,8 @@ export function fileStore(directory: string): Store {
   const path = (key: string) => join(directory, `${encodeURIComponent(key)}.bin`)
   async function get(key: string) {
     try {
-      return new Uint8Array(await readFile(path(key)))
+      // Values are small, so that the four trips of readFile() to the thread pool would cost far more than the read.
+      return new Uint8Array(readFileSync(path(key)))
     } catch (error) {
       if (errno(error) !== 'ENOENT') throw error
       return undefined

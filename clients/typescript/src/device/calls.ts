@@ -68,7 +68,10 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
       await listing.loaded()
     },
     async catchUp() {
-      const behind = actors.all().filter(({ id }) => timelines.follower.histories.get(id)?.counted)
+      const behind = actors.all().filter(({ id, state: { stored } }) => {
+        const listed = timelines.follower.histories.get(id)?.counted
+        return listed && (listed.lastSeq > stored.seq || !stored.group)
+      })
       await Promise.all(behind.map(actor => actor.catchUp()))
     },
     async countUnsent() {
