@@ -1,4 +1,4 @@
-// Runs the examples of the guide, exactly as they are printed. The bot is in handler.test.ts.
+// Runs the examples of the guide, exactly as they are printed. The first bot is in handler.test.ts.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import type { TimelineEntry } from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
-import { pair, until } from './support/clients.js'
+import { joined, open, pair, texts, until } from './support/clients.js'
 
 const sections = readFileSync('README.md', 'utf8').split(/^## /m)
 
@@ -71,5 +71,16 @@ test('the examples of the guide', async t => {
     const [votes, value] = await run('Polls and your own content', names)
     assert.match(String(votes), /1 × Thursday/)
     assert.deepEqual(value, { grade: '6a' })
+  })
+
+  await t.test('a bot that greets', async () => {
+    const [bot, carol] = await Promise.all([open(t), open(t)])
+    const running = run('A bot that greets', { me: bot })
+    await names.chat.add(bot.did)
+    await until(bot, 'change', () => bot.conversations().some(({ info }) => info.accepted))
+    await names.chat.add(carol.did)
+    const greeting = `Welcome, ${carol.did}!`
+    assert.deepEqual(await texts(await joined(carol, names.chat.id), greeting), [greeting])
+    await Promise.all([bot.close(), running])
   })
 })

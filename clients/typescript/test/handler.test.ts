@@ -15,7 +15,7 @@ import {
   type MessageHandler,
 } from '@catbird/client'
 import { storedDeviceId } from '../src/atproto/deviceid.js'
-import { Deferred, within } from '../src/base/async.js'
+import { Deferred } from '../src/base/async.js'
 import { Random } from './simulation/random.js'
 import {
   cluster,
@@ -31,26 +31,10 @@ import {
 } from './support/clients.js'
 import { KINDS, storeWith } from './support/crashes.js'
 import { photo } from './support/files.js'
+import { Log, shortenPauses } from './support/handlers.js'
 import { replayScene } from './support/scenes.js'
 import { testDriver } from './support/sqlite.js'
 import { LONG } from './support/tier.js'
-
-/** A list whose length a test can wait for. */
-class Log<T> {
-  readonly items: T[] = []
-  #added = new Deferred()
-
-  readonly add = (item: T): void => {
-    this.items.push(item)
-    this.#added.resolve()
-    this.#added = new Deferred()
-  }
-
-  async reaches(length: number): Promise<T[]> {
-    while (this.items.length < length) await within(60_000, this.#added.promise)
-    return [...this.items]
-  }
-}
 
 /** Starts a handler, and records the texts that it gets and its failures. */
 function handle(bot: Catbird, handler: MessageHandler, options: HandlerOptions = {}) {
@@ -154,14 +138,6 @@ test('a handler knows its last attempt, and can apologize then', async t => {
   await texts(chats[0] ?? assert.fail(), 're: sorry')
   assert.deepEqual(calls.items, ['question', 'question'])
 })
-
-/** Shortens the pauses between attempts, which grow to a minute. */
-function shortenPauses(t: TestContext): void {
-  const original = setTimeout
-  t.mock.method(globalThis, 'setTimeout', (run: () => void, ms?: number, ...args: []) =>
-    original(run, run.name === 'resume' ? 1 : ms, ...args),
-  )
-}
 
 test('by default, an outage of any length skips no message', async t => {
   const { bot, post } = await groups(t, 2)
@@ -300,7 +276,14 @@ test('a successor stops waiting for a predecessor whose log cannot be read, and 
 
 test('handleMessages() refuses wrong arguments, and logs a failure that nobody listens for', async t => {
   const { bob, aliceChat } = await pair(t)
-  const wrong = [{ concurrency: 0 }, { attempts: 1.5 }, { timeoutMs: NaN }, { concurrency: '8' }, { accept: true }]
+  const wrong = [
+    { concurrency: 0 },
+    { attempts: 1.5 },
+    { timeoutMs: NaN },
+    { concurrency: '8' },
+    { accept: true },
+    { onMember: true },
+  ]
   for (const options of wrong)
     await assert.rejects(bob.handleMessages(never, options as HandlerOptions), { code: 'InvalidRequest' })
   await assert.rejects(bob.handleMessages({} as MessageHandler), { code: 'InvalidRequest' })

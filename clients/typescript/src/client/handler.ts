@@ -2,7 +2,15 @@
 import { backoff, type Lifetime } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Conversation } from './conversation.js'
-import type { NewMessage, NewMessageOptions, Reader } from './incoming.js'
+import {
+  isMessage,
+  type Incoming,
+  type NewMessage,
+  type NewMessageOptions,
+  type Reader,
+  type ReaderOptions,
+} from './incoming.js'
+import type { MemberEvent } from './members.js'
 
 const MAX_PAUSE_MS = 60_000
 /** By default, a message gets at least this many attempts, which take about five minutes. */
@@ -13,7 +21,11 @@ const MAX_TIMER_MS = 2 ** 31 - 1
 /** The signal is aborted when the call has reached its time limit, or the client stops. */
 export type MessageHandler = (message: NewMessage & { isLastAttempt: boolean }, signal: AbortSignal) => unknown
 
+export type MemberHandler = (event: MemberEvent & { isLastAttempt: boolean }, signal: AbortSignal) => unknown
+
 export interface HandlerOptions extends NewMessageOptions {
+  /** Is called when another account has joined or left. Its calls are ordered and repeated like those for messages. */
+  onMember?: MemberHandler
   /** How many calls run at a time, each for another conversation. Default: 8. */
   concurrency?: number
   /**
@@ -28,7 +40,7 @@ export interface HandlerOptions extends NewMessageOptions {
 /** @internal */
 export interface Host {
   lifetime: Lifetime
-  openReader(options: NewMessageOptions): Reader
+  openReader(options: ReaderOptions): Reader
   isOnline(): boolean
   report(error: CatbirdError, conversation: Conversation): void
 }
@@ -40,7 +52,7 @@ interface Failure {
   /** Whether the handler has since succeeded on another message. */
   handlerWorks?: boolean
   /** The later message that was last tried in its place. */
-  tried?: NewMessage
+  tried?: Incoming
   /** Set while the conversation waits for the next attempt. */
   pause?: ReturnType<typeof setTimeout>
 }
@@ -50,11 +62,12 @@ function checkLimit(name: string, value: number): number {
   throw new CatbirdError('InvalidRequest', `${name} must be a positive integer or Infinity`)
 }
 
-/** @internal One call of Catbird.handleMessages. */
+/** @internal One call of Catbird.handleMessages. It treats a member event like a message. */
 export class Dispatcher {
   readonly #concurrency: number
   readonly #attempts?: number
   readonly #timeoutMs: number
+  readonly #onMember?: MemberHandler
   readonly #reader: Reader
   readonly #running = new Set<Promise<void>>()
   /** The conversations whose message is being handled, or waits for its next attempt. */
@@ -69,12 +82,15 @@ export class Dispatcher {
     private readonly handler: MessageHandler,
     options: HandlerOptions,
   ) {
-    const { concurrency = 8, attempts, timeoutMs = 300_000, accept, all, signal } = options
+    const { concurrency = 8, attempts, timeoutMs = 300_000, accept, all, signal, onMember } = options
     if (typeof handler !== 'function') throw new CatbirdError('InvalidRequest', 'the handler must be a function')
+    if (onMember !== undefined && typeof onMember !== 'function')
+      throw new CatbirdError('InvalidRequest', 'onMember must be a function')
+    this.#onMember = onMember
     this.#concurrency = checkLimit('concurrency', concurrency)
     this.#attempts = attempts === undefined ? undefined : checkLimit('attempts', attempts)
     this.#timeoutMs = Math.min(checkLimit('timeoutMs', timeoutMs), MAX_TIMER_MS)
-    this.#reader = host.openReader({ accept, all, signal })
+    this.#reader = host.openReader({ accept, all, signal, members: onMember !== undefined })
   }
 
   async run(): Promise<void> {
@@ -97,7 +113,7 @@ export class Dispatcher {
     }
   }
 
-  async #handle(message: NewMessage): Promise<void> {
+  async #handle(message: Incoming): Promise<void> {
     const { convoId, id } = message
     this.#busy.add(convoId)
     const last = this.#failed.get(convoId)
@@ -126,7 +142,7 @@ export class Dispatcher {
   }
 
   /** Calls the handler, and reports a failure. Returns false if the message must come again. */
-  async #attempt(message: NewMessage, isLast: boolean): Promise<boolean> {
+  async #attempt(message: Incoming, isLast: boolean): Promise<boolean> {
     // Only a call that begins after a failure shows that the handler works. A last attempt may merely apologize.
     const stuck = isLast ? [] : [...this.#failed].filter(([, each]) => each.id !== message.id && this.#isStuck(each))
     try {
@@ -135,7 +151,8 @@ export class Dispatcher {
       this.host.lifetime.throwIfEnded()
       // Without a network, every message would fail.
       const temporary = !isLast || !this.host.isOnline()
-      const text = `the handler has failed on message ${message.id}, which ${temporary ? 'comes again' : 'is skipped'}`
+      const subject = isMessage(message) ? `message ${message.id}` : `the event that ${message.did} has ${message.kind}`
+      const text = `the handler has failed on ${subject}, which ${temporary ? 'comes again' : 'is skipped'}`
       const error = new CatbirdError('HandlerFailed', `${text}: ${String(cause)}`, { cause, temporary })
       this.host.report(error, message.conversation)
       return !temporary
@@ -148,29 +165,30 @@ export class Dispatcher {
   }
 
   /** Without this, one bad message would stop a bot that has a single conversation. The later ones take turns. */
-  async #tryLaterMessage(stuck: NewMessage, failure: Failure): Promise<void> {
+  async #tryLaterMessage(stuck: Incoming, failure: Failure): Promise<void> {
     const later = (failure.tried && (await this.#unhandledAfter(failure.tried))) ?? (await this.#unhandledAfter(stuck))
     failure.tried = later
     if (!later || !(await this.#attempt(later, false))) return
     const early = this.#handledEarly.get(later.convoId) ?? new Map<string, number>()
-    this.#handledEarly.set(later.convoId, early.set(later.id, later.index))
+    this.#handledEarly.set(later.convoId, early.set(later.id, isMessage(later) ? later.index : Infinity))
   }
 
-  async #unhandledAfter(message: NewMessage): Promise<NewMessage | undefined> {
+  async #unhandledAfter(message: Incoming): Promise<Incoming | undefined> {
     let later = await this.#reader.after(message)
     while (later && this.#handledEarly.get(later.convoId)?.has(later.id)) later = await this.#reader.after(later)
     return later
   }
 
   /** Forgets all that the cursor has passed, because a message that was deleted meanwhile does not come again. */
-  #forgetEarly({ convoId, index }: NewMessage): void {
-    const early = this.#handledEarly.get(convoId)
-    for (const [id, at] of early ?? []) if (at <= index) early?.delete(id)
-    if (early?.size === 0) this.#handledEarly.delete(convoId)
+  #forgetEarly(message: Incoming): void {
+    const early = this.#handledEarly.get(message.convoId)
+    const index = isMessage(message) ? message.index : -1
+    for (const [id, at] of early ?? []) if (at <= index || id === message.id) early?.delete(id)
+    if (early?.size === 0) this.#handledEarly.delete(message.convoId)
   }
 
   /** Resolves when the handler has returned, and the replies that it has begun have an outcome. */
-  async #call(message: NewMessage, isLastAttempt: boolean): Promise<void> {
+  async #call(message: Incoming, isLastAttempt: boolean): Promise<void> {
     const { lifetime } = this.host
     const abort = new AbortController()
     const replies: Promise<unknown>[] = []
@@ -183,7 +201,8 @@ export class Dispatcher {
       return await sent
     }
     const work = async () => {
-      await this.handler({ ...message, reply, isLastAttempt }, abort.signal)
+      if (isMessage(message)) await this.handler({ ...message, reply, isLastAttempt }, abort.signal)
+      else await this.#onMember?.({ ...message, reply, isLastAttempt }, abort.signal)
       while (replies.length > 0) await Promise.allSettled(replies.splice(0))
     }
     const timeOut = () => {

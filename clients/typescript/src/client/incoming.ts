@@ -4,9 +4,10 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
 import { holdLock } from '../device/election.js'
 import type { Message } from '../model/types.js'
-import type { Handled, Next } from '../timeline/types.js'
+import type { Handled, Next, NextPassage } from '../timeline/types.js'
 import { acceptInvitations } from './accepting.js'
 import type { Conversation, Owner } from './conversation.js'
+import { watchMembers, type MemberEvent } from './members.js'
 import { toMessage } from './message.js'
 import { replier, type Client } from './reply.js'
 
@@ -31,6 +32,21 @@ export interface NewMessageOptions {
   signal?: AbortSignal
 }
 
+/** @internal */
+export type Incoming = NewMessage | MemberEvent
+
+/** @internal With `members`, the reader also returns joins and departures. */
+export type ReaderOptions = NewMessageOptions & { members?: boolean }
+
+/** @internal */
+export const isMessage = (incoming: Incoming): incoming is NewMessage => 'index' in incoming
+
+const handleOf = (incoming: Incoming): Handled => ({
+  convoId: incoming.convoId,
+  id: incoming.id,
+  ...(isMessage(incoming) && { index: incoming.index }),
+})
+
 /** The reader of each client. Once its `signal` is aborted, another one may take its place. */
 const readers = new WeakMap<Client, { signal?: AbortSignal; done: Deferred }>()
 
@@ -39,7 +55,8 @@ export class Reader {
   readonly #done = new Deferred()
   readonly #stops: (() => void)[]
   #changed = new Deferred()
-  #hasTurn: boolean
+  #hasTurn = false
+  #isClosed = false
   #failure?: CatbirdError
 
   /** `sharedName` is that of the store. */
@@ -47,7 +64,7 @@ export class Reader {
     private readonly client: Client,
     private readonly owner: Owner,
     sharedName: string | undefined,
-    private readonly options: NewMessageOptions,
+    private readonly options: ReaderOptions,
     /** The app may never resume a generator, and then nothing calls close(). */
     endsWithSignal: boolean,
   ) {
@@ -68,12 +85,13 @@ export class Reader {
     ]
     if (accept) this.#stops.push(acceptInvitations(client, owner, accept, signal))
     signal?.addEventListener('abort', this.wake)
-    this.#hasTurn = sharedName === undefined
-    if (sharedName !== undefined)
-      void holdLock(`${sharedName}/messages`, this.#done.promise, () => {
-        this.#hasTurn = true
-        this.wake()
-      })
+    const takeTurn = () => {
+      this.#hasTurn = true
+      if (options.members && !this.#isClosed) this.#stops.push(watchMembers(client, owner, this.wake))
+      this.wake()
+    }
+    if (sharedName === undefined) takeTurn()
+    else void holdLock(`${sharedName}/messages`, this.#done.promise, takeTurn)
   }
 
   /** Makes next() look again. */
@@ -91,17 +109,17 @@ export class Reader {
    * Waits for a message. The conversations in `busy` wait, and so do their predecessors and successors.
    * Returns undefined once the signal is aborted, and throws when the client stops.
    */
-  async next(busy: ReadonlySet<string> = new Set()): Promise<NewMessage | undefined> {
+  async next(busy: ReadonlySet<string> = new Set()): Promise<Incoming | undefined> {
     const { owner } = this
-    const { all = false, signal } = this.options
+    const { all = false, members = false, signal } = this.options
     const isAborted = () => signal?.aborted === true
     while (!isAborted()) {
       owner.link.lifetime.throwIfEnded()
       if (this.#failure) throw this.#failure
       this.#changed = new Deferred()
-      const next = this.#hasTurn ? await owner.call('nextMessage', all, [...busy]) : undefined
+      const next = this.#hasTurn ? await owner.call('nextMessage', all, [...busy], members) : undefined
       owner.link.lifetime.throwIfEnded()
-      const message = next && this.#toNewMessage(next)
+      const message = next && this.#toIncoming(next)
       if (isAborted()) break
       if (message) return message
       await this.#changed.promise
@@ -110,25 +128,30 @@ export class Reader {
   }
 
   /** Returns the message that already waits behind another, unless the signal is aborted. It moves no cursor. */
-  async after({ convoId, index, id }: Handled): Promise<NewMessage | undefined> {
+  async after(incoming: Incoming): Promise<Incoming | undefined> {
     const { all = false, signal } = this.options
-    const next = await this.owner.call('messageAfter', { convoId, index, id }, all)
-    return next && !signal?.aborted ? this.#toNewMessage(next) : undefined
+    const next = await this.owner.call('messageAfter', handleOf(incoming), all)
+    return next && !signal?.aborted ? this.#toIncoming(next) : undefined
   }
 
-  #toNewMessage({ item, convoId, index, continuesIn }: Next): NewMessage | undefined {
+  #toIncoming(next: Next | NextPassage): Incoming | undefined {
     const { client, owner } = this
+    const { convoId, continuesIn } = next
     const find = (wanted: string) => client.conversations().find(({ id }) => id === wanted)
     const conversation = find(continuesIn)
     if (!conversation) return undefined
-    const message = toMessage(item, convoId, index)
-    const reply = replier(client, owner, find(convoId) ?? conversation, message.id)
-    return { ...message, convoId, conversation, reply }
+    const origin = find(convoId) ?? conversation
+    if ('did' in next) {
+      const { kind, did, id } = next
+      return { kind, did, id, convoId, conversation, reply: replier(client, owner, origin, id) }
+    }
+    const message = toMessage(next.item, convoId, next.index)
+    return { ...message, convoId, conversation, reply: replier(client, owner, origin, message.id, message.id) }
   }
 
   /** Moves the cursor past the message. */
-  handled({ convoId, index, id }: Handled): Promise<void> {
-    return this.owner.call('messageHandled', { convoId, index, id })
+  handled(incoming: Incoming): Promise<void> {
+    return this.owner.call('messageHandled', handleOf(incoming))
   }
 
   /** Throws why reading has failed, unless the app has closed the client. */
@@ -138,6 +161,7 @@ export class Reader {
   }
 
   close(): void {
+    this.#isClosed = true
     if (readers.get(this.client)?.done === this.#done) readers.delete(this.client)
     this.#done.resolve()
     for (const stop of this.#stops) stop()
@@ -155,7 +179,7 @@ export async function* newMessages(
   const reader = new Reader(client, owner, sharedName, { accept, all, signal }, true)
   try {
     for (let message; (message = await reader.next());) {
-      yield { ...message }
+      if (isMessage(message)) yield { ...message }
       await reader.handled(message)
     }
   } catch (error) {

@@ -16,11 +16,11 @@ export interface Client {
 /** The conversations whose successor has not come in time. It may have left this account out. */
 const overdue = new WeakSet<Conversation>()
 
-/** @internal Returns NewMessage.reply for the message `replyTo`, which was sent in `origin`. */
-export function replier(client: Client, owner: Owner, origin: Conversation, replyTo: string) {
+/** @internal Returns NewMessage.reply for the message or the member event `causeId` in `origin`. */
+export function replier(client: Client, owner: Owner, origin: Conversation, causeId: string, replyTo?: string) {
   let count = 0
   return async (draft: string | Draft): Promise<string> => {
-    const id = `reply/${replyTo}/${String(count++)}`
+    const id = `reply/${causeId}/${String(count++)}`
     const fields = { replyTo, ...(typeof draft === 'string' ? { text: draft } : draft) }
     // The links are the server's word, and could form a circle.
     const tried = new Set<Conversation>()

@@ -170,9 +170,10 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
       return timelines.slice(convoId, query)
     },
     entry: (convoId, id) => timelines.entry(convoId, id),
-    nextMessage: (all, busy) => timelines.cursors.next(all, busy),
+    nextMessage: (all, busy, members) => timelines.cursors.next(all, busy, members),
     messageAfter: (message, all) => timelines.cursors.after(message, all),
     messageHandled: message => timelines.cursors.handled(message),
+    reviewMembers: () => timelines.passages.review(),
     scanStarts: () => scanStarts(timelines.follower.histories.values()),
     scan: scan => timelines.scan(scan),
     reportMessage: (convoId, id, reason, text, reaction) => timelines.report(convoId, id, reason, text, reaction),

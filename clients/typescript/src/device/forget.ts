@@ -9,6 +9,7 @@ import { Pages } from '../messages/pages.js'
 import { hasSuccessor } from '../state/chain.js'
 import { readRemnant, writeRemnant } from '../state/remnant.js'
 import { cursorKey } from '../timeline/cursors.js'
+import { attendanceKey } from '../timeline/passages.js'
 import type { Follower } from '../messages/follower.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
@@ -123,7 +124,7 @@ export class Forgetting {
     const plan = {
       id,
       messageCount,
-      keys: [...keys, cursorKey(id), ...indexKeys, ...(await copyKeysOf(records, actor.messages))],
+      keys: [...keys, cursorKey(id), attendanceKey(id), ...indexKeys, ...(await copyKeysOf(records, actor.messages))],
     }
     await writeRemnant(records, state.current, this.context.signer.did)
     await records.set(RECORD, plan)

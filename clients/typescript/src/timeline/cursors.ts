@@ -6,7 +6,8 @@ import type { Item } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
 import type { Records } from '../store/store.js'
 import type { History } from '../messages/history.js'
-import type { Handled, Next } from './types.js'
+import type { Passages } from './passages.js'
+import type { Handled, Next, NextPassage, Passage } from './types.js'
 import { View } from './view.js'
 
 /** Once this record exists, a conversation without a cursor is read from its start. */
@@ -45,6 +46,7 @@ export class Cursors {
     private readonly histories: ReadonlyMap<string, History>,
     private readonly show: Show,
     private readonly exclusive: (work: () => Promise<void>) => Promise<void>,
+    private readonly passages: Passages,
   ) {}
 
   /** Call it after loading the store, and before receiving anything. */
@@ -55,23 +57,33 @@ export class Cursors {
 
   /**
    * Returns the next message, and the same one until it is handled. Conversations take turns. It skips those in `busy`
-   * with their predecessors and successors.
+   * with their predecessors and successors. With `members`, joins and departures come between the messages.
    */
-  async next(all: boolean, busy: string[] = []): Promise<Next | undefined> {
+  async next(all: boolean, busy: string[] = [], members = false): Promise<Next | NextPassage | undefined> {
     await (this.#started ??= this.exclusive(() => this.#start()))
-    for (let history; (history = await this.#choose(busy));) {
+    if (members) await this.passages.load()
+    for (let history; (history = await this.#choose(busy, members));) {
       const chosen = history
-      const found = await this.#unlessForgotten(chosen, () => this.#find(chosen, all))
+      const found = await this.#unlessForgotten(chosen, () => this.#find(chosen, all, members))
       if (found) return found
     }
     return undefined
   }
 
-  /** Returns the message that follows another in its conversation or a successor. It moves no cursor. */
-  async after({ convoId, index }: Handled, all: boolean): Promise<Next | undefined> {
+  /**
+   * Returns the message that follows another in its conversation or a successor. It moves no cursor. A passage is
+   * followed by those of other accounts, and then by the messages.
+   */
+  async after({ convoId, index, id }: Handled, all: boolean): Promise<Next | NextPassage | undefined> {
     const first = this.histories.get(convoId)
+    if (first && index === undefined) {
+      const waiting = this.passages.waitingIn(first)
+      const later = waiting.slice(waiting.findIndex(passage => passage.id === id) + 1)
+      const found = later.find(passage => passage === waiting.find(({ did }) => did === passage.did))
+      if (found) return placed(first, found)
+    }
     for (const history of first ? [first, ...first.successors()].filter(isAccepted) : []) {
-      const start = history === first ? index + 1 : (await this.#cursorOf(history)).next
+      const start = history === first && index !== undefined ? index + 1 : (await this.#cursorOf(history)).next
       for (let at = start; at < history.state.stored.info.messageCount; at++) {
         const found = await this.#unlessForgotten(history, () => messageAt(history, at, all))
         if (found) return found
@@ -81,6 +93,7 @@ export class Cursors {
   }
 
   handled({ convoId, index, id }: Handled): Promise<void> {
+    if (index === undefined) return this.passages.handled(convoId, id)
     return this.exclusive(async () => {
       const history = this.histories.get(convoId)
       // The conversation may have been forgotten, and may have started again.
@@ -93,7 +106,7 @@ export class Cursors {
     })
   }
 
-  #unlessForgotten(history: History, find: () => Promise<Next | undefined>): Promise<Next | undefined> {
+  #unlessForgotten<T>(history: History, find: () => Promise<T | undefined>): Promise<T | undefined> {
     return this.show(history, find).catch((error: unknown) => {
       if (this.histories.get(history.id) === history) throw error
       return undefined
@@ -111,8 +124,8 @@ export class Cursors {
     await this.records.set(STARTED, true)
   }
 
-  async #choose(busy: string[]): Promise<History | undefined> {
-    const due = await this.#waiting()
+  async #choose(busy: string[], members: boolean): Promise<History | undefined> {
+    const due = await this.#waiting(members)
     const taken = busy.flatMap(id => this.histories.get(id) ?? [])
     const skipped = new Set(taken.flatMap(history => [...history.chain(), ...history.successors()]))
     for (const history of due.filter(history => !skipped.has(history))) {
@@ -147,25 +160,32 @@ export class Cursors {
   }
 
   /** Returns the conversations that have new messages, in the order of their turns. */
-  async #waiting(): Promise<History[]> {
+  async #waiting(members: boolean): Promise<History[]> {
     const waiting = new Map<History, number>()
     for (const history of this.histories.values()) {
       const { next, turn } = this.#cursors.get(history) ?? (await this.#cursorOf(history))
-      if (next < history.state.stored.info.messageCount && isAccepted(history)) waiting.set(history, turn)
+      const isDue = next < history.state.stored.info.messageCount || (members && this.passages.isDue(history))
+      if (isDue && isAccepted(history)) waiting.set(history, turn)
     }
     return [...waiting].sort((a, b) => a[1] - b[1]).map(([history]) => history)
   }
 
-  async #find(history: History, all: boolean): Promise<Next | undefined> {
+  async #find(history: History, all: boolean, members: boolean): Promise<Next | NextPassage | undefined> {
     const cursor = await this.#cursorOf(history)
     const end = Math.min(history.rows.progress.position, cursor.next + MAX_SKIPPED)
     for (; cursor.next < end; cursor.next++) {
       const found = await messageAt(history, cursor.next, all)
-      if (found) return found
+      if (found) return (members ? await this.#passageBefore(history, cursor, found.item) : undefined) ?? found
     }
     cursor.turn = ++this.#turn
     if (cursor.next - cursor.saved >= MAX_SKIPPED) await this.#save(history, cursor)
-    return undefined
+    return members && cursor.next >= history.rows.progress.position ? this.#passageBefore(history, cursor) : undefined
+  }
+
+  async #passageBefore(history: History, cursor: Cursor, item?: Item): Promise<NextPassage | undefined> {
+    const passage = await this.passages.before(history, item)
+    if (passage) cursor.turn = ++this.#turn
+    return passage && placed(history, passage)
   }
 
   async #cursorOf(history: History): Promise<Cursor> {
@@ -185,9 +205,15 @@ export class Cursors {
 async function messageAt(history: History, index: number, all: boolean): Promise<Next | undefined> {
   const [item] = await history.messages.page(index, 1)
   if (!item || !(all || (await isNews(history, item, index)))) return undefined
-  const latest = history.successors().findLast(isAccepted) ?? history
-  return { item, index, convoId: history.id, continuesIn: latest.id }
+  return { item, index, ...placeOf(history) }
 }
+
+function placeOf(history: History): Pick<Next, 'convoId' | 'continuesIn'> {
+  const latest = history.successors().findLast(isAccepted) ?? history
+  return { convoId: history.id, continuesIn: latest.id }
+}
+
+const placed = (history: History, { id, kind, did }: Passage): NextPassage => ({ id, kind, did, ...placeOf(history) })
 
 /** Reports whether another account has written the message, the timeline shows it, and it is no copy of another. */
 async function isNews(history: History, item: Item, index: number): Promise<boolean> {

@@ -23,6 +23,7 @@ import { MAX_RECEIPT } from '../messages/indexer.js'
 import { offerCopies } from '../messages/copyoffer.js'
 import { lackedInPredecessors } from '../messages/lacked.js'
 import { inviteesOf, joinedAtIn, newcomersSince } from './newcomers.js'
+import { Passages } from './passages.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
 import { scanStep } from './search.js'
@@ -49,6 +50,7 @@ const IMPORT_BATCH = 1024
 export class Timelines {
   readonly follower: Follower
   readonly cursors: Cursors
+  readonly passages: Passages
   readonly #marks = new WeakMap<History, Marks>()
   /** The conversations that the app has shown. */
   readonly #opened = new WeakSet<History>()
@@ -62,12 +64,14 @@ export class Timelines {
     private readonly readReceipts: boolean,
   ) {
     this.follower = new Follower(context, outboxOf, lastMessageOf)
+    this.passages = new Passages(context, this.follower.histories, work => this.follower.exclusive(work))
     this.cursors = new Cursors(
       context.records,
       context.lifetime,
       this.follower.histories,
       (history, work) => this.#show(history, work),
       work => this.follower.exclusive(work),
+      this.passages,
     )
   }
 

@@ -195,9 +195,20 @@ export interface Next {
   continuesIn: string
 }
 
+/** An account has joined or left. */
+export interface Passage {
+  id: string
+  kind: 'joined' | 'left'
+  did: string
+}
+
+/** Like Next, for `onMember`. */
+export type NextPassage = Passage & Pick<Next, 'convoId' | 'continuesIn'>
+
+/** Names a message, or without `index` a passage. */
 export interface Handled {
   convoId: string
-  index: number
+  index?: number
   id: string
 }
 
@@ -223,9 +234,11 @@ export interface TimelineOperations {
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
   /** Skips the conversations in `busy`. After undefined, an event `info` says when to ask again. */
-  nextMessage(all: boolean, busy?: string[]): Promise<Next | undefined>
-  messageAfter(message: Handled, all: boolean): Promise<Next | undefined>
+  nextMessage(all: boolean, busy?: string[], members?: boolean): Promise<Next | NextPassage | undefined>
+  messageAfter(message: Handled, all: boolean): Promise<Next | NextPassage | undefined>
   messageHandled(message: Handled): Promise<void>
+  /** Looks for joins and departures, and reports whether nextMessage() may have one. */
+  reviewMembers(): Promise<boolean>
   scanStarts(): Promise<ScanStart[]>
   scan(scan: Scan): Promise<ScanStep>
   reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>
