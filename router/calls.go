@@ -130,6 +130,7 @@ func (rt *Router) endCall(r *request, c *events.Call, id *int64, err error) {
 	op := r.endpoint.op
 	rt.metrics.calls[op].Inc()
 	rt.metrics.endpoints[op].count(outcome.Status)
+	rt.countTraffic(r, err)
 	if rt.log.Enabled(context.Background(), level) {
 		rt.log.Log(context.Background(), level, "call", "op", op, "did", r.caller, "status", outcome.Status, "error", err)
 	}

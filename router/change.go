@@ -40,6 +40,9 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 			return conversation.Result{}, err
 		}
 	}
+	r.isChange = true
+	rt.config.Traffic.Enqueue(r.source())
+	defer rt.config.Traffic.Dequeue(r.source())
 	result, err := rt.executeWithinQuota(r, change)
 	var apiError *conversation.Error
 	if errors.As(err, &apiError) && apiError.Code == conversation.EpochMismatch {

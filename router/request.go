@@ -33,6 +33,7 @@ type request struct {
 	mayHaveWritten bool   // the endpoint may have changed something
 	repeated       bool   // the client says that a restore has lost this invitation
 	isCall         bool   // it arrived over a subscription, so it has no http and no writer
+	isChange       bool   // it was passed to the dispatcher
 	reserved       int64  // bytes reserved in inFlight
 
 	owner   [1]string         // the value of HeaderOwner, kept here to save an allocation
@@ -149,6 +150,7 @@ func (rt *Router) finish(r *request) {
 	}
 	duration := rt.config.Clock().Sub(r.start)
 	rt.metrics.endpoints[r.endpoint.op].observe(r.status, duration)
+	rt.countTraffic(r, r.err)
 	level := slog.LevelDebug
 	if r.err != nil || duration >= slowRequest {
 		level = slog.LevelInfo

@@ -18,6 +18,7 @@ import (
 	"catbird/persistence"
 	"catbird/router/auth"
 	"catbird/router/moderation"
+	"catbird/router/traffic"
 )
 
 // Dispatcher runs operations where a conversation is processed. Its methods block
@@ -117,6 +118,8 @@ type Config struct {
 	// Gate and Quotas apply bans and the limits of accounts. Each may be nil.
 	Gate   *moderation.Gate
 	Quotas *moderation.Quotas
+	// Traffic counts requests by conversation and account. It may be nil.
+	Traffic *traffic.Counter
 
 	// RequestTimeout limits the time for receiving a request's body and, separately,
 	// the time for processing it. 0 means 30 s.
@@ -224,6 +227,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.Draining == nil {
 		c.Draining = func() bool { return false }
+	}
+	if c.Traffic == nil {
+		c.Traffic = new(traffic.Counter)
 	}
 	if c.Clock == nil {
 		c.Clock = time.Now

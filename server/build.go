@@ -83,6 +83,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.buildStorageMonitor(); err != nil {
 		return err
 	}
+	s.diagnosis = newDiagnosis(s, log)
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, CheckDatabase: s.checkDatabase, Logger: log,
@@ -91,6 +92,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
 		Decisions:  adminDecisions{s},
+		Diagnosis:  s.diagnosis,
 	})
 	if err := s.buildAPI(log, o.DIDTransport); err != nil {
 		return err

@@ -79,6 +79,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 		Mentioned:        s.push.addMentions,
 		Gate:             s.moderator.gate,
 		Quotas:           s.moderator.quotas,
+		Traffic:          &s.diagnosis.counter,
 		Files: router.Files{
 			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
 			Ready: s.files.AllowUpload, BackupQuota: s.cfg.Attachments.HistoryQuotaBytes,

@@ -184,22 +184,27 @@ func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) serveReady(w http.ResponseWriter, r *http.Request) {
+	ready, status := s.readiness(r.Context()), http.StatusOK
+	if !ready.Ready {
+		status = http.StatusServiceUnavailable
+	}
+	writeJSON(w, status, ready)
+}
+
+func (s *Server) readiness(ctx context.Context) readiness {
 	state := s.State()
 	checks := map[string]bool{
-		"database":     state != Joining && s.probe.check(r.Context()) == nil,
+		"database":     state != Joining && s.probe.check(ctx) == nil,
 		"session":      s.cluster.Session.Current() != nil,
 		"sameDatabase": s.cluster.DatabaseProblem() == "",
 		"joined":       state != Joining,
 		"staying":      state != Leaving && state != Gone,
 	}
 	ready := readiness{Ready: true, Checks: checks}
-	status := http.StatusOK
 	for _, ok := range checks {
-		if !ok {
-			ready.Ready, status = false, http.StatusServiceUnavailable
-		}
+		ready.Ready = ready.Ready && ok
 	}
-	writeJSON(w, status, ready)
+	return ready
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {

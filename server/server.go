@@ -82,6 +82,7 @@ type Server struct {
 	moderator   *moderator
 	probe       *dbProbe
 	storage     *storageMonitor
+	diagnosis   *diagnosis
 	api         http.Handler // for clients
 	admin       http.Handler // for operators
 	metrics     http.Handler

@@ -46,6 +46,7 @@ func (s *Server) start(ctx context.Context) error {
 		return err
 	}
 	s.internal.http.TLSConfig = s.credentials.ServerConfig()
+	s.internal.http.RegisterOnShutdown(s.diagnosis.stop)
 	if err := s.cluster.SetAddress(advertisedAddress(s.cfg.Cluster.GossipAdvertise, s.cfg.Server, s.internal.ln.Addr())); err != nil {
 		return err
 	}

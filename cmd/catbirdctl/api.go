@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"catbird/internal/printable"
 )
@@ -27,6 +29,13 @@ func (c *apiCmd) Run(ctx context.Context, t *tool) error {
 	}
 	data, err := node.Request(ctx, strings.ToUpper(c.Method), c.Path, body)
 	if err != nil {
+		return err
+	}
+	if !utf8.Valid(data) { // a profile
+		if writesToTerminal(t.out) {
+			return errors.New("the response is binary: redirect it to a file")
+		}
+		_, err = t.out.Write(data)
 		return err
 	}
 	_, err = printable.NewWriter(t.out).Write(data)

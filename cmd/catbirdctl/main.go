@@ -61,6 +61,11 @@ type cli struct {
 	Export exportCmd `cmd:"" help:"Print what is stored about an account, one JSON object per line."`
 	Erase  eraseCmd  `cmd:"" help:"Erase an account: it leaves all conversations, and its messages, files, devices and sessions are deleted."`
 
+	Top      topCmd      `cmd:"" help:"Show the busiest conversations and accounts of the cluster, live, with their rates, owners and queues."`
+	Settings settingsCmd `cmd:"" help:"Show the settings that apply on each node now, without secrets."`
+	LogLevel logLevelCmd `cmd:"" name:"log-level" help:"Show the log level of each node, or change it for a while."`
+	Debug    debugCmd    `cmd:"" help:"Write an archive for a bug report, with each node's state, settings, metrics and profiles, and without secrets."`
+
 	Reports reportsCmd `cmd:"" help:"List, show and close the messages that members have reported."`
 	Ban     banCmd     `cmd:"" help:"Ban an account on all nodes, and close its connections."`
 	Unban   unbanCmd   `cmd:"" help:"End the ban of an account."`

@@ -99,11 +99,14 @@ func (s *screen) untilQuit(ctx context.Context) context.Context {
 }
 
 // show replaces the contents of the screen.
-func (s *screen) show(current snapshot) error {
+func (s *screen) show(current snapshot) error { return s.draw(current.frame) }
+
+// draw replaces the contents of the screen with the lines that frame returns.
+func (s *screen) draw(frame func(width, height int, colors bool) []string) error {
 	var b strings.Builder
 	b.WriteString(home)
 	width, height := s.size()
-	for i, line := range current.frame(width, height, s.colors) {
+	for i, line := range frame(width, height, s.colors) {
 		if i > 0 {
 			b.WriteString("\r\n")
 		}

@@ -34,6 +34,8 @@ type Config struct {
 	Files Files
 	// Decisions serves the routes for the bans and erasures of other databases.
 	Decisions Decisions
+	// Diagnosis serves the routes for traffic, settings, the log level and profiles.
+	Diagnosis Diagnosis
 	// Drain makes the node leave the cluster without stopping it. It returns immediately
 	// and may be called any number of times.
 	Drain func()

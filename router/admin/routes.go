@@ -43,6 +43,24 @@ func (a *API) newRoutes() http.Handler {
 	// The conversations in the node's memory. Each has the number of requests in its `mailbox`, and is `trusted` if the
 	// node may answer from memory. Parameters: `limit` (1 to 1000, default 100), `cursor`.
 	a.route(engine, "GET /actors", a.getActors)
+	// Counts the node's client requests for `duration` (default `2s`, at most `1m`). The `total`, and the busiest
+	// `conversations` and `accounts`, have `requests`, `writes`, `errors`, and the `queue` of writes at the end. A
+	// conversation has an `owner` if actors serve it.
+	a.route(engine, "GET /traffic", a.getTraffic)
+	// The settings that apply now, by name, without secrets.
+	a.route(engine, "GET /settings", a.getSettings)
+	// The current `level`, the `configured` one, and `until` when they differ.
+	a.route(engine, "GET /log-level", a.getLogLevel)
+	// Applies the body's `level` for its `duration` (default `15m`, at most `24h`). An empty `level` restores the
+	// configured one.
+	a.route(engine, "PUT /log-level", a.putLogLevel)
+	// A profile for `go tool pprof`: `heap`, `allocs`, `goroutine` or `threadcreate`, or a recording of `cpu`, `mutex` or
+	// `block` for `duration` (default `10s`, at most `1m`). The last two include their earlier recordings.
+	a.route(engine, "GET /profiles/{name}", a.getProfile)
+	// The body of `/health/ready`, always with status 200.
+	a.route(engine, "GET /readiness", a.getReadiness)
+	// The same text as `/metrics` on `SERVER_PORT`.
+	a.route(engine, "GET /metrics", a.getMetrics)
 	// Counts and up to 10 examples each of `duplicateEpochs`, `missingEpochs`, `sequenceGaps`, `epochMismatches` (a
 	// conversation disagrees with its log), and `missingFiles` if there are any. Parameter: `since`, such as `48h` or
 	// `7d`.
@@ -102,7 +120,7 @@ func (a *API) newRoutes() http.Handler {
 // route adds a route such as "GET /conversations/{convoId}". A route for GET also serves HEAD.
 func (a *API) route(engine *gin.Engine, pattern string, h handler) {
 	method, path, _ := strings.Cut(strings.NewReplacer("{", ":", "}", "").Replace(pattern), " ")
-	if a.cfg.CheckDatabase != nil && !slices.Contains(nodePaths, path) {
+	if a.cfg.CheckDatabase != nil && !slices.Contains(nodePaths, path) && !slices.Contains(diagnosisPaths, path) {
 		h = a.withDatabase(h)
 	}
 	engine.Handle(method, path, a.handle(h))
@@ -154,6 +172,10 @@ func (a *API) handle(h handler) gin.HandlerFunc {
 		status, body, err := h(c.Request)
 		if err != nil {
 			_ = c.Error(err) // returns its argument
+			return
+		}
+		if own, ok := body.(http.Handler); ok { // it is not JSON
+			own.ServeHTTP(c.Writer, c.Request)
 			return
 		}
 		a.respond(c.Writer, status, body)

@@ -99,15 +99,6 @@ func (l Levels) Of(component string) slog.Level {
 	return l.base
 }
 
-// lowest returns the lowest level of any component.
-func (l Levels) lowest() slog.Level {
-	low := l.base
-	for _, level := range l.component {
-		low = min(low, level)
-	}
-	return low
-}
-
 // NewLogger returns a logger that writes to w in the given format. An unknown format means JSON.
 // Control characters and other invisible characters are escaped. In systemd's journal, each line has
 // the priority of its level.
@@ -116,20 +107,21 @@ func NewLogger(w io.Writer, levels Levels, format string) *slog.Logger {
 		w = priorityWriter{w}
 	}
 	w = printable.NewWriter(w)
-	opts := &slog.HandlerOptions{Level: levels.lowest()}
-	if levels.lowest() <= LevelTrace { // replacing attributes makes every line slower
-		opts.ReplaceAttr = replaceTraceLevel
-	}
+	opts := &slog.HandlerOptions{Level: LevelTrace, ReplaceAttr: replaceTraceLevel}
 	var h slog.Handler = slog.NewJSONHandler(w, opts)
 	if format == FormatText {
 		h = slog.NewTextHandler(w, opts)
 	}
-	return slog.New(&componentHandler{next: h, levels: levels, level: levels.base})
+	control := newLevelControl(levels)
+	return slog.New(&componentHandler{next: h, control: control, level: control.levelOf("")})
 }
 
 // replaceTraceLevel writes the name of the trace level, which slog does not define.
 func replaceTraceLevel(groups []string, a slog.Attr) slog.Attr {
-	if level, ok := a.Value.Any().(slog.Level); ok && len(groups) == 0 && a.Key == slog.LevelKey && level <= LevelTrace {
+	if len(groups) > 0 || a.Key != slog.LevelKey {
+		return a
+	}
+	if level, ok := a.Value.Any().(slog.Level); ok && level <= LevelTrace {
 		a.Value = slog.StringValue("TRACE")
 	}
 	return a
@@ -137,15 +129,15 @@ func replaceTraceLevel(groups []string, a slog.Attr) slog.Attr {
 
 // componentHandler drops records below the level of the logger's component, which was set by With.
 type componentHandler struct {
-	next   slog.Handler
-	levels Levels
-	level  slog.Level
-	nested bool // in a group, where ComponentKey has no special meaning
+	next    slog.Handler
+	control *LevelControl
+	level   *slog.LevelVar
+	nested  bool // in a group, where ComponentKey has no special meaning
 }
 
 // Enabled implements slog.Handler.
 func (h *componentHandler) Enabled(_ context.Context, level slog.Level) bool {
-	return level >= h.level
+	return level >= h.level.Level()
 }
 
 // Handle implements slog.Handler.
@@ -159,7 +151,7 @@ func (h *componentHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	c.next = h.next.WithAttrs(attrs)
 	for _, a := range attrs {
 		if a.Key == ComponentKey && !h.nested {
-			c.level = h.levels.Of(a.Value.String())
+			c.level = h.control.levelOf(a.Value.String())
 		}
 	}
 	return &c

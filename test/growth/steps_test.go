@@ -342,6 +342,15 @@ var adminSteps = []step{
 	route("GET /flags", 0, "/flags", ""),
 	route("PUT /flags", 0, "/flags", `{"actorSystem": true}`),
 	route("GET /actors", 0, "/actors", ""),
+	route("GET /traffic", 0, "/traffic?duration=1ms", ""),
+	route("GET /settings", 0, "/settings", ""),
+	route("GET /log-level", 0, "/log-level", ""),
+	call("PUT /log-level", 0, func(ctx context.Context, w *world) error {
+		return wantInvalid(errorOf(w.admin.SetLogLevel(ctx, "loud", 1)))
+	}),
+	route("GET /profiles/{name}", 0, "/profiles/goroutine", ""),
+	route("GET /readiness", 0, "/readiness", ""),
+	route("GET /metrics", 0, "/metrics", ""),
 	route("GET /integrity", data|convos, "/integrity", ""),
 	route("GET /conversations/{convoId}", data|members, "/conversations/"+live, ""),
 	route("GET /exports/{did}", convos, "/exports/"+alice, ""),

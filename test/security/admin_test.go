@@ -64,6 +64,13 @@ var injectionPoints = []injectionPoint{
 	{"GET /cluster/owner", inQuery("/cluster/owner?convoId=%s"), checkUnowned},
 	{"GET /actors", inQuery("/actors?limit=%s"), nil},
 	{"GET /actors", inQuery("/actors?cursor=%s"), acceptAny}, // any text is a valid cursor
+	{"GET /traffic", inQuery("/traffic?duration=%s"), nil},
+	{"GET /settings", inQuery("/settings?%s"), acceptAny},
+	{"GET /log-level", inQuery("/log-level?%s"), acceptAny},
+	{"PUT /log-level", inJSON("/log-level", `{"level":%s}`), nil},
+	{"GET /profiles/{name}", inPath("/profiles/%s"), nil},
+	{"GET /readiness", inQuery("/readiness?%s"), acceptAny},
+	{"GET /metrics", inPath("/metrics/%s"), nil}, // it has no input, and its response is not JSON
 	{"GET /integrity", inQuery("/integrity?since=%s"), nil},
 	{"PUT /flags", inJSON("/flags", `{"actorSystem":%s}`), nil},
 	{"PUT /flags", inJSON("/flags", `{"rolloutPercent":%s}`), nil},

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"catbird/conversation"
+	"catbird/router/admin"
+)
+
+// nodeChoice selects the nodes of a command that applies to the whole cluster.
+type nodeChoice struct {
+	Only string `name:"only" placeholder:"NODE-NAME" predictor:"node" help:"Use only this node, as shown by catbirdctl nodes, instead of all."`
+}
+
+// nodeResult is the response of one node, or why there is none.
+type nodeResult[T any] struct {
+	Node  string `json:"node"`
+	Value T      `json:"result,omitzero"`
+	// Problem is a sentence that begins with the node's name.
+	Problem string `json:"problem,omitempty"`
+
+	err error // nil if the node has responded, or is only too old
+}
+
+// onNodes calls the chosen nodes at the same time, and returns their results in the order of their names. timeout bounds
+// each request. It fails only if it cannot list the nodes.
+func onNodes[T any](ctx context.Context, t *tool, choice nodeChoice, timeout time.Duration,
+	call func(admin.Member, *admin.Client) (T, error),
+) ([]nodeResult[T], error) {
+	entry, err := t.connect(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	v, err := entry.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members := v.Members
+	if choice.Only != "" {
+		m, err := findMember(v, choice.Only)
+		if err != nil {
+			return nil, err
+		}
+		members = []admin.Member{m}
+	}
+	results := make([]nodeResult[T], len(members))
+	var calls sync.WaitGroup
+	for i, m := range members {
+		calls.Go(func() {
+			r := &results[i]
+			r.Node = m.Name
+			node, err := memberClient(m, v, entry)
+			if err == nil {
+				var value T
+				if value, err = call(m, node); err == nil {
+					r.Value = value
+				}
+			}
+			if isTooOld(err) {
+				r.Problem = tooOld(m)
+			} else if err != nil {
+				r.err = fmt.Errorf("%s: %w", m.Name, err)
+				r.Problem = r.err.Error()
+			}
+		})
+	}
+	calls.Wait()
+	return results, nil
+}
+
+// isTooOld reports whether a node lacks the route that it was asked for.
+func isTooOld(err error) bool {
+	e, ok := errors.AsType[*admin.Error](err)
+	return ok && e.Code == string(conversation.MethodNotFound)
+}
+
+func tooOld(m admin.Member) string {
+	return fmt.Sprintf("%s runs version %s, and needs 0.7 for this.", m.Name, m.Version)
+}
+
+// failures returns the errors of the nodes. A node that is too old has none.
+func failures[T any](results []nodeResult[T]) (err error) {
+	for _, r := range results {
+		err = errors.Join(err, r.err)
+	}
+	return err
+}
+
+// writeResults prints the results as JSON, or a table of those that have a value. It returns their failures.
+func writeResults[T any](t *tool, results []nodeResult[T], rows func(table, []nodeResult[T])) error {
+	if t.json {
+		return errors.Join(writeJSON(t.out, results), failures(results))
+	}
+	var err error
+	var answered []nodeResult[T]
+	for _, r := range results {
+		if r.Problem == "" {
+			answered = append(answered, r)
+		}
+	}
+	if len(answered) > 0 {
+		out := newTable(t.out)
+		rows(out, answered)
+		err = out.Flush()
+	}
+	for _, r := range results {
+		if r.Problem != "" && r.err == nil {
+			err = errors.Join(err, printLine(t.out, "%s", r.Problem))
+		}
+	}
+	return errors.Join(err, failures(results))
+}
+
+// checkDuration returns an error unless the value of a flag is between low and high.
+func checkDuration(flag string, d, low, high time.Duration) error {
+	if d < low || d > high {
+		return fmt.Errorf("%s: %v is not between %v and %v", flag, d, low, high)
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"catbird/router/admin"
+	"catbird/router/traffic"
+)
+
+const maxTopRows = 100
+
+type topCmd struct {
+	Every time.Duration `name:"every" default:"2s" help:"Length of a sample, from 100ms to 1m."`
+	Sort  string        `name:"sort" default:"requests" enum:"requests,queue" help:"Order of the rows: requests or queue."`
+	Limit int           `name:"limit" default:"10" help:"Maximum number of conversations, and of accounts, up to 100."`
+	Once  bool          `name:"once" help:"Print one sample and exit, as with --json or without a terminal."`
+	nodeChoice
+}
+
+// topRow is the traffic of a conversation, an account or the cluster. Its rates are per second.
+type topRow struct {
+	ID       string  `json:"id,omitempty"`
+	Requests float64 `json:"requests"`
+	Writes   float64 `json:"writes"`
+	Errors   float64 `json:"errors"`
+	Queue    int     `json:"queue"`
+	Owner    string  `json:"owner,omitempty"`
+}
+
+// topView is the sum of the samples of all nodes.
+type topView struct {
+	At            time.Time `json:"at"`
+	Nodes         []string  `json:"nodes"`    // that were counted
+	Problems      []string  `json:"problems"` // of the others
+	Total         topRow    `json:"total"`
+	Conversations []topRow  `json:"conversations"`
+	Accounts      []topRow  `json:"accounts"`
+}
+
+// Run shows samples until ctx is done or a key is pressed. It fails if no node responds at the start. If nodes stop
+// responding later, it keeps trying.
+func (c *topCmd) Run(ctx context.Context, t *tool) error {
+	if err := checkDuration("--every", c.Every, minWatchInterval, admin.MaxSample); err != nil {
+		return err
+	}
+	if c.Limit < 1 || c.Limit > maxTopRows {
+		return fmt.Errorf("--limit: %d is not between 1 and %d", c.Limit, maxTopRows)
+	}
+	v, err := c.sample(ctx, t)
+	if err != nil {
+		return err
+	}
+	if c.Once || t.json || !writesToTerminal(t.out) {
+		return write(t, v, writeTop)
+	}
+	s, _ := openScreen(t.streams) // it is a terminal
+	defer s.close()
+	ctx = s.untilQuit(ctx)
+	tick := time.NewTicker(c.Every) // a sample that fails takes no time
+	defer tick.Stop()
+	for {
+		if err := s.draw(v.frame); err != nil {
+			return fmt.Errorf("writing the output: %w", err)
+		}
+		if v, err = c.sample(ctx, t); err != nil {
+			v = topView{At: time.Now(), Problems: []string{err.Error()}}
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+// sample fails if a node has failed and none was counted.
+func (c *topCmd) sample(ctx context.Context, t *tool) (topView, error) {
+	results, err := onNodes(ctx, t, c.nodeChoice, c.Every+t.timeoutOr(watchTimeout), func(_ admin.Member, node *admin.Client) (traffic.Report, error) {
+		return node.Traffic(ctx, c.Every)
+	})
+	if err != nil {
+		return topView{}, err
+	}
+	v := c.merge(results)
+	if len(v.Nodes) == 0 {
+		err = failures(results)
+	}
+	return v, err
+}
+
+// merge adds the reports. Each request is in the report of only the node that received it from the client.
+func (c *topCmd) merge(results []nodeResult[traffic.Report]) topView {
+	v := topView{At: time.Now(), Nodes: []string{}, Problems: []string{}}
+	convos, accounts := topRows{}, topRows{}
+	for _, r := range results {
+		if r.Problem != "" {
+			v.Problems = append(v.Problems, r.Problem)
+			continue
+		}
+		v.Nodes = append(v.Nodes, r.Node)
+		v.Total.add(r, r.Value.Total)
+		convos.add(r, r.Value.Conversations)
+		accounts.add(r, r.Value.Accounts)
+	}
+	v.Conversations, v.Accounts = c.first(convos), c.first(accounts)
+	return v
+}
+
+type topRows map[string]topRow
+
+func (all topRows) add(from nodeResult[traffic.Report], rows []traffic.Row) {
+	for _, row := range rows {
+		sum := all[row.ID]
+		sum.add(from, row)
+		all[row.ID] = sum
+	}
+}
+
+func (sum *topRow) add(from nodeResult[traffic.Report], row traffic.Row) {
+	sum.ID = row.ID
+	sum.Queue += row.Queue
+	if seconds := from.Value.Seconds; seconds > 0 {
+		sum.Requests += float64(row.Requests) / seconds
+		sum.Writes += float64(row.Writes) / seconds
+		sum.Errors += float64(row.Errors) / seconds
+	}
+	if sum.Owner == "" || row.Owner == from.Node { // the others may have an outdated hint
+		sum.Owner = row.Owner
+	}
+}
+
+// first returns the rows that the flags select.
+func (c *topCmd) first(all topRows) []topRow {
+	rows := make([]topRow, 0, len(all))
+	for _, row := range all {
+		rows = append(rows, row)
+	}
+	slices.SortFunc(rows, func(a, b topRow) int {
+		requests, queue := cmp.Compare(b.Requests, a.Requests), cmp.Compare(b.Queue, a.Queue)
+		if c.Sort == "queue" {
+			return cmp.Or(queue, requests, cmp.Compare(a.ID, b.ID))
+		}
+		return cmp.Or(requests, queue, cmp.Compare(a.ID, b.ID))
+	})
+	return rows[:min(len(rows), c.Limit)]
+}
+
+func writeTop(w io.Writer, v topView) error {
+	for _, line := range v.lines(unlimited, unlimited, false) {
+		if _, err := fmt.Fprintln(w, line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
