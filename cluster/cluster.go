@@ -97,6 +97,9 @@ type Cluster struct {
 	draining atomic.Bool
 	killed   atomic.Bool
 
+	stateMu  sync.Mutex // serializes the changes of the state that gossip announces
+	admitted bool       // guarded by stateMu
+
 	hooks         *shutdown.Hooks
 	backgroundCtx context.Context // canceled to stop the background goroutines
 	background    sync.WaitGroup
@@ -234,7 +237,11 @@ func (c *Cluster) Start(ctx context.Context) error {
 	} else {
 		c.setAdmitted(true)
 	}
-	if _, err := c.Ring.Set(c.peers().Ready()); err != nil {
+	ready := c.peers().Ready()
+	if c.cfg.Redis == nil {
+		ready = []string{c.cfg.Node} // even if it is drained now, because this ring never changes
+	}
+	if _, err := c.Ring.Set(ready); err != nil {
 		return fmt.Errorf("building the ring: %w", err)
 	}
 	if c.cfg.Redis != nil {
@@ -255,11 +262,26 @@ func (c *Cluster) handOff() {
 }
 
 // Drain asks the other nodes to take over this node's conversations. It does not wait; use
-// AwaitHandoff for that. Until Stop is called, the node keeps serving requests but loads no more
+// AwaitHandoff for that. Until Stop or Undrain is called, the node keeps serving requests but loads no more
 // conversations.
-func (c *Cluster) Drain() {
-	c.draining.Store(true)
-	c.Members.SetState(membership.Leaving)
+func (c *Cluster) Drain() { c.changeState(func() { c.draining.Store(true) }) }
+
+// Undrain undoes Drain. The node enters the ring as a new node does, and others hand conversations to it.
+func (c *Cluster) Undrain() { c.changeState(func() { c.draining.Store(false) }) }
+
+// changeState calls change, and announces the state that results.
+func (c *Cluster) changeState(change func()) {
+	c.stateMu.Lock()
+	defer c.stateMu.Unlock()
+	change()
+	switch {
+	case c.draining.Load():
+		c.Members.SetState(membership.Leaving)
+	case c.admitted:
+		c.Members.SetState(membership.Ready)
+	default:
+		c.Members.SetState(membership.Joining)
+	}
 }
 
 // AwaitHandoff waits until other nodes have taken over this node's conversations,

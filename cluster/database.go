@@ -57,14 +57,7 @@ func (c *Cluster) awaitAdmission(ctx context.Context) error {
 
 // setAdmitted puts this node into the ring of all nodes, or takes it out.
 func (c *Cluster) setAdmitted(admitted bool) {
-	state := membership.Joining
-	if admitted {
-		state = membership.Ready
-	}
-	c.Members.SetState(state)
-	if c.draining.Load() { // read last, because Drain may run concurrently
-		c.Members.SetState(membership.Leaving)
-	}
+	c.changeState(func() { c.admitted = admitted })
 	if !admitted && c.cfg.OnExcluded != nil {
 		c.cfg.OnExcluded()
 	}

@@ -48,6 +48,7 @@ type Store interface {
 	LiveUploads
 	Exports
 	Jobs
+	Rollbacks
 	Operations
 }
 

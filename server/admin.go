@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"catbird/cluster/dispatch"
 	"catbird/cluster/ring"
 	"catbird/persistence"
 	"catbird/router/admin"
@@ -17,14 +16,6 @@ const statusTimeout = time.Second
 
 // adminNode gives the admin API access to this node and its cluster.
 type adminNode struct{ *Server }
-
-// Flags implements [admin.FlagStore].
-func (n adminNode) Flags() admin.Flags { return admin.Flags(n.cluster.Dispatcher.Flags()) }
-
-// SetFlags implements [admin.FlagStore].
-func (n adminNode) SetFlags(ctx context.Context, f admin.Flags) error {
-	return n.cluster.SetFlags(ctx, dispatch.Flags(f))
-}
 
 // List implements [admin.Actors].
 func (n adminNode) List(limit int, cursor string) (page []admin.Actor, next string) {
@@ -40,10 +31,11 @@ func (n adminNode) List(limit int, cursor string) (page []admin.Actor, next stri
 
 // Status implements [admin.Cluster].
 func (n adminNode) Status(ctx context.Context) admin.Status {
-	flags, checks := n.Flags(), n.checks(ctx)
+	flags, checks := n.rollback.Flags(), n.checks(ctx)
 	return admin.Status{
-		Name: n.cfg.Cluster.NodeName, State: n.State().String(), Version: n.version,
+		Name: n.cfg.Cluster.NodeName, State: n.announcedState().String(), Version: n.version,
 		ActorsEnabled: flags.ActorSystem, RolloutPercent: flags.RolloutPercent, ActiveActors: n.cluster.Actors.Active(),
+		Rollback:    flags.Rollback,
 		RingVersion: n.cluster.Ring.Table().Version(),
 		Private:     n.moderator.gate.Private(),
 		Checks: admin.Checks{

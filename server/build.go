@@ -84,9 +84,11 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.diagnosis = newDiagnosis(s, log)
+	s.buildRollback()
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
-		Flags: node, Actors: node, Cluster: node, Store: store, Drain: s.Drain, CheckDatabase: s.checkDatabase, Logger: log,
+		Flags: s.rollback, Actors: node, Cluster: node, Store: store, CheckDatabase: s.checkDatabase, Logger: log,
+		Drain: s.requestDrain, Undrain: s.undrain,
 		Erasures: s.eventStore, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
 		Service:    s.describeService,
 		Moderation: s.adminModeration(),

@@ -3,13 +3,15 @@
 //
 // A node passes through these states:
 //
-//	joining ──► ready ──► leaving ──► gone
+//	joining ──► ready ◄─► leaving ──► gone
 //	   └─────────────────────▲
 //
 //	joining   listens; migrates the database and joins the cluster
 //	ready     serves clients
 //	leaving   still serves, but asks clients to reconnect elsewhere and hands over its conversations
 //	gone      has stopped
+//
+// An operator can undo a drain, unless the node is stopping.
 //
 // A node that cannot reach its database keeps trying. Until it succeeds, the node is alive but
 // not ready, and refuses requests with an error that clients may retry.

@@ -2,24 +2,89 @@ package server
 
 import (
 	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"catbird/cluster/membership"
+	"catbird/conversation"
+	"catbird/router/admin"
 )
+
+// drainState says whether a node is drained, and whether that can be undone.
+type drainState struct {
+	active   atomic.Bool
+	checking atomic.Int32 // requests that are looking for another ready node
+
+	mu       sync.Mutex // serializes drains and their undoing
+	stopping bool
+}
 
 // Drain makes the node leave the cluster without stopping it. The node reports that it is not
 // ready, asks clients to reconnect elsewhere, and hands its conversations over to other nodes.
 // Drain returns immediately and may be called more than once.
 func (s *Server) Drain() {
-	s.drain.Do(func() {
-		s.state.Store(int32(Leaving))
-		s.events.Drain(s.cfg.Drain.Delay)
-		s.cluster.Drain()
-		s.log.Info("draining", "delay", s.cfg.Drain.Delay)
-	})
+	s.drain.mu.Lock()
+	defer s.drain.mu.Unlock()
+	if s.drain.active.Swap(true) {
+		return
+	}
+	s.events.Drain(s.cfg.Drain.Delay)
+	s.cluster.Drain()
+	s.log.Info("draining", "delay", s.cfg.Drain.Delay)
+}
+
+// requestDrain drains the node for an operator. Without force, it refuses if that would leave no ready node.
+// It asks the other nodes directly, because gossip may not have spread their own drains yet.
+func (s *Server) requestDrain(ctx context.Context, force bool) error {
+	if !force && s.State() == Ready {
+		s.drain.checking.Add(1)
+		defer s.drain.checking.Add(-1)
+		if !slices.ContainsFunc(s.peerStatuses(ctx, func(membership.Member) bool { return true }), servesClients) {
+			return conversation.NewError(conversation.InvalidRequest,
+				"%s is the last ready node that responds, so clients would have no server: make another one ready first, or use --force", s.cfg.Cluster.NodeName)
+		}
+	}
+	s.Drain()
+	return nil
+}
+
+func servesClients(s admin.Status) bool {
+	return s.State == Ready.String() && s.Checks.Database != unhealthy
+}
+
+// announcedState is the state that other nodes get when they ask. A node counts as leaving while it
+// checks whether it may, so that two nodes that are drained at once do not rely on each other.
+func (s *Server) announcedState() State {
+	if s.drain.checking.Load() > 0 {
+		return Leaving
+	}
+	return s.State()
+}
+
+// undrain undoes Drain, unless the node is stopping.
+func (s *Server) undrain() error {
+	s.drain.mu.Lock()
+	defer s.drain.mu.Unlock()
+	if s.drain.stopping {
+		return conversation.NewError(conversation.InvalidRequest, "%s is stopping, which cannot be undone", s.cfg.Cluster.NodeName)
+	}
+	if s.drain.active.Load() {
+		s.cluster.Undrain()
+		s.events.Undrain()
+		s.drain.active.Store(false) // last, because it makes the node ready
+		s.log.Info("drain undone")
+	}
+	return nil
 }
 
 // drainAndWait drains the node and waits for DRAIN_DELAY, while load balancers still send it
 // requests. It then waits up to a third of DRAIN_TIMEOUT for the handoff to finish.
 func (s *Server) drainAndWait(ctx context.Context) error {
+	s.drain.mu.Lock()
+	s.drain.stopping = true
+	s.drain.mu.Unlock()
 	if s.killed.Load() {
 		return nil
 	}

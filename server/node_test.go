@@ -136,7 +136,7 @@ func TestDrainWithoutStop(t *testing.T) {
 	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
-	if d, err := n.Admin(t).Drain(t.Context()); err != nil || !d.Draining {
+	if d, err := n.Admin(t).ForceDrain(t.Context()); err != nil || !d.Draining {
 		t.Fatalf("drain = %+v, %v", d, err)
 	}
 	for path, want := range map[string]int{"/health/ready": 503, "/health": 200, "/xrpc/" + catbird.Prefix + "getConvos": 401} {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 	"catbird/server/erasure"
 	"catbird/server/eviction"
 	"catbird/server/files"
+	"catbird/server/rollback"
 	"catbird/server/telemetry"
 )
 
@@ -80,6 +80,7 @@ type Server struct {
 	record      *decisions.Keeper
 	recorded    bool // the record has a place
 	moderator   *moderator
+	rollback    *rollback.Keeper
 	probe       *dbProbe
 	storage     *storageMonitor
 	diagnosis   *diagnosis
@@ -96,10 +97,10 @@ type Server struct {
 	filesGone        atomic.Bool // see sampleFiles
 
 	hooks         *shutdown.Hooks
-	state         atomic.Int32
+	state         atomic.Int32  // never Leaving; see State
 	databaseReady atomic.Bool   // the schema has been migrated, and the bans have been read
 	ready         chan struct{} // closed when the node is ready for the first time
-	drain         sync.Once
+	drain         drainState
 	killed        atomic.Bool
 	failed        chan error // fatal errors for Run: at most one per listener and one from start
 }
@@ -194,6 +195,9 @@ func (s *Server) Ready() <-chan struct{} { return s.ready }
 // State returns the current state. A node is joining again while its cluster uses another database.
 func (s *Server) State() State {
 	state := State(s.state.Load())
+	if state != Gone && s.drain.active.Load() {
+		return Leaving
+	}
 	if state == Ready && !s.cluster.Admitted() {
 		return Joining
 	}

@@ -90,6 +90,7 @@ func (s *Server) start(ctx context.Context) error {
 			background.Go(func() { s.fileCleaner.run(run, s.files) })
 			background.Go(func() { s.fileCleaner.runSweeps(run, s.files, s.store) })
 		}
+		background.Go(func() { s.rollback.Run(run, s.moderator.interval) })
 		background.Go(func() { s.runEvictor(run) })
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })
@@ -105,7 +106,13 @@ func (s *Server) join(ctx context.Context) error {
 	if err := migrateWithRetry(ctx, s.store, s.log); err != nil {
 		return err
 	}
+	if err := s.loadRollback(ctx); err != nil { // before other nodes can hand conversations to this one
+		return err
+	}
 	if err := s.cluster.Start(ctx); err != nil {
+		return err
+	}
+	if err := s.loadRollback(ctx); err != nil { // again, now that other nodes can be asked
 		return err
 	}
 	if err := s.loadBans(ctx); err != nil {
@@ -114,7 +121,7 @@ func (s *Server) join(ctx context.Context) error {
 	s.moderator.logPolicy()
 	s.databaseReady.Store(true)
 	s.beginPush(ctx)
-	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) { // unless it is already draining
+	if s.state.CompareAndSwap(int32(Joining), int32(Ready)) && !s.drain.active.Load() {
 		s.log.Info("node ready")
 	}
 	close(s.ready)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"catbird/router/admin"
 	"catbird/server/config"
@@ -25,7 +26,7 @@ func (getFlagsCmd) Run(ctx context.Context, t *tool) error {
 type setFlagsCmd struct {
 	ActorSystem *config.Switch `name:"actor-system" help:"Whether actors serve conversations: true or false."`
 	Rollout     *int           `name:"rollout-percent" help:"Percentage of conversations that actors serve, 0 to 100."`
-	All         bool           `name:"all" help:"Change the flags of all nodes, one after another. Stops at the first node that fails."`
+	All         bool           `name:"all" help:"Change the flags of all nodes, one after another, up to the first that fails. With --actor-system=false, this is a rollback: it goes to all nodes at once, and holds for restarted and new nodes until --all turns actors on."`
 }
 
 // Run changes the flags and shows the result.
@@ -36,11 +37,9 @@ func (c *setFlagsCmd) Run(ctx context.Context, t *tool) error {
 	if c.All {
 		return c.setAll(ctx, t)
 	}
-	return query(ctx, t, func(node *admin.Client) (admin.Flags, error) { return c.set(ctx, node) }, writeFlags)
-}
-
-func (c *setFlagsCmd) set(ctx context.Context, node *admin.Client) (admin.Flags, error) {
-	return node.SetFlags(ctx, (*bool)(c.ActorSystem), c.Rollout)
+	return query(ctx, t, func(node *admin.Client) (admin.Flags, error) {
+		return node.SetFlags(ctx, (*bool)(c.ActorSystem), c.Rollout)
+	}, writeFlags)
 }
 
 // setAll changes the flags of all nodes. If one fails, it still shows the nodes that were
@@ -54,10 +53,14 @@ func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
 	if err != nil {
 		return err
 	}
+	change := admin.FlagChange{ActorSystem: (*bool)(c.ActorSystem), RolloutPercent: c.Rollout, All: time.Now()}
+	if c.ActorSystem != nil && !*c.ActorSystem {
+		return rollBack(ctx, t, change, v, entry)
+	}
 	done := []nodeFlags{}
 	var failure error
 	for i, m := range v.Members {
-		f, err := c.setOn(ctx, m, v, entry)
+		f, err := setFlagsOn(ctx, change, m, v, entry)
 		if err != nil {
 			failure = fmt.Errorf("flags changed on %d of %d nodes: node %s: %w", i, len(v.Members), m.Name, err)
 			break
@@ -70,12 +73,12 @@ func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
 	return failure
 }
 
-func (c *setFlagsCmd) setOn(ctx context.Context, m admin.Member, v admin.ClusterView, entry *admin.Client) (admin.Flags, error) {
+func setFlagsOn(ctx context.Context, change admin.FlagChange, m admin.Member, v admin.ClusterView, entry *admin.Client) (admin.Flags, error) {
 	node, err := memberClient(m, v, entry)
 	if err != nil {
 		return admin.Flags{}, err
 	}
-	return c.set(ctx, node)
+	return node.ChangeFlags(ctx, change)
 }
 
 // nodeFlags holds the flags of one node.

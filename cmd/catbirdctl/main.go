@@ -49,7 +49,7 @@ type cli struct {
 	Convo  convoCmd  `cmd:"" help:"Show the members, epochs and message counts of a conversation."`
 	Actors actorsCmd `cmd:"" help:"List the actors of a node."`
 	Flags  flagsCmd  `cmd:"" help:"Show or change the flags of a node."`
-	Drain  drainCmd  `cmd:"" help:"Make a node leave the cluster without stopping it."`
+	Drain  drainCmd  `cmd:"" help:"Make a node leave the cluster without stopping it, or undo that with --undo. The last ready node needs --force."`
 	Check  checkCmd  `cmd:"" help:"Check the stored data for duplicate or missing epochs, gaps in the sequence, and conversations that do not match their log. The exit code is 1 if there are any."`
 	Files  filesCmd  `cmd:"" help:"Show whether the bucket or directory for files belongs to this database, take it over, or sweep it."`
 	API    apiCmd    `cmd:"" name:"api" help:"Send a request to the admin API, for example: api GET /cluster."`

@@ -136,7 +136,7 @@ func TestNodeCommands(t *testing.T) {
 		{[]string{"nodes"}, []string{"test *", "ready", "healthy", "39989", "same"}},
 		{[]string{"ring"}, []string{"partitions  39989", "1 of 1 nodes", "100.0%"}},
 		{[]string{"flags", "set", "--actor-system", "--rollout-percent=100", "--all"}, []string{"test  on            100%"}},
-		{[]string{"drain", "test"}, []string{"test is leaving"}},
+		{[]string{"drain", "test", "--force"}, []string{"test is leaving"}},
 		{[]string{"nodes"}, []string{"leaving"}},
 	} {
 		code, out, stderr := runTool(t, test.args...)
@@ -166,7 +166,7 @@ func TestJSONOutput(t *testing.T) {
 		{[]string{"nodes"}, new(admin.ClusterView)},
 		{[]string{"ring"}, new(ringView)},
 		{[]string{"owner", g.ID}, new(admin.Ownership)},
-		{[]string{"drain", "test"}, new(drainResult)},
+		{[]string{"drain", "test", "--force"}, new(drainResult)},
 	} {
 		code, out, stderr := runTool(t, append(test.args, "--json")...)
 		d := json.NewDecoder(strings.NewReader(out))
@@ -197,6 +197,8 @@ func TestErrors(t *testing.T) {
 		{[]string{"convo", "abcd"}, "ConvoNotFound", exitFailure},
 		{[]string{"owner", "abcd"}, "ConvoNotFound", exitFailure},
 		{[]string{"drain", "nobody"}, `there is no node "nobody"; the nodes are test`, exitFailure},
+		{[]string{"drain", "test"}, "test is the last ready node", exitFailure},
+		{[]string{"drain", "test", "--force", "--undo"}, "--force and --undo", exitFailure},
 		{[]string{"drain"}, "node-name", exitFailure},
 		{[]string{"flags", "set"}, "nothing to set", exitFailure},
 		{[]string{"flags", "set", "--actor-system=yes"}, "true, 1, false or 0", exitFailure},

@@ -69,7 +69,7 @@ func writeNodes(w io.Writer, v admin.ClusterView) error {
 		}
 		t.row(name, m.State, health(m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), m.Version, m.Address)
 	}
-	err := t.Flush()
+	err := errors.Join(t.Flush(), writeRollbacks(w, v))
 	for _, m := range v.Members {
 		if m.Checks != nil {
 			for problem := range strings.Lines(m.Checks.Problems) {

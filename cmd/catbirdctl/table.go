@@ -131,6 +131,9 @@ func writeFlags(w io.Writer, f admin.Flags) error {
 	t := newTable(w)
 	t.row("actor system", onOff(f.ActorSystem))
 	t.row("rollout", fmt.Sprintf("%d%%", f.RolloutPercent))
+	if f.Rollback != nil {
+		t.row("rollback", explainRollback(*f.Rollback, f.ActorSystem))
+	}
 	return t.Flush()
 }
 

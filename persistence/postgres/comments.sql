@@ -83,6 +83,10 @@ COMMENT ON TABLE catbird_private_service IS
 'One row if the service is private.
 Until a node starts with `PRIVATE_SERVICE=false`.';
 
+COMMENT ON TABLE catbird_rollback IS
+'When actors were turned off on all nodes, and the nodes that have since started with `ENABLE_ACTOR_SYSTEM=false`.
+Until `catbirdctl flags set --all` turns actors on.';
+
 COMMENT ON TABLE catbird_push_key IS
 'The key with which all nodes sign Web Push requests, including its private half.
 Forever. One row, from the first call of `getPushKey`.';

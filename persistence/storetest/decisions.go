@@ -13,6 +13,7 @@ var decisionTests = []test{
 	{name: "DecisionsFollowBansAndErasures", ownStore: true, run: decisionsFollowBansAndErasures},
 	{name: "PrivateServiceIsRecorded", ownStore: true, run: privateServiceIsRecorded},
 	{name: "AllowListIsMadeOfDecisions", ownStore: true, run: allowListIsMadeOfDecisions},
+	{name: "RollbackEndsForOneNodeOrAll", ownStore: true, run: rollbackEndsForOneNodeOrAll},
 	{name: "AllowListAdmitsVisitors", ownStore: true, run: allowListAdmitsVisitors},
 	{name: "LiveUploadsAreListed", ownStore: true, run: liveUploadsAreListed},
 	{name: "RecordLocation", ownStore: true, run: recordLocation},

@@ -36,9 +36,11 @@ type Config struct {
 	Decisions Decisions
 	// Diagnosis serves the routes for traffic, settings, the log level and profiles.
 	Diagnosis Diagnosis
-	// Drain makes the node leave the cluster without stopping it. It returns immediately
-	// and may be called any number of times.
-	Drain func()
+	// Drain makes the node leave the cluster without stopping it. It does not wait for the handoff, and
+	// may be called any number of times. Without force, it refuses to drain the last ready node.
+	Drain func(ctx context.Context, force bool) error
+	// Undrain undoes Drain. It fails if the node is stopping.
+	Undrain func() error
 	// CheckDatabase returns an error while the node's database is not that of its cluster. Routes
 	// that use the database then return this error. It may be nil.
 	CheckDatabase func() error
@@ -84,34 +86,32 @@ func (a *API) getFlags(*http.Request) (int, any, error) {
 }
 
 func (a *API) putFlags(r *http.Request) (int, any, error) {
-	var change struct {
-		ActorSystem    *bool `json:"actorSystem"`
-		RolloutPercent *int  `json:"rolloutPercent"`
-	}
+	var change FlagChange
 	d := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxBody))
 	d.DisallowUnknownFields() // so that a misspelled flag is an error
 	if err := d.Decode(&change); err != nil {
 		return 0, nil, invalid("the body is not {actorSystem: bool, rolloutPercent: int}: %v", err)
 	}
+	if p := change.RolloutPercent; p != nil && (*p < 0 || *p > 100) {
+		return 0, nil, invalid("rolloutPercent: %d is not between 0 and 100", *p)
+	}
+	if query := r.URL.Query(); query.Has("all") {
+		at, err := time.Parse(time.RFC3339, query.Get("all"))
+		if err != nil || at.Year() <= 1970 || at.Year() > 2200 {
+			return 0, nil, invalid("all: must be the current time, in the form 2026-01-31T12:00:00Z")
+		}
+		change.All = at.UTC().Truncate(time.Microsecond)
+	}
 	old := a.cfg.Flags.Flags()
-	f := old
-	if change.ActorSystem != nil {
-		f.ActorSystem = *change.ActorSystem
-	}
-	if change.RolloutPercent != nil {
-		f.RolloutPercent = *change.RolloutPercent
-	}
-	if err := f.Validate(); err != nil {
-		return 0, nil, invalid("%v", err)
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	if err := a.cfg.Flags.SetFlags(ctx, f); err != nil {
+	if err := a.cfg.Flags.SetFlags(ctx, change); err != nil {
 		return 0, nil, fmt.Errorf("setting flags: %w", err)
 	}
+	f := a.cfg.Flags.Flags()
 	a.log.Info("flags set", "actor_system", f.ActorSystem, "rollout_percent", f.RolloutPercent,
 		"was_actor_system", old.ActorSystem, "was_rollout_percent", old.RolloutPercent)
-	return http.StatusOK, a.cfg.Flags.Flags(), nil
+	return http.StatusOK, f, nil
 }
 
 func (a *API) getActors(r *http.Request) (int, any, error) {
@@ -164,10 +164,17 @@ func (a *API) getConversation(r *http.Request) (int, any, error) {
 	return http.StatusOK, view, nil
 }
 
-func (a *API) postDrain(*http.Request) (int, any, error) {
-	a.log.Info("drain requested")
-	a.cfg.Drain()
-	return http.StatusAccepted, DrainResponse{Draining: true}, nil
+func (a *API) postDrain(r *http.Request) (int, any, error) {
+	force := r.URL.Query().Get("force")
+	if force != "" && force != "true" && force != "false" {
+		return 0, nil, invalid("force: must be true or false")
+	}
+	a.log.Info("drain requested", "force", force == "true")
+	return http.StatusAccepted, DrainResponse{Draining: true}, a.cfg.Drain(r.Context(), force == "true")
+}
+
+func (a *API) deleteDrain(*http.Request) (int, any, error) {
+	return http.StatusOK, DrainResponse{}, a.cfg.Undrain()
 }
 
 func (a *API) respond(w http.ResponseWriter, status int, body any) {

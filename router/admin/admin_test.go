@@ -34,11 +34,20 @@ type fakeNode struct {
 
 func (f *fakeNode) Flags() Flags { return f.flags }
 
-func (f *fakeNode) SetFlags(_ context.Context, flags Flags) error {
-	if f.err == nil {
-		f.flags = flags
+func (f *fakeNode) SetFlags(_ context.Context, c FlagChange) error {
+	if f.err != nil {
+		return f.err
 	}
-	return f.err
+	if c.ActorSystem != nil {
+		f.flags.ActorSystem = *c.ActorSystem
+	}
+	if c.RolloutPercent != nil {
+		f.flags.RolloutPercent = *c.RolloutPercent
+	}
+	if !c.All.IsZero() {
+		f.flags.Rollback = &Rollback{At: c.All}
+	}
+	return nil
 }
 
 func (f *fakeNode) List(limit int, cursor string) ([]Actor, string) {
@@ -71,7 +80,8 @@ func newAPI(f *fakeNode) *API { return newAPIWithCluster(f, &fakeCluster{}) }
 
 func newAPIWithCluster(f *fakeNode, c Cluster) *API {
 	return New(Config{
-		Flags: f, Actors: f, Store: f, Cluster: c, Drain: func() { f.drained++ },
+		Flags: f, Actors: f, Store: f, Cluster: c,
+		Drain: func(context.Context, bool) error { f.drained++; return nil }, Undrain: func() error { return nil },
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})
 }
@@ -101,6 +111,10 @@ func TestRoutes(t *testing.T) {
 		{method: "PUT", target: "/flags", body: `{"actorSystem":"yes"}`, status: 400, want: "InvalidRequest"},
 		{method: "PUT", target: "/flags", body: strings.Repeat(" ", maxBody+1) + "{}", status: 400, want: "InvalidRequest"},
 		{method: "PUT", target: "/flags", body: `{}`, err: errors.New("boom"), status: 500, want: "InternalServerError"},
+		{method: "PUT", target: "/flags?all=2026-01-31T12:00:00.1234567-01:00", body: `{"actorSystem":false}`, status: 200, want: `{"actorSystem":false,"rolloutPercent":100,"rollback":{"at":"2026-01-31T13:00:00.123456Z"}}`},
+		{method: "PUT", target: "/flags?all", body: `{"actorSystem":false}`, status: 400, want: "InvalidRequest"},
+		{method: "PUT", target: "/flags?all=true", body: `{"actorSystem":false}`, status: 400, want: "InvalidRequest"},
+		{method: "PUT", target: "/flags?all=0001-01-01T00:00:00Z", body: `{"actorSystem":false}`, status: 400, want: "InvalidRequest"},
 		{method: "GET", target: "/actors", status: 200, want: `{"actors":[{"convoId":"aa","epoch":1,"seq":2,"fence":3,"mailbox":4,"idleSeconds":0.5,"trusted":true}],"cursor":"end"}`},
 		{method: "GET", target: "/actors?limit=7&cursor=end", status: 200, want: `{"actors":[]}`},
 		{method: "GET", target: "/actors?limit=0", status: 400, want: "InvalidRequest"},
@@ -120,6 +134,8 @@ func TestRoutes(t *testing.T) {
 		{method: "GET", target: "/cluster/owner?convoId=ab", err: persistence.ErrUnavailable, status: 503, want: "Unavailable"},
 		{method: "PUT", target: "/node", status: 404, want: "MethodNotFound"},
 		{method: "POST", target: "/drain", status: 202, want: `{"draining":true}`},
+		{method: "POST", target: "/drain?force=yes", status: 400, want: "InvalidRequest"},
+		{method: "DELETE", target: "/drain", status: 200, want: `{"draining":false}`},
 		{method: "GET", target: "/drain", status: 404, want: "MethodNotFound"},
 		{method: "GET", target: "/nothing", status: 404, want: "MethodNotFound"},
 	} {

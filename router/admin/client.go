@@ -98,11 +98,16 @@ func (c *Client) Flags(ctx context.Context) (f Flags, err error) {
 
 // SetFlags changes the flags that are not nil, and returns all of them.
 func (c *Client) SetFlags(ctx context.Context, actorSystem *bool, rolloutPercent *int) (f Flags, err error) {
-	change := struct {
-		ActorSystem    *bool `json:"actorSystem,omitempty"`
-		RolloutPercent *int  `json:"rolloutPercent,omitempty"`
-	}{actorSystem, rolloutPercent}
-	return f, c.do(ctx, http.MethodPut, "/flags", change, &f)
+	return c.ChangeFlags(ctx, FlagChange{ActorSystem: actorSystem, RolloutPercent: rolloutPercent})
+}
+
+// ChangeFlags is SetFlags for a change that may be sent to all nodes.
+func (c *Client) ChangeFlags(ctx context.Context, change FlagChange) (f Flags, err error) {
+	path := "/flags"
+	if !change.All.IsZero() {
+		path += "?" + url.Values{"all": {change.All.UTC().Format(time.RFC3339Nano)}}.Encode()
+	}
+	return f, c.do(ctx, http.MethodPut, path, change, &f)
 }
 
 // Actors returns a page of the node's actors.
@@ -143,9 +148,19 @@ func (c *Client) Owner(ctx context.Context, convo string) (o Ownership, err erro
 	return o, c.do(ctx, http.MethodGet, "/cluster/owner?"+url.Values{"convoId": {convo}}.Encode(), nil, &o)
 }
 
-// Drain makes the node leave the cluster without stopping it.
+// Drain makes the node leave the cluster without stopping it. The last ready node refuses.
 func (c *Client) Drain(ctx context.Context) (d DrainResponse, err error) {
 	return d, c.do(ctx, http.MethodPost, "/drain", nil, &d)
+}
+
+// ForceDrain is Drain, also for the last ready node.
+func (c *Client) ForceDrain(ctx context.Context) (d DrainResponse, err error) {
+	return d, c.do(ctx, http.MethodPost, "/drain?force=true", nil, &d)
+}
+
+// Undrain makes a drained node join the cluster again.
+func (c *Client) Undrain(ctx context.Context) (d DrainResponse, err error) {
+	return d, c.do(ctx, http.MethodDelete, "/drain", nil, &d)
 }
 
 func (c *Client) do(ctx context.Context, method, path string, request, response any) error {

@@ -27,6 +27,8 @@ type Status struct {
 	ActorsEnabled  bool   `json:"actorsEnabled"`
 	RolloutPercent int    `json:"rolloutPercent"`
 	ActiveActors   int    `json:"activeActors"`
+	// Rollback is nil if there is none.
+	Rollback *Rollback `json:"rollback,omitempty"`
 	// RingVersion is the version of the node's hash ring. It is equal on nodes that see
 	// the same members.
 	RingVersion uint64 `json:"ringVersion"`
@@ -35,7 +37,7 @@ type Status struct {
 	Private bool `json:"private,omitempty"`
 }
 
-// Member is a node as another node sees it. The last four fields come from the node
+// Member is a node as another node sees it. The fields from Rollback on come from the node
 // itself, and are unset if it did not respond.
 type Member struct {
 	Name           string `json:"name"`
@@ -46,6 +48,8 @@ type Member struct {
 	RolloutPercent int    `json:"rolloutPercent"`
 	Version        string `json:"version"`
 	Partitions     int    `json:"partitions"`
+
+	Rollback *Rollback `json:"rollback,omitempty"`
 
 	ActiveActors *int    `json:"activeActors"`
 	RingVersion  *uint64 `json:"ringVersion"`

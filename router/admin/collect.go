@@ -60,6 +60,7 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 
 // setStatus sets the fields that only the node itself can provide.
 func (m *Member) setStatus(s Status) {
+	m.Rollback = s.Rollback
 	m.ActiveActors, m.RingVersion, m.Checks, m.Private = &s.ActiveActors, &s.RingVersion, &s.Checks, s.Private
 }
 

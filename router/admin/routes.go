@@ -36,9 +36,12 @@ func (a *API) newRoutes() http.Handler {
 	// the database. The claim is authoritative, and `null` if no node has the conversation in memory. They can differ
 	// while a conversation moves. `leaseUnknown` is `true` if Redis did not respond.
 	a.route(engine, "GET /cluster/owner", a.getOwner)
-	// `actorSystem` and `rolloutPercent`.
+	// `actorSystem` and `rolloutPercent`. During a [rollback](operations.md#turn-actors-off), `rollback` has its time `at`,
+	// whether it has `ended` for this node, and whether it is `unsaved` in the database.
 	a.route(engine, "GET /flags", a.getFlags)
 	// Changes the given flags. Returns when the node has released the conversations that actors no longer serve.
+	// With the parameter `all`, `actorSystem` also starts or ends a rollback. Pass the current time in RFC 3339, the
+	// same to every node.
 	a.route(engine, "PUT /flags", a.putFlags)
 	// The conversations in the node's memory. Each has the number of requests in its `mailbox`, and is `trusted` if the
 	// node may answer from memory. Parameters: `limit` (1 to 1000, default 100), `cursor`.
@@ -109,8 +112,11 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "POST /files/take", a.takeFiles)
 	// Counts the files that the database does not list. With their number as `delete` in the body, it deletes them.
 	a.route(engine, "POST /files/sweep", a.sweepFiles)
-	// Returns 202, and moves all conversations off the node.
+	// Returns 202, and moves all conversations off the node. For the last ready node, it returns 400 unless the
+	// parameter `force` is `true`.
 	a.route(engine, "POST /drain", a.postDrain)
+	// Undoes a drain. Returns 400 if the node is stopping.
+	a.route(engine, "DELETE /drain", a.deleteDrain)
 	engine.NoRoute(a.handle(func(*http.Request) (int, any, error) {
 		return 0, nil, conversation.NewError(conversation.MethodNotFound, "there is no such method")
 	}))

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -17,14 +16,27 @@ type Flags struct {
 	ActorSystem bool `json:"actorSystem"`
 	// RolloutPercent is the share of conversations that actors serve, 0 to 100.
 	RolloutPercent int `json:"rolloutPercent"`
+	// Rollback is nil if there is none.
+	Rollback *Rollback `json:"rollback,omitempty"`
 }
 
-// Validate checks the percentage.
-func (f Flags) Validate() error {
-	if f.RolloutPercent < 0 || f.RolloutPercent > 100 {
-		return fmt.Errorf("rolloutPercent: %d is not between 0 and 100", f.RolloutPercent)
-	}
-	return nil
+// FlagChange changes the flags that are not nil.
+type FlagChange struct {
+	ActorSystem    *bool `json:"actorSystem,omitempty"`
+	RolloutPercent *int  `json:"rolloutPercent,omitempty"`
+	// All is the time of a command that sends this change to all nodes, or zero. With it, ActorSystem also starts or
+	// ends a [Rollback]. It is sent as a parameter, because nodes of release 0.6 refuse unknown fields.
+	All time.Time `json:"-"`
+}
+
+// Rollback is a command that has turned actors off on all nodes, as one node sees it. It also applies to
+// nodes that start later.
+type Rollback struct {
+	At time.Time `json:"at"`
+	// Ended is true if this node has since started with ENABLE_ACTOR_SYSTEM=false, so that its settings decide.
+	Ended bool `json:"ended,omitempty"`
+	// Unsaved is true until this node has stored the rollback in the database.
+	Unsaved bool `json:"unsaved,omitempty"`
 }
 
 // Actor describes an active actor.
@@ -46,7 +58,7 @@ type ActorsPage struct {
 	Cursor string  `json:"cursor,omitempty"`
 }
 
-// DrainResponse is the response to POST /drain.
+// DrainResponse is the response to POST /drain and DELETE /drain.
 type DrainResponse struct {
 	Draining bool `json:"draining"`
 }
@@ -55,7 +67,7 @@ type DrainResponse struct {
 type FlagStore interface {
 	Flags() Flags
 	// SetFlags returns when the flags apply to all further requests.
-	SetFlags(ctx context.Context, f Flags) error
+	SetFlags(ctx context.Context, c FlagChange) error
 }
 
 // Actors lists the actors of a node.

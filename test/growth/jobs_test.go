@@ -55,6 +55,7 @@ func again(name string, start func(*world) func(context.Context) error) step {
 var jobSteps = []step{
 	call("join", 0, func(ctx context.Context, w *world) error { return w.store.Prepare(ctx) }),
 	call("awaitNoMessageRecords", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasMessageRecords(ctx)) }),
+	call("rollback.Run", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Rollback(ctx, "test")) }),
 	claim("session", 0, func(ctx context.Context, w *world, session string) error {
 		return errors.Join(w.store.RenewSession(ctx, session), errorOf(w.store.LiveSessions(ctx)), errorOf(w.store.ReleaseRequests(ctx, session)))
 	}),

@@ -341,6 +341,7 @@ var adminSteps = []step{
 	route("GET /cluster/owner", 0, "/cluster/owner?convoId="+live, ""),
 	route("GET /flags", 0, "/flags", ""),
 	route("PUT /flags", 0, "/flags", `{"actorSystem": true}`),
+	route("DELETE /drain", 0, "/drain", ""),
 	route("GET /actors", 0, "/actors", ""),
 	route("GET /traffic", 0, "/traffic?duration=1ms", ""),
 	route("GET /settings", 0, "/settings", ""),

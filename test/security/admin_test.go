@@ -76,6 +76,8 @@ var injectionPoints = []injectionPoint{
 	{"PUT /flags", inJSON("/flags", `{"rolloutPercent":%s}`), nil},
 	{"PUT /flags", inJSON("/flags", `{%s:0}`), nil},
 	{"PUT /flags", func(text string) (string, string) { return "/flags", text }, nil},
+	{"PUT /flags", func(text string) (string, string) { return "/flags?all=" + url.QueryEscape(text), "{}" }, acceptAny},
+	{"DELETE /drain", inQuery("/drain?%s"), acceptAny},
 	{"GET /decisions", inQuery("/decisions?%s"), acceptAny},
 	{"GET /files", inQuery("/files?%s"), acceptAny},
 	{"GET /service", inQuery("/service?%s"), acceptAny},
@@ -107,7 +109,7 @@ var injectionPoints = []injectionPoint{
 }
 
 // drainInjectionPoint is separate, because it changes the node.
-var drainInjectionPoint = injectionPoint{"POST /drain", func(text string) (string, string) { return "/drain?" + url.QueryEscape(text) + "=x", text }, acceptAny}
+var drainInjectionPoint = injectionPoint{"POST /drain", func(text string) (string, string) { return "/drain?force=true&" + url.QueryEscape(text) + "=x", text }, acceptAny}
 
 // injectAdmin sends text at one injection point, with valid credentials. It returns a description
 // of what went wrong, or "".

@@ -112,6 +112,7 @@ var tables = []table{
 	{name: "catbird_decisions", order: "account, subject", same: "account subject action decided_at"},
 	{name: "catbird_bans", order: "account", same: "account reason created_at"},
 	{name: "catbird_private_service", order: "id", same: "id"},
+	{name: "catbird_rollback", order: "node", same: "node began_at"},
 	{name: "catbird_admissions", order: "account", same: "account invited_by may_invite_at"},
 	{name: "catbird_usage", order: "account", same: "account estimate counted counted_at"},
 	{

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/internal/workload"
+	"catbird/server"
+	"catbird/server/config"
+	"catbird/test/harness"
+	"catbird/test/network"
+	"catbird/test/servers"
+)
+
+func expectReadiness(t *testing.T, n *harness.Node, want int) {
+	t.Helper()
+	if status, _, body := harness.Get(t, n.URL+"/health/ready"); status != want {
+		t.Fatalf("/health/ready of %s returned %d, want %d: %s", n.Name, status, want, body)
+	}
+}
+
+func TestDrainSparesTheLastNodeAndCanBeUndone(t *testing.T) {
+	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b")
+	a, b := nodes[0], nodes[1]
+	load := harness.StartLoad(t, workload.Config{BaseURLs: []string{a.URL, b.URL}, Conversations: 24, Members: 2, Rate: 50})
+	load.AwaitMore(t, 50)
+
+	runAt(t, a, "drain b", exitOK, "b is leaving")
+	runAt(t, a, "drain a", exitFailure, "a is the last ready node", "--force") // without waiting for gossip
+	expectReadiness(t, a, http.StatusOK)
+	expectReadiness(t, b, http.StatusServiceUnavailable)
+	runAt(t, a, "drain b", exitOK, "b is leaving")
+	harness.Await(t, "b to be empty", func() bool { return statusOf(t, b).ActiveActors == 0 })
+
+	runAt(t, a, "drain a --force", exitOK, "a is leaving")
+	expectReadiness(t, a, http.StatusServiceUnavailable)
+	load.AwaitMore(t, 20)
+	for _, n := range nodes {
+		runAt(t, a, "drain --undo "+n.Name, exitOK, n.Name+" is no longer drained")
+		expectReadiness(t, n, http.StatusOK)
+	}
+	runAt(t, a, "drain --undo b", exitOK)
+	harness.Await(t, "both nodes to own conversations", func() bool {
+		x, y := statusOf(t, a), statusOf(t, b)
+		return x.ActiveActors > 0 && y.ActiveActors > 0 && x.RingVersion == y.RingVersion
+	})
+	client := harness.Client(t, nil, b.URL)
+	g := harness.NewAcceptedGroup(t, client, 2)
+	subscription := harness.Subscribe(t, client, g.Members[1])
+	sendToEach(t, harness.Client(t, nil, a.URL), []*harness.Group{g})
+	subscription.Await(catbird.EventMessage)
+	load.Stop()
+	load.CheckErrors(t)
+	load.Verify(t, client)
+
+	for range 3 {
+		var drains sync.WaitGroup
+		for _, n := range nodes {
+			node := n.Admin(t)
+			drains.Go(func() { _, _ = node.Drain(t.Context()) }) // either or both are refused
+		}
+		drains.Wait()
+		if a.Server.State() != server.Ready && b.Server.State() != server.Ready {
+			t.Fatal("two drains at once left no ready node")
+		}
+		runAt(t, a, "drain --undo a", exitOK)
+		runAt(t, a, "drain --undo b", exitOK)
+	}
+}
+
+func TestDrainDoesNotCountANodeWithoutItsDatabase(t *testing.T) {
+	database, redis := servers.Postgres(t), servers.Redis(t)
+	proxy, proxied := network.ProxyURL(t, database)
+	a := harness.Start(t, harness.Postgres(database), harness.InCluster("a", redis))
+	b := harness.Start(t, harness.Postgres(proxied), harness.InCluster("b", redis, a.GossipAddr()))
+	defer proxy.Restore()
+	runAt(t, a, "nodes --expect=2", exitOK)
+	proxy.Cut()
+	harness.Await(t, "b to notice the outage", func() bool { return statusOf(t, b).Checks.Database == "unhealthy" })
+	runAt(t, a, "drain a", exitFailure, "a is the last ready node")
+	runAt(t, a, "drain b", exitOK)
+}
+
+// A shutdown needs no --force.
+func TestShutdownOfTheLastNodeCannotBeUndone(t *testing.T) {
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = 2 * time.Second })
+	stopped := make(chan error, 1)
+	go func() { stopped <- n.Server.Stop(t.Context()) }()
+	harness.Await(t, "the drain to begin", func() bool { return n.Server.State() == server.Leaving })
+	runAt(t, n, "drain --undo test", exitFailure, "test is stopping")
+	expectReadiness(t, n, http.StatusServiceUnavailable)
+	if err := <-stopped; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestUndoingTheDrainOfAStartingNode(t *testing.T) {
+	proxy, proxied := network.ProxyURL(t, servers.Postgres(t))
+	proxy.Cut()
+	n := harness.StartUnready(t, harness.Postgres(proxied))
+	runAt(t, n, "drain test", exitOK)
+	runAt(t, n, "drain --undo test", exitOK)
+	if s := statusOf(t, n); s.State != "joining" {
+		t.Errorf("without its database, the node is %s", s.State)
+	}
+	runAt(t, n, "drain test", exitOK)
+	proxy.Restore()
+	select {
+	case <-n.Server.Ready():
+	case <-time.After(harness.DefaultTimeout):
+		t.Fatal("the node has not started")
+	}
+	expectReadiness(t, n, http.StatusServiceUnavailable)
+	runAt(t, n, "drain --undo test", exitOK)
+	expectReadiness(t, n, http.StatusOK)
+	runAt(t, n, "ring", exitOK, "100.0%")
+}
