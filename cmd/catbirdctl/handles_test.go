@@ -37,7 +37,7 @@ func TestReportsShowHandles(t *testing.T) {
 		return handles{"did:plc:alice": {Handle: "alice.test"}, "did:plc:bob": {Handle: "bob.test"}}
 	}
 	var out strings.Builder
-	err := errors.Join(writeReports(&out, admin.ReportsPage{Reports: []persistence.Report{r}}, lookUp), writeReport(&out, moderation.Report{Report: r}, lookUp))
+	err := errors.Join(writeReports(&out, admin.ReportsPage{Reports: []persistence.Report{r}}, lookUp), writeReport(&out, moderation.Report{Report: r, Versions: make([]moderation.Version, 1)}, lookUp))
 	if err != nil || strings.Count(out.String(), "bob.test") != 2 || !strings.Contains(out.String(), "did:plc:alice (alice.test)") {
 		t.Errorf("got %v and:\n%s", err, &out)
 	}

@@ -24,8 +24,8 @@ type Service struct {
 	Push []push.ServiceHealth `json:"push"`
 	// Allowed is the length of the list of allowed accounts.
 	Allowed int `json:"allowed"`
-	// RetentionSeconds is MESSAGE_RETENTION or its default. Nodes before release 0.6 omit it.
-	RetentionSeconds *int64 `json:"retentionSeconds,omitempty"`
+	// RetentionSeconds is MESSAGE_RETENTION or its default.
+	RetentionSeconds int64 `json:"retentionSeconds"`
 	// Evictable is true if messages and files over 30 days old are deleted early when space runs out.
 	Evictable bool `json:"evictable,omitempty"`
 }

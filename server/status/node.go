@@ -92,16 +92,14 @@ func checkReports(ctx context.Context, node *admin.Client) Finding {
 	return f.advise("Read and close them with: {ctl} reports")
 }
 
-func checkRetention(seconds *int64, evictable bool) []Finding {
+func checkRetention(seconds int64, evictable bool) []Finding {
 	switch {
-	case seconds == nil:
-		return nil
 	case evictable:
 		return []Finding{ok("retention", "New messages and files are deleted after 1 year, or after 30 days if space runs out.")}
-	case *seconds == 0:
+	case seconds == 0:
 		return []Finding{ok("retention", "New messages and files are kept forever.")}
 	default:
-		return []Finding{ok("retention", "New messages and files are deleted after %s.", config.InWords(time.Duration(*seconds)*time.Second))}
+		return []Finding{ok("retention", "New messages and files are deleted after %s.", config.InWords(time.Duration(seconds)*time.Second))}
 	}
 }
 
