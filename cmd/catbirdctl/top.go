@@ -51,11 +51,15 @@ func (c *topCmd) Run(ctx context.Context, t *tool) error {
 	if c.Limit < 1 || c.Limit > maxTopRows {
 		return fmt.Errorf("--limit: %d is not between 1 and %d", c.Limit, maxTopRows)
 	}
+	live := !c.Once && !t.json && writesToTerminal(t.out)
+	if live {
+		fmt.Fprintf(t.err, "Counting requests for %v.\n", c.Every)
+	}
 	v, err := c.sample(ctx, t)
 	if err != nil {
 		return err
 	}
-	if c.Once || t.json || !writesToTerminal(t.out) {
+	if !live {
 		return write(t, v, writeTop)
 	}
 	s, _ := openScreen(t.streams) // it is a terminal
