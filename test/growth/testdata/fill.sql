@@ -82,7 +82,6 @@ INSERT INTO catbird_departures SELECT convo, past FROM other;
 INSERT INTO catbird_rosters SELECT convo, zeroblob(32), zeroblob(100) FROM other UNION ALL SELECT 'aa01', zeroblob(32), zeroblob(100);
 INSERT INTO catbird_bookmarks SELECT convo_id, member_did, zeroblob(32), zeroblob(100), joined_at FROM members WHERE convo_id IN (SELECT convo_id FROM catbird_rosters) AND left_at IS NULL;
 INSERT INTO catbird_notices SELECT convo_id, k.column1, account, account, account, 0, 0, zeroblob(100), created_at, k.column1 = 'deletion', 0, created_at FROM catbird_bookmarks, (VALUES ('deletion'), ('timer')) k;
-INSERT INTO catbird_private_service VALUES (1);
 INSERT INTO catbird_rollback VALUES ('another node', 1700000000000000);
 INSERT INTO catbird_push_key VALUES (1, zeroblob(65), zeroblob(32));
 INSERT INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url)
