@@ -20,6 +20,7 @@ import (
 	"catbird/cluster/ring"
 	"catbird/cluster/session"
 	"catbird/cluster/transport"
+	"catbird/cluster/verdict"
 	"catbird/conversation"
 	"catbird/internal/ctxwait"
 	"catbird/internal/shutdown"
@@ -66,6 +67,8 @@ type Config struct {
 	// RecheckDatabase is called while members use another database, to have its identity read again.
 	// It must not block, and may be nil.
 	RecheckDatabase func()
+	// Monitor holds the settings that must agree, and how to request them. New sets the other fields.
+	Monitor verdict.Config
 
 	// RequestContext returns the request id and the W3C traceparent to send along
 	// when a request continues on another node.
@@ -83,6 +86,7 @@ type Cluster struct {
 	Members    *membership.Gossip // in a cluster of one, this node alone
 	Ring       *ring.Ring
 	Server     *transport.Server // serves requests of other nodes; nil in a cluster of one
+	Monitor    *verdict.Monitor  // finds what is wrong with the cluster; nil in a cluster of one
 
 	cfg Config
 	log *slog.Logger
@@ -179,6 +183,12 @@ func (c *Cluster) connect() (err error) {
 	if err != nil {
 		return fmt.Errorf("configuring admission: %w", err)
 	}
+	monitor := cfg.Monitor
+	monitor.Store, monitor.Members, monitor.Session, monitor.Renewed = cfg.Store, c.Members, c.sessionID, c.Session.RenewedSince
+	monitor.Logger, monitor.Registerer = cfg.Logger, cfg.Registerer
+	if c.Monitor, err = verdict.New(monitor); err != nil {
+		return fmt.Errorf("configuring the monitor: %w", err)
+	}
 	c.owners = redis.NewLeases(redis.LeasesConfig{Redis: cfg.Redis, Label: cfg.Label, Registerer: cfg.Registerer})
 	c.leases = lease.NewManager(lease.ManagerConfig{
 		Store: c.owners, Node: cfg.Node, Address: func() string { return c.address }, TTL: cfg.SessionTTL,
@@ -220,16 +230,20 @@ func (c *Cluster) SetAddress(address string) error {
 }
 
 // Start begins a session, joins the other nodes and waits until this node may own
-// conversations, which it may not while the cluster uses another database. ctx only bounds Start.
-// The node remains in the cluster until Stop is called.
+// conversations, which it may not while the cluster uses another database, or while it cannot meet an older
+// node. ctx only bounds Start. The node remains in the cluster until Stop is called.
 func (c *Cluster) Start(ctx context.Context) error {
 	if err := c.Session.Start(ctx); err != nil {
 		return fmt.Errorf("starting the session: %w", err)
 	}
 	if c.cfg.Redis != nil {
 		c.leases.Start()
+		c.background.Go(func() { c.Monitor.Run(c.backgroundCtx) })
 		if err := c.Members.Start(ctx); err != nil {
 			return fmt.Errorf("joining the cluster: %w", err)
+		}
+		if err := c.Monitor.AwaitOthers(ctx); err != nil {
+			return err
 		}
 		if err := c.awaitAdmission(ctx); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,13 +32,13 @@ func (c *Cluster) DatabaseProblem() string {
 	return c.guard.Problem()
 }
 
-// UpgradeProblem returns the cause and the cure if this node does not start because other nodes are too
-// old, and otherwise "".
-func (c *Cluster) UpgradeProblem() string {
+// JoinProblem returns the cause and the cure if this node does not start because it cannot meet the other
+// nodes, or because they are too old, and otherwise "".
+func (c *Cluster) JoinProblem() string {
 	if c.guard == nil {
 		return ""
 	}
-	return c.guard.UpgradeProblem()
+	return cmp.Or(c.Monitor.Problem(), c.guard.UpgradeProblem())
 }
 
 // awaitAdmission waits until this node is admitted, and its own view shows that.

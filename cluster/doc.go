@@ -5,6 +5,7 @@
 //   - membership tracks the nodes by gossip, and ring assigns each conversation to
 //     one of them;
 //   - admission keeps out the nodes that use another database;
+//   - verdict finds what is wrong with the cluster, and keeps out a starting node that cannot meet it;
 //   - session keeps this node's session in the database alive, and ends those of
 //     nodes that have stopped;
 //   - lease records in Redis which node serves a conversation, so that other nodes

@@ -15,6 +15,7 @@ import (
 // unreachable, and a *[conversation.Error] for errors that the client receives.
 type Store interface {
 	Sessions
+	Nodes
 	Claims
 	Writes
 	Reads

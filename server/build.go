@@ -12,6 +12,7 @@ import (
 	"catbird/cluster"
 	"catbird/cluster/dispatch"
 	"catbird/cluster/membership"
+	"catbird/cluster/verdict"
 	"catbird/events"
 	"catbird/internal/ctxwait"
 	"catbird/persistence/redis"
@@ -93,6 +94,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Service:    s.describeService,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
+		Verdicts:   node,
 		Decisions:  adminDecisions{s},
 		Diagnosis:  s.diagnosis,
 	})
@@ -157,6 +159,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		},
 		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
 		OnExcluded: s.events.Reset, RecheckDatabase: s.recheckDatabase,
+		Monitor: verdict.Config{Settings: s.cfg.Shared(), AskSettings: s.askSettings},
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
 		},

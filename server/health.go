@@ -138,7 +138,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	if problem := s.cluster.DatabaseProblem(); problem != "" {
 		c.Database, c.problems = mismatch, append(c.problems, problem)
 	}
-	if problem := s.cluster.UpgradeProblem(); problem != "" {
+	if problem := s.cluster.JoinProblem(); problem != "" {
 		c.problems = append(c.problems, problem)
 	}
 	if s.probe.check(ctx) != nil {

@@ -40,7 +40,7 @@ const (
 )
 
 type cli struct {
-	Status statusCmd `cmd:"" help:"Check what users need, from DNS and the certificate to disk space and backups, and say what to do. The exit code is 1 if there is a problem."`
+	Status statusCmd `cmd:"" help:"Check what users need, from DNS and the certificate to disk space, backups and every node of the cluster, and say what to do. The exit code is 1 if there is a problem."`
 	Set    setCmd    `cmd:"" help:"Change settings of the server on this machine, and restart it. If it does not start, the change is undone."`
 	Nodes  nodesCmd  `cmd:"" help:"List the nodes of the cluster with their state, health, actors and partitions."`
 	Ring   ringCmd   `cmd:"" help:"Show how conversations are distributed, and whether all nodes agree."`
@@ -50,6 +50,7 @@ type cli struct {
 	Actors actorsCmd `cmd:"" help:"List the actors of a node."`
 	Flags  flagsCmd  `cmd:"" help:"Show or change the flags of a node."`
 	Drain  drainCmd  `cmd:"" help:"Make a node leave the cluster without stopping it, or undo that with --undo. The last ready node needs --force."`
+	Forget forgetCmd `cmd:"" help:"Stop reporting a node that has died and will not return."`
 	Check  checkCmd  `cmd:"" help:"Check the stored data for duplicate or missing epochs, gaps in the sequence, and conversations that do not match their log. The exit code is 1 if there are any."`
 	Files  filesCmd  `cmd:"" help:"Show whether the bucket or directory for files belongs to this database, take it over, or sweep it."`
 	API    apiCmd    `cmd:"" name:"api" help:"Send a request to the admin API, for example: api GET /cluster."`

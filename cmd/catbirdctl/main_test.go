@@ -36,6 +36,10 @@ func TestMain(m *testing.M) {
 	if os.Getenv(actAsTool) != "" {
 		main()
 	}
+	if len(os.Args) > 1 && os.Args[1] == "serve" { // a node of harness.StartProcesses
+		harness.Main(m)
+		return
+	}
 	if err := os.Setenv("CATBIRD_ENV_FILE", ""); err != nil { // ignore a service on this machine
 		panic(err)
 	}

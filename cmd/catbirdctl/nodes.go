@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +27,7 @@ func (c nodesCmd) Run(ctx context.Context, t *tool) error {
 		return err
 	}
 	for {
-		v, err := node.Cluster(ctx)
+		v, err := node.Survey(ctx)
 		if err != nil {
 			return err
 		}
@@ -57,17 +59,17 @@ func (c nodesCmd) unmet(v admin.ClusterView) string {
 	return ""
 }
 
-// writeNodes writes the members of a cluster, one per line, and marks the one that sent the response.
-// Their problems follow.
+// writeNodes writes the nodes of a cluster, one per line, and marks the one that sent the response.
+// Their problems and the cluster's findings follow.
 func writeNodes(w io.Writer, v admin.ClusterView) error {
 	t := newTable(w)
 	t.row("NODE", "STATE", "HEALTH", "FLAG", "ACTORS", "PARTITIONS", "RING", "VERSION", "ADDRESS")
-	for _, m := range v.Members {
+	for _, m := range v.Nodes() {
 		name := m.Name
 		if m.Name == v.Node {
 			name += " *"
 		}
-		t.row(name, m.State, health(m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), m.Version, m.Address)
+		t.row(name, cmp.Or(m.State, "-"), healthIn(v, m), formatRollout(m), formatActiveActors(m), m.Partitions, ringAgreement(v, m), cmp.Or(m.Version, "-"), m.Address)
 	}
 	err := errors.Join(t.Flush(), writeRollbacks(w, v))
 	for _, m := range v.Members {
@@ -77,12 +79,28 @@ func writeNodes(w io.Writer, v admin.ClusterView) error {
 			}
 		}
 	}
+	for _, f := range v.Findings {
+		err = errors.Join(err, printLine(w, "%s %s", f.Text, f.Advice))
+	}
 	return err
+}
+
+// healthIn returns the kind of a node's problem in the cluster's verdict, unless its own checks show one.
+func healthIn(v admin.ClusterView, m admin.Member) string {
+	own := health(m)
+	if own != healthy && own != noResponse && own != degraded {
+		return own
+	}
+	if own == noResponse && !slices.ContainsFunc(v.Members, func(member admin.Member) bool { return member.Name == m.Name }) {
+		own = "not a member"
+	}
+	return cmp.Or(v.ProblemOf(m.Name), own)
 }
 
 // Results of health.
 const (
 	healthy    = "healthy"
+	degraded   = "degraded"
 	noResponse = "no response"
 )
 
@@ -102,13 +120,16 @@ func health(m admin.Member) string {
 	case c.Files == "foreign", c.Files == "unusable":
 		return "files " + c.Files
 	case c.Problems != "":
-		return "degraded"
+		return degraded
 	default:
 		return healthy
 	}
 }
 
 func formatRollout(m admin.Member) string {
+	if m.Version == "" { // a node without a report that is not a member
+		return "-"
+	}
 	if !m.ActorsEnabled {
 		return "off"
 	}

@@ -523,6 +523,122 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 20m
     exp_samples: []
+- name: 'one node has actors off'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'actor_rollout_percent{job="catbird",instance="a"}'
+    values: '100x60'
+  - series: 'delivery_operations_total{job="catbird",instance="a",op="send_message",path="actor"}'
+    values: '0+100x60'
+  - series: 'delivery_operations_total{job="catbird",instance="a",op="send_message",path="direct"}'
+    values: '0+0x60'
+  - series: 'actor_rollout_percent{job="catbird",instance="b"}'
+    values: '0x60'
+  - series: 'delivery_operations_total{job="catbird",instance="b",op="send_message",path="actor"}'
+    values: '0+0x60'
+  - series: 'delivery_operations_total{job="catbird",instance="b",op="send_message",path="direct"}'
+    values: '0+100x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples: []
+- name: 'actors are bypassed while one node has them off'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'actor_rollout_percent{job="catbird",instance="a"}'
+    values: '100x60'
+  - series: 'delivery_operations_total{job="catbird",instance="a",op="send_message",path="actor"}'
+    values: '0+97x60'
+  - series: 'delivery_operations_total{job="catbird",instance="a",op="send_message",path="direct"}'
+    values: '0+3x60'
+  - series: 'actor_rollout_percent{job="catbird",instance="b"}'
+    values: '0x60'
+  - series: 'delivery_operations_total{job="catbird",instance="b",op="send_message",path="actor"}'
+    values: '0+0x60'
+  - series: 'delivery_operations_total{job="catbird",instance="b",op="send_message",path="direct"}'
+    values: '0+100x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 20m
+    exp_samples:
+    - {labels: '{alertname="CatbirdActorsBypassed"}', value: 1}
+- name: 'two nodes report that a third has died'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="died",peer="c"}'
+    values: '1x60'
+  - series: 'cluster_problems{job="catbird",instance="b",kind="died",peer="c"}'
+    values: '1x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdNodeDied"}', value: 1}
+- name: 'a node has lost its session'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="expired",peer="c"}'
+    values: '1x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdNodeDied"}', value: 1}
+- name: 'a node is isolated'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="isolated",peer="c"}'
+    values: '1x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdNodeIsolated"}', value: 1}
+- name: 'a node is paused'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="paused",peer="c"}'
+    values: '1x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 3m
+    exp_samples:
+    - {labels: '{alertname="CatbirdNodePaused"}', value: 1}
+- name: 'a node has other settings'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="settings",peer="c"}'
+    values: '1x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 11m
+    exp_samples:
+    - {labels: '{alertname="CatbirdSettingsDiffer"}', value: 1}
+- name: 'a slow rollout changes a setting'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'cluster_problems{job="catbird",instance="a",kind="settings",peer="c"}'
+    values: '1x10 0x2 1x10 0x40'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 11m
+    exp_samples: []
 - name: 'nodes see different members'
   interval: 30s
   input_series:

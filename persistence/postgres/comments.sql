@@ -192,7 +192,7 @@ COMMENT ON TABLE catbird_erasures IS
 Until the erasure has finished.';
 
 COMMENT ON TABLE catbird_sessions IS
-'The heartbeat of each running node, and how far it has sent push notifications.
+'The heartbeat of each running node, its report for `catbirdctl status`, and how far it has sent push notifications.
 24 hours after the node''s session has ended.';
 
 COMMENT ON TABLE catbird_jobs IS
@@ -237,6 +237,8 @@ COMMENT ON TRIGGER catbird_delete_bookmark ON members IS
 COMMENT ON TRIGGER catbird_keep_group ON catbird_groups IS
 'Copies a replaced state to `catbird_past_groups` if that has none of the last 256 epochs, and deletes the copies with the conversation.';
 
+COMMENT ON TRIGGER catbird_session_expired ON catbird_sessions IS
+'Gives a session without a report an empty one when another node ends it, which shows that its node has died.';
 COMMENT ON TRIGGER catbird_release_roster ON catbird_bookmarks IS
 'Deletes a roster with its last bookmark.';
 COMMENT ON TRIGGER catbird_device_removed ON catbird_devices IS

@@ -55,12 +55,15 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 	return out, err
 }
 
-const endSessionSQL = `UPDATE catbird_sessions SET ended = true, ended_at = now() WHERE id = $1 AND NOT ended`
+const (
+	endStalledSessionSQL = `UPDATE catbird_sessions SET ended = true, ended_at = now() WHERE id = $1 AND NOT ended AND counter = $2 RETURNING id`
+	endSessionSQL        = `UPDATE catbird_sessions SET ended = true, ended_at = now(), report = NULL WHERE id = $1 AND NOT ended`
+)
 
 // EndStalledSession ends a session if its counter still equals seen. It then terminates the
 // connections of its process, which may be suspended and hold row locks.
 func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (ended bool, err error) {
-	err = s.queryRows(ctx, s.session, "end a stalled session", endSessionSQL+` AND counter = $2 RETURNING id`, []any{id, seen},
+	err = s.queryRows(ctx, s.session, "end a stalled session", endStalledSessionSQL, []any{id, seen},
 		func() { ended = false }, func(rows pgx.Rows) error {
 			ended = true
 			return nil

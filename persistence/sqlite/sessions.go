@@ -49,7 +49,7 @@ func (s *Store) EndStalledSession(ctx context.Context, id string, seen int64) (e
 // EndSession ends the caller's session, which voids all of its claims.
 func (s *Store) EndSession(ctx context.Context, id string) error {
 	return s.writeUrgent(ctx, "end session", func(c *conn) error {
-		_, err := c.exec(`UPDATE catbird_sessions SET ended = 1, ended_at = ?2 WHERE id = ?1 AND ended = 0`, id, micros(time.Now()))
+		_, err := c.exec(`UPDATE catbird_sessions SET ended = 1, ended_at = ?2, report = NULL WHERE id = ?1 AND ended = 0`, id, micros(time.Now()))
 		return err
 	})
 }

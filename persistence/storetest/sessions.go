@@ -12,6 +12,7 @@ var sessionsTests = []test{
 	{name: "SessionEndsPermanently", run: sessionEndsPermanently},
 	{name: "SessionEndsOnlyWhenStalled", run: sessionEndsOnlyWhenStalled},
 	{name: "LiveSessions", ownStore: true, run: liveSessions},
+	{name: "NodeRecords", ownStore: true, run: nodeRecords},
 	{name: "ReleaseRequests", run: releaseRequests},
 }
 

@@ -21,6 +21,8 @@ type Config struct {
 	Actors  Actors
 	Store   Store
 	Cluster Cluster
+	// Verdicts finds what is wrong with the cluster.
+	Verdicts Verdicts
 	// Service describes what the node offers to its users. It must not block.
 	Service func() Service
 	// ErasureRequested is called when an account must be erased. It must not block.

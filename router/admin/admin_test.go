@@ -80,7 +80,7 @@ func newAPI(f *fakeNode) *API { return newAPIWithCluster(f, &fakeCluster{}) }
 
 func newAPIWithCluster(f *fakeNode, c Cluster) *API {
 	return New(Config{
-		Flags: f, Actors: f, Store: f, Cluster: c,
+		Flags: f, Actors: f, Store: f, Cluster: c, Verdicts: noVerdicts{},
 		Drain: func(context.Context, bool) error { f.drained++; return nil }, Undrain: func() error { return nil },
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	})

@@ -25,7 +25,7 @@ func newPrivateAPI(t *testing.T, allowed []string) *API {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	return New(Config{Cluster: &fakeCluster{}, Logger: slog.New(slog.DiscardHandler), Moderation: Moderation{
+	return New(Config{Cluster: &fakeCluster{}, Verdicts: noVerdicts{}, Logger: slog.New(slog.DiscardHandler), Moderation: Moderation{
 		Gate: moderation.NewGate(store, moderation.Policy{Private: true, Allowed: allowed}, func() {}),
 		ResolveHandle: func(_ context.Context, handle syntax.Handle) (string, error) {
 			if handle != "alice.example.org" {

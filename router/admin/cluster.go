@@ -69,6 +69,7 @@ type ClusterView struct {
 	Node    string   `json:"node"` // the node that sent the response
 	Members []Member `json:"members"`
 	Ring    Ring     `json:"ring"`
+	Verdict
 }
 
 // Ownership contains the node that should own a conversation, and the one that does.

@@ -32,6 +32,7 @@ func (a *API) requestStatuses(ctx context.Context) ClusterView {
 		v.Members = []Member{}
 	}
 	var requests sync.WaitGroup
+	requests.Go(func() { v.Verdict = a.cfg.Verdicts.Check(ctx) })
 	slots := make(chan struct{}, maxStatusRequests)
 	for i := range v.Members {
 		m := &v.Members[i]

@@ -55,6 +55,11 @@ func (f *fakeCluster) RequestStatus(ctx context.Context, _, address string) (Sta
 	return f.request(ctx, address)
 }
 
+// noVerdicts finds nothing.
+type noVerdicts struct{ Verdicts }
+
+func (noVerdicts) Check(context.Context) Verdict { return Verdict{} }
+
 func membersOf(names ...string) []Member {
 	var out []Member
 	for _, n := range names {

@@ -30,8 +30,12 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /service", a.getService)
 	// All nodes as the queried node sees them. `activeActors`, `ringVersion` and `checks` are `null` if a node does not
 	// respond within a second. `private` is `true` for a node that applies the list of allowed accounts.
-	// `checks.problems` has the problems of its `/health`, one on each line.
+	// `checks.problems` has the problems of its `/health`, one on each line. `findings` has the cluster's verdict, each
+	// with its `kind`, `node`, `text` and `advice`, and whether it is a `problem`. `absent` has the nodes that use the
+	// same database but are not members, and those that have died.
 	a.route(engine, "GET /cluster", a.getCluster)
+	// Removes the finding that this node has died.
+	a.route(engine, "DELETE /cluster/nodes/{name}", a.deleteNode)
 	// For the parameter `convoId`, the node that `shouldOwn` the conversation, its `lease` in Redis, and its `claim` in
 	// the database. The claim is authoritative, and `null` if no node has the conversation in memory. They can differ
 	// while a conversation moves. `leaseUnknown` is `true` if Redis did not respond.

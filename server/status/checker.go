@@ -47,6 +47,11 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 	if err == nil {
 		service, err = node.Service(ctx)
 	}
+	var cluster []Finding
+	var serving bool
+	if err == nil && state.Checks.Redis != "not configured" {
+		cluster, serving = checkCluster(ctx, node, state)
+	}
 	var refusal *admin.Error
 	switch {
 	case errors.As(err, &refusal) && refusal.Status == http.StatusNotFound:
@@ -54,6 +59,8 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 	case err != nil:
 		r.add(problem("server", "The server does not respond: %v.", err).
 			advise("See why with: {log}. Then start it with: {restart}"))
+	case state.State == "leaving" && serving:
+		r.add(note("server", "This node is drained, and the other nodes serve its users."))
 	case state.State != "ready":
 		r.add(problem("server", "The server is %s, and does not serve users.", state.State).
 			advise("If that lasts, see why with: {log}"))
@@ -69,6 +76,7 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
 		r.add(checkRetention(service.RetentionSeconds, service.Evictable)...)
 	}
+	r.add(cluster...)
 	if c.Machine != nil {
 		r.add(c.Machine.checkCrashes(time.Now()))
 	}

@@ -228,6 +228,22 @@ func StartProcesses(t testing.TB, cfg Config, names ...string) *Cluster {
 	return c
 }
 
+// Launch is [Cluster.Start] for a node of a cluster that may not become ready. It returns once the node has tried
+// to join the others.
+func (c *Cluster) Launch(t testing.TB, nc NodeConfig) *Node {
+	t.Helper()
+	nc.noWait = true
+	n, err := c.Start(t.Context(), nc)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.mu.Lock()
+	c.nodes[n.Name] = n
+	c.mu.Unlock()
+	Await(t, "node "+n.Name+" to start gossip", func() bool { return n.GossipAddr() != "" && n.ClientAddr() != "" })
+	return n
+}
+
 // Client returns a client for the named nodes. It does not retry, and keeps working when a restart
 // changes their addresses.
 func (c *Cluster) Client(t testing.TB, names ...string) *catbird.Client {

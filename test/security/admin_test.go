@@ -100,6 +100,7 @@ var injectionPoints = []injectionPoint{
 	{"GET /bans", inQuery("/bans?cursor=%s"), acceptAny},
 	{"PUT /bans/{account}", inJSON("/bans/did:plc:spammer", `{"note":%s}`), acceptAny},
 	{"DELETE /bans/{account}", inPath("/bans/%s"), acceptAny},
+	{"DELETE /cluster/nodes/{name}", inPath("/cluster/nodes/%s"), nil},
 	{"GET /exports/{did}", inPath("/exports/%s"), acceptAny},
 	{"GET /exports/{did}", inQuery("/exports/did:plc:nobody?cursor=%s"), acceptAny},
 	{"PUT /erasures/{did}", inPath("/erasures/%s"), acceptAny},

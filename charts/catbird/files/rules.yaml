@@ -257,6 +257,22 @@ groups:
       summary: A Catbird node does not respond
       description: '{{ $labels.instance }} of {{ $labels.job }} has not responded to scrapes of /metrics for 2 minutes.'
       runbook_url: docs/runbooks.md#catbirdnodedown
+  - alert: CatbirdNodeDied
+    expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"}) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: A Catbird node has died
+      description: 'The session of node {{ $labels.peer }} has expired without a shutdown, and the node has not returned. catbirdctl status has the details.'
+      runbook_url: docs/runbooks.md#catbirdnodedied
+  - alert: CatbirdNodePaused
+    expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="paused"}) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: A Catbird node keeps pausing
+      description: 'Node {{ $labels.peer }} does not run for at least a fifth of the time, which slows requests on all nodes.'
+      runbook_url: docs/runbooks.md#catbirdnodepaused
   - alert: CatbirdNodeNotReady
     expr: node_ready{job=~".*catbird.*"} == 0
     for: 5m
@@ -322,17 +338,38 @@ groups:
       runbook_url: docs/runbooks.md#catbirdactorscrash
   - alert: CatbirdActorsBypassed
     expr: |-
-      catbird:delivery_direct:ratio_rate5m > 0.01
-      and min by (namespace, job) (actor_rollout_percent{job=~".*catbird.*"}) == 100
+      sum by (namespace, job) (
+        rate(delivery_operations_total{job=~".*catbird.*", path="direct"}[5m])
+        and on (namespace, job, instance) actor_rollout_percent{job=~".*catbird.*"} == 100
+      ) / sum by (namespace, job) (
+        rate(delivery_operations_total{job=~".*catbird.*"}[5m])
+        and on (namespace, job, instance) actor_rollout_percent{job=~".*catbird.*"} == 100
+      ) > 0.01
     for: 10m
     labels: {severity: warning}
     annotations:
       summary: Actors are on, but requests bypass them
-      description: '{{ $value | humanizePercentage }} of the operations of {{ $labels.job }} run directly on the database, although actors are on for all conversations.'
+      description: '{{ $value | humanizePercentage }} of the operations of {{ $labels.job }} run directly on the database, on nodes whose actors are on for all conversations.'
       runbook_url: docs/runbooks.md#catbirdactorsbypassed
 
 - name: catbird-cluster
   rules:
+  - alert: CatbirdNodeIsolated
+    expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="isolated"}) > 0
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: A Catbird node is cut off from its cluster
+      description: 'Node {{ $labels.peer }} uses the database of {{ $labels.job }}, but does not meet the other nodes. catbirdctl status names the cause.'
+      runbook_url: docs/runbooks.md#catbirdnodeisolated
+  - alert: CatbirdSettingsDiffer
+    expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="settings"}) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A Catbird node has other settings than its cluster
+      description: 'Node {{ $labels.peer }} differs in a setting that must agree on all nodes. catbirdctl status names it.'
+      runbook_url: docs/runbooks.md#catbirdsettingsdiffer
   - alert: CatbirdGossipSplit
     expr: |-
       max by (namespace, job) (sum by (namespace, job, instance) (cluster_members{job=~".*catbird.*"}))

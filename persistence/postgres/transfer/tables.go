@@ -143,7 +143,7 @@ var tables = []table{
 		name: "catbird_sessions", order: "id",
 		same:     "id node address ttl_ms counter started_at push_since push_expires_at",
 		computed: []computedColumn{{"ended", "true"}, {"ended_at", "coalesce(ended_at, push_expires_at, started_at)"}},
-		omitted:  "ended",
+		omitted:  "ended report",
 	},
 	{name: "catbird_wants", order: "session, convo_id", same: "session convo_id created_at"},
 }

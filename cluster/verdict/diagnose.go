@@ -1,0 +1,127 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"catbird/cluster/membership"
+)
+
+// The kinds of problems. Each has an alert.
+const (
+	Died     = "died"
+	Expired  = "expired"
+	Isolated = "isolated"
+	Paused   = "paused"
+	Settings = "settings"
+)
+
+// The kinds of notes.
+const (
+	Rollout  = "rollout"
+	Flags    = "flags"
+	Versions = "versions"
+	Stale    = "stale"
+)
+
+var problemKinds = []string{Died, Expired, Isolated, Paused, Settings}
+
+// Finding is a problem of one node, or a note about the cluster.
+type Finding struct {
+	Kind string
+	Node string // "" for a note
+	// Text names the node and the cause, and Advice the next step.
+	Text, Advice string
+}
+
+// IsProblem reports whether the finding needs the operator.
+func (f Finding) IsProblem() bool { return slices.Contains(problemKinds, f.Kind) }
+
+// Diagnose returns the findings about nodes, which are ordered by the start of their sessions.
+func Diagnose(nodes []Node) (found []Finding) {
+	for _, n := range filter(nodes, Node.Expired) {
+		found = append(found, expiry(n))
+	}
+	live := filter(nodes, func(n Node) bool { return !n.Ended })
+	main := mainGroup(live)
+	var serving []Node
+	for _, n := range live {
+		switch {
+		case n.is(membership.Leaving):
+			continue
+		case n.PausedPercent > 0: // gossip also loses such a node
+			found = append(found, pauses(n))
+		case isIsolated(n, main):
+			found = append(found, isolation(n, main))
+			continue
+		}
+		if n.is(membership.Ready) {
+			serving = append(serving, n)
+		}
+	}
+	found = append(found, compareSettings(serving, slices.ContainsFunc(nodes, isRestarting))...)
+	return append(found, differences(serving)...)
+}
+
+func expiry(n Node) Finding {
+	if n.Member {
+		return Finding{
+			Kind: Expired, Node: n.Node,
+			Text:   fmt.Sprintf("Node %s is running, but has not renewed its session in the database.", n.Node),
+			Advice: "Check its connection to the database. See its errors with: catbirdctl nodes --node https://" + n.Address,
+		}
+	}
+	return Finding{
+		Kind: Died, Node: n.Node,
+		Text: fmt.Sprintf("Node %s has died: it stopped responding %v ago, without a shutdown.", n.Node, (n.EndedAgo + n.TTL).Round(time.Second)),
+		Advice: fmt.Sprintf("Start it. See why it stopped with systemctl status catbird-server on its machine, or with kubectl logs --previous %[1]s. "+
+			"If it is gone for good, run: catbirdctl forget %[1]s", n.Node),
+	}
+}
+
+func pauses(n Node) Finding {
+	return Finding{
+		Kind: Paused, Node: n.Node,
+		Text: fmt.Sprintf("Node %s was paused for %d%% of the last %.0f seconds, which slows requests on all nodes.", n.Node, n.PausedPercent, pauseWindow.Seconds()),
+		Advice: "Look for a CPU limit, swapping or an overloaded host. Until that is fixed, move its conversations away with: " +
+			"catbirdctl drain " + n.Node,
+	}
+}
+
+// differences returns the notes about flags and versions, which differ for days during a canary.
+func differences(nodes []Node) (found []Finding) {
+	flags := func(n Node) string {
+		if !n.ActorsEnabled {
+			return "actors are off"
+		}
+		return fmt.Sprintf("actors serve %d%%", n.RolloutPercent)
+	}
+	if text := describeGroups(nodes, flags); text != "" {
+		found = append(found, Finding{
+			Kind: Flags, Text: "The flags differ: " + text + ".",
+			Advice: "Unless this is a canary, make them equal with catbirdctl flags set --all, and in the settings.",
+		})
+	}
+	if text := describeGroups(nodes, func(n Node) string { return n.Version }); text != "" {
+		f := Finding{Kind: Versions, Text: "The versions differ: " + text + ".", Advice: "Unless this is a canary, finish the upgrade."}
+		if silent := filter(nodes, func(n Node) bool { return !n.Reports }); len(silent) > 0 {
+			f.Text += " Pauses and most settings are not checked on " + names(silent) + "."
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// describeGroups says which nodes have which value, or returns "" if all have the same.
+func describeGroups(nodes []Node, value func(Node) string) string {
+	var parts []string
+	for _, group := range groupBy(nodes, value) {
+		parts = append(parts, value(group[0])+" on "+names(group))
+	}
+	if len(parts) < 2 {
+		return ""
+	}
+	return strings.Join(parts, "; ")
+}

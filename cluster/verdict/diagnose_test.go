@@ -1,0 +1,129 @@
+package verdict
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"catbird/persistence"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// node returns a healthy node with the given changes.
+func node(name string, changes ...func(*Node)) Node {
+	n := Node{Reports: true, Report: Report{
+		Version: "0.7.0", State: "ready", ActorsEnabled: true, RolloutPercent: 100, Unseen: map[string]bool{},
+		Settings: map[string]string{"MESSAGE_RETENTION": "30 days", "CLUSTER_SECRET": "#1"},
+	}}
+	n.NodeRecord = persistence.NodeRecord{Session: persistence.Session{Node: name}, Report: "{}"}
+	for _, change := range changes {
+		change(&n)
+	}
+	return n
+}
+
+func ended(n *Node)      { n.Ended, n.EndedAgo = true, time.Minute }
+func stopped(n *Node)    { n.Ended, n.NodeRecord.Report = true, "" }
+func leaving(n *Node)    { n.State = "leaving" }
+func joining(n *Node)    { n.State = "joining" }
+func restarting(n *Node) { n.Restarting = true }
+func yielded(n *Node)    { n.Yielded = true }
+func silent(n *Node)     { n.Reports, n.Report = false, Report{} }
+func shortLived(n *Node) { n.Settings["MESSAGE_RETENTION"] = "2 hours" }
+func otherKey(n *Node)   { n.Settings["CLUSTER_SECRET"] = "#2" }
+
+func misses(names ...string) func(*Node) {
+	return func(n *Node) {
+		for _, name := range names {
+			n.Unseen[name] = true
+		}
+	}
+}
+
+func TestDiagnose(t *testing.T) {
+	a, b := node("a"), node("b")
+	for name, test := range map[string]struct {
+		nodes      []Node
+		want, text string
+	}{
+		"healthy":            {nodes: []Node{a, b}},
+		"died":               {[]Node{a, node("b", ended)}, "died b", "catbirdctl forget b"},
+		"stopped":            {nodes: []Node{a, node("b", stopped)}},
+		"drained and killed": {nodes: []Node{a, node("b", leaving, ended)}},
+		"without database":   {[]Node{a, node("b", ended, func(n *Node) { n.Member = true })}, "expired b", "is running"},
+
+		"starting or crashing": {nodes: []Node{node("a", func(n *Node) { n.Unseen["b"] = false }), node("b", func(n *Node) { n.Unseen["a"] = false })}},
+		"the oldest is wrong": {
+			[]Node{node("x", otherKey, misses("a", "b")), node("a", misses("x")), node("b", misses("x"))}, "isolated x", "serves apart from a, b: it has another CLUSTER_SECRET",
+		},
+		"of two, the waiting one":  {[]Node{node("x", joining, misses("a")), node("a", misses("x"))}, "isolated x", "cannot reach their gossip port."},
+		"of two, the younger one":  {[]Node{node("a", misses("x")), node("x", misses("a"))}, "isolated x", ""},
+		"a wrong node beside 0.6":  {[]Node{node("a", silent), node("b", silent), node("x", misses("a", "b"))}, "isolated x", "or has another"},
+		"a wrong node of 0.6":      {[]Node{node("x", silent), node("a", misses("x")), node("b", silent)}, "isolated x", "apart from a, b"},
+		"paused and not in gossip": {[]Node{node("a", misses("b")), node("b", misses("a"), func(n *Node) { n.PausedPercent = 75 })}, "paused b", "75%"},
+
+		"the oldest has other settings": {[]Node{node("x", shortLived), a, b}, "settings x", `"2 hours", but "30 days" on a, b`},
+		"another secret":                {[]Node{a, node("x", otherKey)}, "settings x", "CLUSTER_SECRET is not the same as on a."},
+		"a rollout":                     {[]Node{a, b, node("x", shortLived, restarting)}, "rollout", "MESSAGE_RETENTION"},
+		"a rollout between two nodes":   {[]Node{a, node("b", stopped), node("x", shortLived)}, "rollout", ""},
+		"a restart that is no rollout":  {[]Node{a, node("x", shortLived), node("b", restarting)}, "settings x", ""},
+		"a drained node's settings":     {nodes: []Node{a, node("x", shortLived, leaving)}},
+		"a setting of a later release":  {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
+
+		"flags":    {[]Node{a, node("b", func(n *Node) { n.RolloutPercent = 5 })}, "flags", "actors serve 5% on b"},
+		"versions": {[]Node{a, node("b", func(n *Node) { n.Version, n.Reports = "0.6.0", false })}, "versions", "not checked on b"},
+	} {
+		var got []string
+		var text string
+		for _, f := range Diagnose(test.nodes) {
+			got, text = append(got, strings.TrimSpace(f.Kind+" "+f.Node)), text+f.Text+" "+f.Advice
+			if f.IsProblem() != (f.Node != "") {
+				t.Errorf("%s: exactly the problems name a node: %+v", name, f)
+			}
+		}
+		if strings.Join(got, ", ") != test.want || !strings.Contains(text, test.text) || strings.Contains(text, Hidden) {
+			t.Errorf("%s: got %q with %q, want %q with %q", name, got, text, test.want, test.text)
+		}
+	}
+}
+
+func TestSeniors(t *testing.T) {
+	nodes := []Node{node("old", silent), node("dead", ended), node("drained", leaving), node("wrong", yielded), node("self"), node("young")}
+	if got := names(seniors(nodes, "self", false)); got != "old" {
+		t.Errorf("a starting node waits for %q", got)
+	}
+	if got := names(seniors(nodes, "self", true)); got != "old, young" {
+		t.Errorf("a node that has yielded waits for %q", got)
+	}
+	if got := seniors(nodes, "old", false); len(got) > 0 {
+		t.Errorf("the first node of a new cluster waits for %q", names(got))
+	}
+}
+
+func TestPauses(t *testing.T) {
+	m, err := New(Config{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, now := &m.pauses, time.Now()
+	repeat := func(times int, every, late time.Duration) int {
+		for range times {
+			now = now.Add(every)
+			p.observe(now, late)
+		}
+		return p.percent(now)
+	}
+	if got := repeat(300, 300*time.Millisecond, 200*time.Millisecond) + repeat(1, 3*time.Second, 2*time.Second); got != 0 {
+		t.Errorf("short delays and a single pause count as %d%%", got)
+	}
+	if got := repeat(100, 1600*time.Millisecond, 1200*time.Millisecond); got < 73 || got > 77 || len(p.recent) > 20 {
+		t.Errorf("1.2 s of every 1.6 count as %d%%, with %d pauses in memory", got, len(p.recent))
+	}
+	if got := p.percent(now.Add(pauseWindow)); got != 0 {
+		t.Errorf("past pauses count as %d%%", got)
+	}
+}

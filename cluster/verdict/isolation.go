@@ -1,0 +1,98 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"catbird/cluster/membership"
+)
+
+// sees reports whether n has another node in its gossip.
+func (n Node) sees(other Node) bool {
+	_, unseen := n.Unseen[other.Node]
+	return n.Reports && !unseen
+}
+
+// mainGroup returns the live nodes that count as the cluster: the largest group that one node sees. Of equal groups,
+// it is the one with more nodes that have joined, and then that of the oldest node.
+func mainGroup(live []Node) (main []Node) {
+	joined := func(group []Node) int {
+		return len(filter(group, func(n Node) bool { return !n.is(membership.Joining) }))
+	}
+	// Nodes without a report that no other node sees probably see each other.
+	silent := filter(live, func(n Node) bool {
+		return !n.Reports && !slices.ContainsFunc(live, func(other Node) bool { return other.sees(n) })
+	})
+	for _, n := range live {
+		group := filter(live, n.sees)
+		if contains(silent, n.Node) {
+			group = silent
+		}
+		if len(group) == len(live) {
+			return group
+		}
+		if cmp.Or(len(group)-len(main), joined(group)-joined(main)) > 0 {
+			main = group
+		}
+	}
+	return main
+}
+
+// isIsolated reports whether n has been apart from the main group for some time.
+func isIsolated(n Node, main []Node) bool {
+	return !contains(main, n.Node) && slices.ContainsFunc(main, func(other Node) bool { return other.Unseen[n.Node] || n.Unseen[other.Node] })
+}
+
+// gossipSettings are the settings without whose agreement nodes do not meet.
+var gossipSettings = []string{"CLUSTER_SECRET", "GOSSIP_KEY", "CLUSTER_LABEL"}
+
+func isolation(n Node, main []Node) Finding {
+	f := Finding{Kind: Isolated, Node: n.Node, Text: fmt.Sprintf("Node %s serves apart from %s", n.Node, names(main))}
+	if n.is(membership.Joining) {
+		f.Text = fmt.Sprintf("Node %s is not ready, because it cannot join %s", n.Node, names(main))
+	}
+	reporting := filter(main, func(other Node) bool { return other.Reports })
+	comparable := n.Reports && len(reporting) > 0
+	var wrong []string
+	for _, name := range gossipSettings {
+		if comparable && !slices.ContainsFunc(reporting, func(other Node) bool { return other.Settings[name] == n.Settings[name] }) {
+			wrong = append(wrong, name)
+		}
+	}
+	const network = "Open TCP and UDP on GOSSIP_PORT between the nodes, and check GOSSIP_JOIN and GOSSIP_ADVERTISE. "
+	ownView := "See its side with: catbirdctl nodes --node https://" + n.Address
+	switch {
+	case len(wrong) > 0:
+		f.Text += ": it has another " + strings.Join(wrong, " and ") + "."
+		f.Advice = "Give it the value of the other nodes. " + restartAdvice(n)
+	case comparable:
+		f.Text += ": it cannot reach their gossip port."
+		f.Advice = network + ownView
+	default:
+		f.Text += ": it cannot reach their gossip port, or has another CLUSTER_SECRET, GOSSIP_KEY or CLUSTER_LABEL."
+		f.Advice = "Compare these settings. " + network + ownView
+	}
+	return f
+}
+
+func restartAdvice(n Node) string {
+	return "Then run systemctl restart catbird-server on its machine, or kubectl delete pod " + n.Node + "."
+}
+
+// seniors returns the nodes for which the starting node self must wait while it has met no other node.
+//
+// A node that has yielded may be the misconfigured one, so no node waits for it. It also waits for younger nodes, or
+// a rolling restart of the others would make it the oldest.
+func seniors(nodes []Node, self string, yielded bool) (found []Node) {
+	older := true
+	for _, n := range nodes {
+		if n.Node == self {
+			older = false
+		} else if (older || yielded) && !n.Ended && !n.Yielded && !n.is(membership.Leaving) {
+			found = append(found, n)
+		}
+	}
+	return found
+}

@@ -1,0 +1,230 @@
+package verdict
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"catbird/cluster/membership"
+	"catbird/persistence"
+)
+
+const (
+	// The reports are read every minInterval, or less often in a large cluster, where each node reads them all.
+	minInterval     = 2 * time.Second
+	intervalPerNode = 100 * time.Millisecond
+	storeTimeout    = 3 * time.Second
+	// joinTime is how long a node with a session may take to appear in gossip.
+	joinTime = 8 * time.Second
+)
+
+// Members is the part of [membership.Gossip] that a Monitor uses.
+type Members interface {
+	View() *membership.View
+	Subscribe() (changes <-chan struct{}, cancel func())
+}
+
+// Config configures a Monitor. All fields but AskSettings and Registerer are required.
+type Config struct {
+	Store   persistence.Nodes
+	Members Members
+	// Session returns the id of this node's session, or "" while there is none.
+	Session func() string
+	// Renewed reports whether another session was renewed after since.
+	Renewed func(session string, since time.Time) bool
+	// Settings is this node's [Report.Settings].
+	Settings map[string]string
+	// AskSettings requests the settings that a member without a report provides.
+	AskSettings func(ctx context.Context, node, address string) (map[string]string, error)
+	Logger      *slog.Logger
+	Registerer  prometheus.Registerer // if nil, the metrics are not exported
+}
+
+// Monitor saves this node's report, and reads those of all nodes. Its methods are safe for concurrent use.
+type Monitor struct {
+	cfg    Config
+	log    *slog.Logger
+	pauses pauseMeter
+
+	mu          sync.Mutex
+	records     []persistence.NodeRecord     // nil before the first read
+	asked       map[string]map[string]string // the results of AskSettings, by session
+	unseenSince map[string]time.Time         // by session
+	state       membership.State
+	stateSince  time.Time
+	met         bool   // another node has been in the gossip
+	yielded     bool   // see Report.Yielded
+	awaited     string // the nodes that AwaitOthers waits for
+
+	savedSession, savedReport string // used only by Run
+}
+
+// New returns a Monitor that does nothing until Run is called.
+func New(cfg Config) (*Monitor, error) {
+	m := &Monitor{cfg: cfg, log: cfg.Logger.With("component", "cluster")}
+	m.pauses.total = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "cluster_node_paused_seconds_total", Help: "Time in which this node did not run, in pauses of at least 0.25 s.",
+	})
+	if cfg.Registerer == nil {
+		return m, nil
+	}
+	return m, errors.Join(cfg.Registerer.Register(m.pauses.total), cfg.Registerer.Register(collector{m}))
+}
+
+// Run exchanges reports until ctx is done. Call it once the node has a session.
+func (m *Monitor) Run(ctx context.Context) {
+	var meter sync.WaitGroup
+	defer meter.Wait()
+	meter.Go(func() { m.pauses.run(ctx) })
+	changes, cancel := m.cfg.Members.Subscribe()
+	defer cancel()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changes:
+			m.save(ctx)
+		case <-timer.C:
+			nodes, _ := m.read(ctx) // after a failure, the previous records stay
+			m.save(ctx)
+			m.askSettings(ctx, nodes)
+			timer.Reset(max(minInterval, time.Duration(len(nodes))*intervalPerNode))
+		}
+	}
+}
+
+// Check reads the reports, and returns the nodes with the findings about them. If the database does not respond, it
+// uses the previous reports, and adds a note.
+func (m *Monitor) Check(ctx context.Context) ([]Node, []Finding) {
+	nodes, err := m.read(ctx)
+	found := Diagnose(nodes)
+	if err != nil {
+		found = append(found, Finding{
+			Kind: Stale, Text: "This node cannot read the reports of the others from the database, so its findings may be out of date.",
+			Advice: "Ask another node with --node.",
+		})
+	}
+	return nodes, found
+}
+
+// read returns the current nodes. With an error, it returns the previous ones.
+func (m *Monitor) read(ctx context.Context) ([]Node, error) {
+	if m.cfg.Session() == "" { // the database may not be migrated yet
+		return m.latest(), errors.New("this node has no session")
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	records, err := m.cfg.Store.NodeRecords(ctx)
+	if err != nil {
+		m.log.Debug("could not read the reports of the nodes", "error", err)
+		return m.latest(), fmt.Errorf("reading the reports of the nodes: %w", err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.records = records
+	return m.nodesLocked(), nil
+}
+
+// latest returns the nodes as they were last read.
+func (m *Monitor) latest() []Node {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.nodesLocked()
+}
+
+func (m *Monitor) nodesLocked() []Node {
+	view := m.cfg.Members.View()
+	nodes := make([]Node, 0, len(m.records))
+	for _, r := range m.records {
+		if member, ok := view.Member(r.Node); ok && member.Database.ID != view.Self().Database.ID {
+			continue // in a copy of the cluster's database, healthy nodes would seem to have lost their sessions
+		}
+		n := newNode(r, view)
+		if !n.Reports {
+			n.Settings = m.asked[r.ID]
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+// askSettings requests the settings of each member without a report, once for each session.
+func (m *Monitor) askSettings(ctx context.Context, nodes []Node) {
+	ctx, cancel := context.WithTimeout(ctx, minInterval)
+	defer cancel()
+	asked := map[string]map[string]string{}
+	for _, n := range nodes {
+		switch {
+		case n.Reports || n.Ended:
+		case n.Settings != nil:
+			asked[n.ID] = n.Settings
+		case n.is(membership.Ready) && m.cfg.AskSettings != nil:
+			settings, err := m.cfg.AskSettings(ctx, n.Node, n.Address)
+			if err != nil {
+				m.log.Debug("settings of a node not received", "node", n.Node, "error", err)
+				continue
+			}
+			asked[n.ID] = map[string]string{"LEASE_TTL": n.TTL.String()}
+			maps.Copy(asked[n.ID], settings)
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.asked = asked
+}
+
+// save stores this node's report if it has changed.
+func (m *Monitor) save(ctx context.Context) {
+	report, ok := m.report(time.Now())
+	encoded, _ := json.Marshal(report) // its types always encode
+	session := m.cfg.Session()
+	if !ok || session == "" || session == m.savedSession && string(encoded) == m.savedReport {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	m.savedSession = "" // after an error, the stored report is unknown
+	if err := m.cfg.Store.SaveNodeReport(ctx, session, string(encoded)); err != nil {
+		m.log.Debug("could not save this node's report", "error", err)
+		return
+	}
+	m.savedSession, m.savedReport = session, string(encoded)
+}
+
+// report describes this node. ok is false until the other nodes have been read, without which Unseen would be wrong.
+func (m *Monitor) report(now time.Time) (r Report, ok bool) {
+	view := m.cfg.Members.View()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.met = m.met || len(view.Members()) > 1
+	if state := view.Self().State; state != m.state {
+		m.state, m.stateSince = state, now
+	}
+	r = Report{Settings: m.cfg.Settings, Yielded: m.yielded && !m.met, PausedPercent: m.pauses.percent(now), Unseen: map[string]bool{}}
+	r.setMember(view.Self())
+	r.Restarting = now.Sub(m.stateSince) < rolloutGap || m.state != membership.Ready && now.Sub(m.stateSince) < restartTime
+
+	unseenSince := map[string]time.Time{}
+	for _, other := range m.records {
+		if _, seen := view.Member(other.Node); seen || other.Ended {
+			continue
+		}
+		since, known := m.unseenSince[other.ID]
+		if !known {
+			since = now
+		}
+		// A node that has crashed also leaves the gossip before its session ends, but does not renew that.
+		unseenSince[other.ID], r.Unseen[other.Node] = since, m.cfg.Renewed(other.ID, since.Add(joinTime))
+	}
+	m.unseenSince = unseenSince
+	return r, m.records != nil
+}

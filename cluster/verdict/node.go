@@ -1,0 +1,102 @@
+package verdict
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"catbird/cluster/membership"
+	"catbird/persistence"
+)
+
+// Report is what a node saves about itself. Nodes of other releases read it, so its fields keep their meaning.
+type Report struct {
+	Version        string `json:"version"`
+	State          string `json:"state"` // of [membership.State]
+	ActorsEnabled  bool   `json:"actorsEnabled"`
+	RolloutPercent int    `json:"rolloutPercent"`
+	// Settings has the values of the settings that must agree. One that begins with [Hidden] is a digest.
+	Settings map[string]string `json:"settings"`
+	// Restarting is true shortly after the node's state has changed.
+	Restarting bool `json:"restarting,omitempty"`
+	// Yielded is true if the node has had to wait for an older one, and has still met no other node.
+	Yielded bool `json:"yielded,omitempty"`
+	// PausedPercent is the share of the last pauseWindow in which the node did not run, or 0 if that is harmless.
+	PausedPercent int `json:"pausedPercent,omitempty"`
+	// Unseen has the nodes with a live session that are not in this node's gossip. The value is true if that has
+	// lasted longer than a start or a crash explains.
+	Unseen map[string]bool `json:"unseen,omitempty"`
+}
+
+// Hidden begins the digest of a setting whose value is not shown.
+const Hidden = "#"
+
+// Node is what is known about one node.
+type Node struct {
+	persistence.NodeRecord
+	Report
+	// Reports is false if the node has saved no report. Report then has what other sources provide.
+	Reports bool
+	// Member is true if the node is in the gossip of this one.
+	Member bool
+}
+
+// newNode combines a record with gossip, which is more recent.
+func newNode(r persistence.NodeRecord, view *membership.View) Node {
+	n := Node{NodeRecord: r}
+	n.Reports = json.Unmarshal([]byte(r.Report), &n.Report) == nil && n.State != ""
+	if m, ok := view.Member(r.Node); ok && m.InternalAddress == r.Address {
+		n.Member = true
+		n.setMember(m)
+	}
+	return n
+}
+
+func (r *Report) setMember(m membership.Member) {
+	r.Version, r.State, r.ActorsEnabled, r.RolloutPercent = m.Version, m.State.String(), m.ActorsEnabled, m.RolloutPercent
+}
+
+func (n Node) is(s membership.State) bool { return n.State == s.String() }
+
+// Expired reports whether the node's session was ended by another node, and the node had not been drained.
+func (n Node) Expired() bool {
+	return n.Ended && n.NodeRecord.Report != "" && !n.is(membership.Leaving)
+}
+
+// filter returns the nodes for which keep returns true.
+func filter(nodes []Node, keep func(Node) bool) []Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !keep(n) })
+}
+
+func contains(nodes []Node, name string) bool {
+	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Node == name })
+}
+
+// groupBy returns the nodes with equal keys, the largest group first. Otherwise it keeps their order.
+func groupBy(nodes []Node, key func(Node) string) (groups [][]Node) {
+	index := map[string]int{}
+	for _, n := range nodes {
+		i, found := index[key(n)]
+		if !found {
+			i, index[key(n)], groups = len(groups), len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], n)
+	}
+	slices.SortStableFunc(groups, func(a, b []Node) int { return len(b) - len(a) })
+	return groups
+}
+
+// maxNames is the number of nodes that a text names.
+const maxNames = 5
+
+func names(nodes []Node) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.Node)
+	}
+	if slices.Sort(all); len(all) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(all[:maxNames], ", "), len(all)-maxNames)
+	}
+	return strings.Join(all, ", ")
+}

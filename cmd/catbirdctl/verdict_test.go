@@ -1,0 +1,266 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"catbird/internal/ctxwait"
+	"catbird/server/status"
+	"catbird/test/harness"
+	"catbird/test/servers"
+	"catbird/test/tier"
+)
+
+const (
+	wrongSecret = "YW5vdGhlciBzZWNyZXQgZm9yIHRlc3RzIGFsb25lLCAzMiBieXRlcyBhbmQgbW9yZQ=="
+	// findWithin is how long status may take to show a fault.
+	findWithin = 30 * time.Second
+)
+
+// processes is a cluster whose nodes are processes.
+type processes struct {
+	*harness.Cluster
+	t *testing.T
+}
+
+func startProcesses(t *testing.T, env ...string) processes {
+	env = append(env, "DATABASE_URL="+servers.Postgres(t), "DATABASE_MAX_CONNECTIONS=5", "REDIS_URL="+servers.Redis(t),
+		"ENABLE_ACTOR_SYSTEM=true", "DATA_DIR="+t.TempDir())
+	return processes{harness.StartProcesses(t, harness.Config{Env: env, LogDir: t.ArtifactDir()}), t}
+}
+
+func (p processes) launch(name string, env ...string) *harness.Node {
+	p.t.Helper()
+	return p.Launch(p.t, harness.NodeConfig{Name: name, Env: env})
+}
+
+func (p processes) start(name string, env ...string) *harness.Node {
+	p.t.Helper()
+	n := p.launch(name, env...)
+	p.awaitReady(n)
+	return n
+}
+
+func (p processes) must(_ *harness.Node, err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p processes) stop(name string) { p.t.Helper(); p.must(p.Stop(p.t.Context(), name)) }
+
+func (p processes) signal(n *harness.Node, s syscall.Signal) {
+	if err := n.Signal(s); err != nil {
+		p.t.Error(err)
+	}
+}
+
+func (p processes) isReady(n *harness.Node) bool {
+	code, _, _ := harness.Get(p.t, n.URL+"/health/ready")
+	return code == http.StatusOK
+}
+
+func (p processes) awaitReady(nodes ...*harness.Node) {
+	p.t.Helper()
+	for _, n := range nodes {
+		harness.Await(p.t, n.Name+" to be ready", func() bool { return p.isReady(n) })
+	}
+}
+
+// awaitWaiting waits until n is not ready because of exactly these nodes.
+func (p processes) awaitWaiting(n *harness.Node, others string) {
+	p.t.Helper()
+	p.awaitPage(n, "/health", "has met none of the nodes that use its database ("+others+")")
+	if p.isReady(n) {
+		p.t.Fatalf("%s is ready", n.Name)
+	}
+}
+
+func (p processes) awaitPage(n *harness.Node, path, want string) {
+	p.t.Helper()
+	harness.Await(p.t, fmt.Sprintf("%s in %s of %s", want, path, n.Name), func() bool {
+		_, _, body := harness.Get(p.t, n.URL+path)
+		return strings.Contains(body, want)
+	})
+}
+
+// run runs the tool against n.
+func (p processes) run(n *harness.Node, args ...string) (code int, output string) {
+	secret := harness.ClusterSecret
+	if n.Name == "wrong" {
+		secret = wrongSecret
+	}
+	code, out, stderr := runTool(p.t, append(args, "--node=https://"+n.InternalAddr(), "--secret="+secret)...)
+	return code, out + stderr
+}
+
+// expect waits until status on each node has this exit code, and exactly one finding about the cluster for each pattern.
+func (p processes) expect(since time.Time, on []*harness.Node, wantCode int, patterns ...string) {
+	p.t.Helper()
+	for _, n := range on {
+		for {
+			code, out := p.run(n, "status", "--json")
+			var report status.Report
+			if err := json.Unmarshal([]byte(out), &report); err != nil {
+				p.t.Fatalf("status on %s: %v: %s", n.Name, err, out)
+			}
+			var got []string
+			for _, f := range report.Findings {
+				if f.Check == "cluster" && f.State != status.OK {
+					got = append(got, fmt.Sprintf("%s: %s %s", f.State, f.Text, f.Advice))
+				}
+			}
+			if strings.Contains(out, wrongSecret) || strings.Contains(out, "hunter2") {
+				p.t.Fatalf("status shows a secret: %s", out)
+			}
+			if code == wantCode && slices.EqualFunc(patterns, got, func(pattern, s string) bool { return regexp.MustCompile(pattern).MatchString(s) }) {
+				p.t.Logf("after %v on %s: %q", time.Since(since).Round(time.Second), n.Name, got)
+				break
+			}
+			if time.Since(since) > findWithin || !ctxwait.Sleep(p.t.Context(), 500*time.Millisecond) {
+				p.t.Fatalf("status on %s exits with %d, want %d and %q:\n%s", n.Name, code, wantCode, patterns, out)
+			}
+		}
+	}
+}
+
+// expectListed checks that nodes and the metrics of n show a problem of the node name.
+func (p processes) expectListed(n *harness.Node, name, state, kind string) {
+	p.t.Helper()
+	if _, out := p.run(n, "nodes"); !regexp.MustCompile(fmt.Sprintf(`(?ms)^%s +%s +%s .*^Node %[1]s `, name, state, kind)).MatchString(out) {
+		p.t.Errorf("nodes does not show that %s is %s and %s:\n%s", name, state, kind, out)
+	}
+	p.awaitPage(n, "/metrics", fmt.Sprintf("cluster_problems{kind=%q,peer=%q} 1", kind, name))
+}
+
+func TestStatusFindsEachFault(t *testing.T) {
+	tier.Long(t, "each fault must last for up to 20 seconds")
+	p := startProcesses(t)
+	a, b, c := p.start("a"), p.start("b"), p.start("c")
+	both := []*harness.Node{a, b}
+	p.expect(time.Now(), both, exitOK)
+
+	t.Log("flags differ")
+	p.run(c, "flags", "set", "--actor-system=false")
+	p.expect(time.Now(), both, exitOK, "^note: The flags differ: actors serve 100% on a, b; actors are off on c. .*catbirdctl flags set")
+	if _, _, metrics := harness.Get(t, a.URL+"/metrics"); regexp.MustCompile(`(?m)^cluster_problems.* 1$`).MatchString(metrics) {
+		t.Error("different flags are a problem in the metrics")
+	}
+
+	t.Log("a node is drained and then killed, and another is scaled away")
+	p.run(a, "drain", "c")
+	p.expect(time.Now(), []*harness.Node{a, c}, exitOK)
+	p.start("d")
+	p.stop("d")
+	p.must(p.Kill("c"))
+	harness.Await(t, "c to leave the list", func() bool { _, out := p.run(a, "nodes"); return !strings.Contains(out, "\nc ") })
+	p.expect(time.Now(), both, exitOK)
+
+	t.Log("a node dies")
+	p.start("c")
+	p.must(p.Kill("c"))
+	const died = "^problem: Node c has died.*catbirdctl forget c$"
+	p.expect(time.Now(), both, exitCheckFailed, died)
+	p.expectListed(a, "c", "gone", "died")
+	p.expect(time.Now(), []*harness.Node{p.start("d")}, exitCheckFailed, died) // d has never seen c
+	p.stop("d")
+	if code, out := p.run(a, "forget", "b"); code != exitFailure || !strings.Contains(out, "no node of that name has died") {
+		t.Errorf("forgetting a running node: exit code %d: %s", code, out)
+	}
+	p.run(a, "forget", "c")
+	p.expect(time.Now(), both, exitOK)
+
+	t.Log("a node has another secret, and one cannot reach the gossip port")
+	firewall, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0") // never responds
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer firewall.Close()
+	began := time.Now()
+	wrong := p.launch("wrong", "CLUSTER_SECRET="+wrongSecret)
+	blocked := p.launch("blocked", "GOSSIP_JOIN="+firewall.Addr().String())
+	p.expect(began, []*harness.Node{a, b, wrong, blocked}, exitCheckFailed,
+		"^problem: Node wrong is not ready, because it cannot join a, b: it has another CLUSTER_SECRET. .*systemctl restart",
+		"^problem: Node blocked is not ready, because it cannot join a, b: it cannot reach their gossip port. .*catbirdctl nodes")
+	for _, n := range []*harness.Node{wrong, blocked} {
+		p.expectListed(a, n.Name, "joining", "isolated")
+		p.awaitWaiting(n, "a, b")
+	}
+	p.stop("wrong")
+	p.stop("blocked")
+
+	t.Log("a node has other settings")
+	began = time.Now()
+	p.start("c", "MESSAGE_RETENTION=2h", "JWT_SECRET="+strings.Repeat("hunter2", 5))
+	p.expect(began, both, exitOK, "^note: A rollout is changing JWT_SECRET, MESSAGE_RETENTION.")
+	p.expect(began, both, exitCheckFailed,
+		`^problem: Node c has .* JWT_SECRET is not the same as on a, b. MESSAGE_RETENTION is "2 hours", but "30 days" on a, b. .*systemctl restart`)
+	p.expectListed(a, "c", "ready", "settings")
+	p.stop("c")
+
+	t.Log("a node is paused for 1.2 s of every 1.6")
+	c = p.start("c")
+	ctx, resume := context.WithCancel(t.Context())
+	var pausing sync.WaitGroup
+	defer pausing.Wait()
+	defer resume()
+	pausing.Go(func() {
+		for ctxwait.Sleep(ctx, 400*time.Millisecond) {
+			p.signal(c, syscall.SIGSTOP)
+			ctxwait.Sleep(ctx, 1200*time.Millisecond)
+			p.signal(c, syscall.SIGCONT)
+		}
+	})
+	p.expect(time.Now(), both, exitCheckFailed, `^problem: Node c was paused for \d+% .*catbirdctl drain c$`)
+	p.expectListed(a, "c", "ready", "paused")
+}
+
+func TestReadinessBesideAWrongNode(t *testing.T) {
+	t.Parallel()
+	p := startProcesses(t, "LEASE_TTL=1m")
+	const secret = "CLUSTER_SECRET=" + wrongSecret
+
+	t.Log("a new cluster starts, although its first two nodes do not find each other, and a wrong node is the oldest")
+	p.start("wrong", secret)
+	a := p.launch("a")
+	p.awaitWaiting(a, "wrong")
+	b := p.launch("b", "GOSSIP_JOIN=")
+	c := p.launch("c")
+	p.awaitReady(a, b, c)
+	p.stop("wrong")
+
+	t.Log("the youngest node stays ready when it loses the others, whose sessions are still live")
+	p.signal(a, syscall.SIGSTOP)
+	p.signal(b, syscall.SIGSTOP)
+	harness.Await(t, "c to be alone", func() bool { return c.Logged("lost contact with all other nodes") })
+	if _, out := p.run(c, "nodes"); strings.Count(out, "not a member") != 2 || !p.isReady(c) {
+		t.Errorf("c must be ready, and list the others:\n%s", out)
+	}
+	p.signal(a, syscall.SIGCONT)
+	p.signal(b, syscall.SIGCONT)
+	p.stop("a")
+	p.stop("b")
+
+	t.Log("a wrong node keeps waiting when restarts have made it the oldest")
+	wrong := p.launch("wrong", secret)
+	p.awaitWaiting(wrong, "c")
+	p.start("a")
+	p.stop("c")
+	p.awaitWaiting(wrong, "a")
+
+	t.Log("it serves when it is the only node, but keeps no good one out")
+	p.stop("a")
+	p.awaitReady(wrong)
+	p.start("a")
+}

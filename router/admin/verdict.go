@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Verdict is what is wrong with a cluster.
+type Verdict struct {
+	// Findings is nil in the response of a node of release 0.6.
+	Findings []Finding `json:"findings"`
+	// Absent has the nodes of the same database that are not members, and those that have died.
+	Absent []Member `json:"absent,omitempty"`
+}
+
+// Finding is a problem of one node, or a note about the cluster.
+type Finding struct {
+	Kind    string `json:"kind"`
+	Node    string `json:"node,omitempty"`
+	Problem bool   `json:"problem"`
+	// Text names the node and the cause, and Advice the next step.
+	Text   string `json:"text"`
+	Advice string `json:"advice"`
+}
+
+// ProblemOf returns the kind of a node's first problem, or "".
+func (v Verdict) ProblemOf(node string) string {
+	for _, f := range v.Findings {
+		if f.Problem && f.Node == node {
+			return f.Kind
+		}
+	}
+	return ""
+}
+
+// Nodes returns the members and the absent nodes, sorted by name.
+func (v ClusterView) Nodes() []Member {
+	all := slices.Concat(v.Members, v.Absent)
+	slices.SortStableFunc(all, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
+	// A node that is restarting can be a member before it has a new session.
+	return slices.CompactFunc(all, func(a, b Member) bool { return a.Name == b.Name })
+}
+
+// Verdicts finds what is wrong with the cluster. Its methods may be called from any goroutine.
+type Verdicts interface {
+	// Check returns when ctx is done at the latest.
+	Check(ctx context.Context) Verdict
+	// Forget removes the finding that a node has died.
+	Forget(ctx context.Context, node string) error
+}
+
+// Forgotten is the response to DELETE /cluster/nodes/{name}.
+type Forgotten struct {
+	Node string `json:"node"`
+}
+
+func (a *API) deleteNode(r *http.Request) (int, any, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	name := r.PathValue("name")
+	if err := a.cfg.Verdicts.Forget(ctx, name); err != nil {
+		return 0, nil, fmt.Errorf("forgetting a node: %w", err)
+	}
+	a.log.Info("dead node forgotten", "node", name)
+	return http.StatusOK, Forgotten{name}, nil
+}
+
+// Forget removes the finding that a node has died.
+func (c *Client) Forget(ctx context.Context, node string) (f Forgotten, err error) {
+	return f, c.do(ctx, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(node), nil, &f)
+}
+
+// Survey is [Client.Cluster] for a cluster that may be in an upgrade. A node of release 0.6 has no verdict, so Survey
+// then returns the view of a member with another version, if one has a verdict.
+func (c *Client) Survey(ctx context.Context) (ClusterView, error) {
+	v, err := c.Cluster(ctx)
+	self := slices.IndexFunc(v.Members, func(m Member) bool { return m.Name == v.Node })
+	if err != nil || v.Findings != nil || self < 0 {
+		return v, err
+	}
+	for _, m := range v.Members {
+		if m.Version == v.Members[self].Version || m.Checks == nil {
+			continue
+		}
+		if other, err := c.ForNode(m.Name, m.Address); err == nil {
+			if newer, err := other.Cluster(ctx); err == nil && newer.Findings != nil {
+				return newer, nil
+			}
+		}
+	}
+	return v, nil
+}

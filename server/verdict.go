@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"catbird/cluster/verdict"
+	"catbird/conversation"
+	"catbird/router/admin"
+	"catbird/server/config"
+)
+
+// Check implements [admin.Verdicts].
+func (n adminNode) Check(ctx context.Context) (v admin.Verdict) {
+	v.Findings = []admin.Finding{}
+	if n.cluster.Monitor == nil {
+		return v
+	}
+	nodes, findings := n.cluster.Monitor.Check(ctx)
+	for _, f := range findings {
+		v.Findings = append(v.Findings, admin.Finding{Kind: f.Kind, Node: f.Node, Problem: f.IsProblem(), Text: f.Text, Advice: f.Advice})
+	}
+	for _, other := range nodes {
+		if other.Member || other.Ended && !other.Expired() {
+			continue
+		}
+		m := admin.Member{
+			Name: other.Node, Address: other.Address, State: other.State, Version: other.Version,
+			ActorsEnabled: other.ActorsEnabled, RolloutPercent: other.RolloutPercent,
+		}
+		if other.Ended {
+			m.State = Gone.String()
+		}
+		v.Absent = append(v.Absent, m)
+	}
+	return v
+}
+
+// Forget implements [admin.Verdicts].
+func (n adminNode) Forget(ctx context.Context, node string) error {
+	hasDied := func(f admin.Finding) bool { return f.Kind == verdict.Died && f.Node == node }
+	if !slices.ContainsFunc(n.Check(ctx).Findings, hasDied) {
+		return conversation.NewError(conversation.InvalidRequest, "no node of that name has died; catbirdctl nodes lists the nodes")
+	}
+	return n.store.ForgetNode(ctx, node)
+}
+
+// askSettings returns those of [config.Config.Shared] that a node of release 0.6 shows.
+func (s *Server) askSettings(ctx context.Context, node, address string) (map[string]string, error) {
+	c, err := admin.NewClient(admin.ClientConfig{Credentials: s.credentials, Timeout: statusTimeout}, node, "https://"+address)
+	if err != nil {
+		return nil, fmt.Errorf("the address of node %s: %w", node, err)
+	}
+	service, err := c.Service(ctx)
+	if err != nil || service.RetentionSeconds == nil {
+		return nil, err
+	}
+	return map[string]string{"MESSAGE_RETENTION": config.RetentionInWords(time.Duration(*service.RetentionSeconds) * time.Second)}, nil
+}
