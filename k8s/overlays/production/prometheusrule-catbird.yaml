@@ -333,6 +333,28 @@ spec:
       for: 2m
       labels:
         severity: warning
+    - alert: CatbirdNodeDied
+      annotations:
+        description: The session of node {{ $labels.peer }} has expired without a
+          shutdown, and the node has not returned. catbirdctl status has the details.
+        runbook_url: docs/runbooks.md#catbirdnodedied
+        summary: A Catbird node has died
+      expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"})
+        > 0
+      for: 2m
+      labels:
+        severity: warning
+    - alert: CatbirdNodePaused
+      annotations:
+        description: Node {{ $labels.peer }} does not run for at least a fifth of
+          the time, which slows requests on all nodes.
+        runbook_url: docs/runbooks.md#catbirdnodepaused
+        summary: A Catbird node keeps pausing
+      expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="paused"})
+        > 0
+      for: 2m
+      labels:
+        severity: warning
     - alert: CatbirdNodeNotReady
       annotations:
         description: '{{ $labels.instance }} has been in state joining or leaving
@@ -416,17 +438,44 @@ spec:
     - alert: CatbirdActorsBypassed
       annotations:
         description: '{{ $value | humanizePercentage }} of the operations of {{ $labels.job
-          }} run directly on the database, although actors are on for all conversations.'
+          }} run directly on the database, on nodes whose actors are on for all conversations.'
         runbook_url: docs/runbooks.md#catbirdactorsbypassed
         summary: Actors are on, but requests bypass them
       expr: |-
-        catbird:delivery_direct:ratio_rate5m > 0.01
-        and min by (namespace, job) (actor_rollout_percent{job=~".*catbird.*"}) == 100
+        sum by (namespace, job) (
+          rate(delivery_operations_total{job=~".*catbird.*", path="direct"}[5m])
+          and on (namespace, job, instance) actor_rollout_percent{job=~".*catbird.*"} == 100
+        ) / sum by (namespace, job) (
+          rate(delivery_operations_total{job=~".*catbird.*"}[5m])
+          and on (namespace, job, instance) actor_rollout_percent{job=~".*catbird.*"} == 100
+        ) > 0.01
       for: 10m
       labels:
         severity: warning
   - name: catbird-cluster
     rules:
+    - alert: CatbirdNodeIsolated
+      annotations:
+        description: Node {{ $labels.peer }} uses the database of {{ $labels.job }},
+          but does not meet the other nodes. catbirdctl status names the cause.
+        runbook_url: docs/runbooks.md#catbirdnodeisolated
+        summary: A Catbird node is cut off from its cluster
+      expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="isolated"})
+        > 0
+      for: 2m
+      labels:
+        severity: warning
+    - alert: CatbirdSettingsDiffer
+      annotations:
+        description: Node {{ $labels.peer }} differs in a setting that must agree
+          on all nodes. catbirdctl status names it.
+        runbook_url: docs/runbooks.md#catbirdsettingsdiffer
+        summary: A Catbird node has other settings than its cluster
+      expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="settings"})
+        > 0
+      for: 10m
+      labels:
+        severity: warning
     - alert: CatbirdGossipSplit
       annotations:
         description: Nodes of {{ $labels.job }} have had different hash rings for
