@@ -12,7 +12,7 @@ import (
 // Verdict is what is wrong with a cluster.
 type Verdict struct {
 	// Findings is nil in the response of a node of release 0.6.
-	Findings []Finding `json:"findings"`
+	Findings []Finding `json:"findings,omitzero"`
 	// Absent has the nodes of the same database that are not members, and those that have died.
 	Absent []Member `json:"absent,omitempty"`
 }
