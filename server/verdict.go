@@ -54,8 +54,8 @@ func (s *Server) askSettings(ctx context.Context, node, address string) (map[str
 		return nil, fmt.Errorf("the address of node %s: %w", node, err)
 	}
 	service, err := c.Service(ctx)
-	if err != nil || service.RetentionSeconds == nil {
+	if err != nil {
 		return nil, err
 	}
-	return map[string]string{"MESSAGE_RETENTION": config.RetentionInWords(time.Duration(*service.RetentionSeconds) * time.Second)}, nil
+	return map[string]string{"MESSAGE_RETENTION": config.RetentionInWords(time.Duration(service.RetentionSeconds) * time.Second)}, nil
 }
