@@ -93,7 +93,7 @@ b     off           0%
 			return writeNodes(w, admin.ClusterView{Members: []admin.Member{{Name: "a\x1b[2J\nb\u009b", State: "ready"}}})
 		}, `
 NODE      STATE  HEALTH       FLAG  ACTORS  PARTITIONS  RING  VERSION  ADDRESS
-a�[2J�b�  ready  no response  off   -       0           -              
+a�[2J�b�  ready  no response  -     -       0           -     -        
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
