@@ -195,7 +195,7 @@ test('pictures, videos and sounds', async t => {
     await box(alice).fill('Originals')
     await alice.getByText('no metadata').waitFor()
     await box(alice).press('Enter')
-    await alice.getByRole('alert').getByText('This browser cannot read IMG_1.HEIC').waitFor()
+    await alice.getByRole('alert').getByText('The app cannot read IMG_1.HEIC').waitFor()
     assert.equal(await alice.getByText('Cannot be read').count(), 2)
     assert.equal(await box(alice).inputValue(), 'Originals')
     await screenshots(alice, 'media-composer')

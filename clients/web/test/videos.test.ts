@@ -193,7 +193,7 @@ test('videos in the app', async t => {
     await alice.getByText('no metadata').waitFor()
     await alice
       .getByRole('alert')
-      .getByText(/This browser cannot read .?camera/)
+      .getByText(/The app cannot read .?camera/)
       .waitFor()
     assert.equal(await button(alice, 'Send').getAttribute('aria-disabled'), 'true')
     await screenshots(alice, 'videos-waiting')
@@ -310,7 +310,7 @@ test('videos in the app', async t => {
 
   await t.test('a damaged one is sent only as a file', async () => {
     await attach({ ...small, buffer: small.buffer.subarray(0, -50) })
-    await alice.getByRole('alert').getByText('This browser cannot read').waitFor()
+    await alice.getByRole('alert').getByText('The app cannot read').waitFor()
     await button(alice, `Remove ${small.name}`).click()
   })
 

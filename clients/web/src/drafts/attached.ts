@@ -118,7 +118,7 @@ export class Attached {
     if (!this.isUnreadable) return undefined
     if (this.file.size === 0) return t('{name} is empty.', { name: isolate(name) })
     return t(
-      'This browser cannot read {name}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.',
+      'The app cannot read {name}, so it cannot remove where and when it was taken. Remove it, or choose “Send as file”.',
       { name: isolate(name) },
     )
   }
