@@ -81,7 +81,8 @@ export async function getPublicProfile(
 ): Promise<CurrentProfile> {
   const { plcDirectory, allowLocalhost, allowPrivate = false, fetch } = options
   const documents = new Documents({ plcDirectory, allowLocalhost, allowPrivate, fetch })
-  if (!(await documents.pdsOf(checkDid(did)))) throw new Error(`${did} has no PDS that this client may contact`)
+  if (!(await documents.pdsOf(checkDid(did))))
+    throw new Error(`${did} has no PDS, or one at a private address, which needs allowPrivate`)
   const { displayName, pictureId } = await readProfile(documents, did)
   const data = pictureId && (await readPicture(documents, did, pictureId).catch(() => undefined))
   return { displayName, hasPicture: pictureId !== undefined, picture: data ? await toPortrait(data) : undefined }

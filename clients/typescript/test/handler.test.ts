@@ -160,6 +160,34 @@ test('by default, an outage of any length skips no message', async t => {
   assert.deepEqual([new Set(calls.items).size, failures.items.filter(({ temporary }) => !temporary)], [5, []])
 })
 
+test('by default, neither calls that ignore their message nor a slow recovery make it skip one', async t => {
+  const { bot, chats, post } = await groups(t, 3)
+  for (const index of [0, 1, 2]) await post(index, `order ${String(index)}`)
+  await post(0, 'chatter')
+  const chat = chats[1] ?? assert.fail()
+  await chat.post({ files: [await chat.upload(new Uint8Array(9))] })
+  shortenPauses(t)
+  const served = new Log<string>()
+  const attempts = new Map<string, number>()
+  let isDown = true
+  const { failures } = handle(bot, async ({ text }) => {
+    if (text === 'chatter') return
+    await sleep(5)
+    if (text === '') return
+    // The backend returns for one order, and refuses the others three more times.
+    if (!isDown) attempts.set(text, (attempts.get(text) ?? 0) + 1)
+    if (isDown || (text !== 'order 2' && (attempts.get(text) ?? 0) <= 3)) throw new Error('the backend is busy')
+    served.add(text)
+  })
+  await failures.reaches(75)
+  isDown = false
+  assert.deepEqual(
+    failures.items.filter(({ temporary }) => !temporary),
+    [],
+  )
+  assert.deepEqual((await served.reaches(3)).sort(), ['order 0', 'order 1', 'order 2'])
+})
+
 test('by default, a bad message is skipped once a later one of its conversation or a successor has succeeded', async t => {
   const { bot, chats, post } = await groups(t, 1)
   for (const text of ['bad 1', 'bad 2', 'good 1']) await post(0, text)

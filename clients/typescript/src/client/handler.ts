@@ -15,6 +15,8 @@ import type { MemberEvent } from './members.js'
 const MAX_PAUSE_MS = 60_000
 /** By default, a message gets at least this many attempts, which take about five minutes. */
 const MIN_ATTEMPTS = 10
+/** It gets this many more once the handler works, because a backend that has just returned often refuses calls. */
+const GRACE_ATTEMPTS = 5
 /** A longer timer would fire at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
@@ -30,7 +32,7 @@ export interface HandlerOptions extends NewMessageOptions {
   concurrency?: number
   /**
    * How often a message is tried before it is skipped, even during an outage. By default, a message is skipped only if
-   * it has failed for about five minutes, and fails again after the handler has succeeded on a later one.
+   * it has failed for about five minutes, and keeps failing after the handler has succeeded on a later one like it.
    */
   attempts?: number
   /** The time after which a call counts as failed. Default: 5 minutes. */
@@ -45,12 +47,30 @@ export interface Host {
   report(error: CatbirdError, conversation: Conversation): void
 }
 
+/** What the client can tell about the work of a call. */
+interface Work {
+  subject: 'text' | 'other message' | 'member'
+  /** Whether the call has waited for something, such as a backend. */
+  waited: boolean
+}
+
+/** A call that ignores a photo or some chatter also succeeds during an outage, so it says nothing about a failed one. */
+const isLike = (success: Work, failure: Work) =>
+  (success.subject === 'text' ? failure.subject !== 'member' : success.subject === failure.subject) &&
+  (success.waited || !failure.waited)
+
+const workFor = (message: Incoming): Work => ({
+  subject: isMessage(message) ? (message.text ? 'text' : 'other message') : 'member',
+  waited: false,
+})
+
 /** The latest failed attempt of a conversation's next message. */
 interface Failure {
   id: string
   count: number
-  /** Whether the handler has since succeeded on another message. */
-  handlerWorks?: boolean
+  work: Work
+  /** The number of the last attempt. It is set once the handler has succeeded on another message. */
+  lastAttempt?: number
   /** The later message that was last tried in its place. */
   tried?: Incoming
   /** Set while the conversation waits for the next attempt. */
@@ -119,32 +139,34 @@ export class Dispatcher {
     const last = this.#failed.get(convoId)
     const earlier = last?.id === id ? last : undefined
     const count = (earlier?.count ?? 0) + 1
-    const isLast = this.#attempts === undefined ? earlier?.handlerWorks === true : count >= this.#attempts
-    if (this.#handledEarly.get(convoId)?.has(id) || (await this.#attempt(message, isLast))) {
+    const [isLast, work] = [count >= (this.#attempts ?? earlier?.lastAttempt ?? Infinity), workFor(message)]
+    if (this.#handledEarly.get(convoId)?.has(id) || (await this.#attempt(message, isLast, work))) {
       await this.#reader.handled(message)
       this.#forgetEarly(message)
       this.#failed.delete(convoId)
       this.#release(convoId)
       return
     }
-    const failure: Failure = { id, count, tried: earlier?.tried }
+    const failure: Failure = { id, count, work, lastAttempt: earlier?.lastAttempt, tried: earlier?.tried }
     this.#failed.set(convoId, failure)
-    if (this.#isStuck(failure)) await this.#tryLaterMessage(message, failure)
+    const wasStuck = this.#isStuck(failure)
+    if (wasStuck) await this.#tryLaterMessage(message, failure)
     const resume = () => {
       this.#resume(convoId, failure)
     }
-    failure.pause = setTimeout(resume, failure.handlerWorks ? 0 : backoff(2 * count + 1, MAX_PAUSE_MS))
+    failure.pause = setTimeout(resume, wasStuck && !this.#isStuck(failure) ? 0 : backoff(2 * count + 1, MAX_PAUSE_MS))
   }
 
-  /** Reports whether the next attempt is the last one, provided that the handler first succeeds on another message. */
-  #isStuck({ count }: Failure): boolean {
-    return this.#attempts === undefined && count >= MIN_ATTEMPTS - 1
+  /** Reports whether the attempts go on until the handler succeeds on another message. */
+  #isStuck({ count, lastAttempt }: Failure): boolean {
+    return this.#attempts === undefined && lastAttempt === undefined && count >= MIN_ATTEMPTS - 1
   }
 
   /** Calls the handler, and reports a failure. Returns false if the message must come again. */
-  async #attempt(message: Incoming, isLast: boolean): Promise<boolean> {
+  async #attempt(message: Incoming, isLast: boolean, work = workFor(message)): Promise<boolean> {
     // Only a call that begins after a failure shows that the handler works. A last attempt may merely apologize.
     const stuck = isLast ? [] : [...this.#failed].filter(([, each]) => each.id !== message.id && this.#isStuck(each))
+    const nextTurn = setTimeout(() => (work.waited = true))
     try {
       await this.#call(message, isLast)
     } catch (cause) {
@@ -156,9 +178,11 @@ export class Dispatcher {
       const error = new CatbirdError('HandlerFailed', `${text}: ${String(cause)}`, { cause, temporary })
       this.host.report(error, message.conversation)
       return !temporary
+    } finally {
+      clearTimeout(nextTurn)
     }
-    for (const [convoId, failure] of stuck) {
-      failure.handlerWorks = true
+    for (const [convoId, failure] of stuck.filter(([, each]) => isLike(work, each.work))) {
+      failure.lastAttempt ??= failure.count + GRACE_ATTEMPTS
       if (failure.pause !== undefined) this.#resume(convoId, failure)
     }
     return true
