@@ -5833,6 +5833,10 @@ components:
                   description: 'With heartbeat=true: the time between #heartbeat events, in milliseconds.'
                   format: int64
                   type: integer
+                spreadMs:
+                  description: 'If the connection closes without #reconnect, add a random part of this time, in milliseconds, to the pause before the next attempt.'
+                  format: int64
+                  type: integer
               required:
                 - $type
               type: object

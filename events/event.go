@@ -47,4 +47,5 @@ type Event struct {
 	Sender  string            // for Ephemeral
 	Payload []byte            // for Ephemeral
 	After   time.Duration     // for Reconnect; for Ready, the interval of heartbeats, or 0 if there are none
+	Spread  time.Duration     // for Ready: over this time, clients should return if the connection breaks
 }

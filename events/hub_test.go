@@ -372,7 +372,7 @@ func TestSubscribeWithoutDatabase(t *testing.T) {
 			t.Fatal("subscribed without the database")
 		}
 		synctest.Wait()
-		if e.hub.subscriptions() != 0 {
+		if e.hub.Subscriptions() != 0 {
 			t.Error("a failed subscription stays registered")
 		}
 	})

@@ -13,7 +13,7 @@ type metrics struct {
 	overflows   prometheus.Counter
 }
 
-func newMetrics(reg prometheus.Registerer, subscriptions func() float64) *metrics {
+func newMetrics(reg prometheus.Registerer, subscriptions func() int, limit int) *metrics {
 	f := promauto.With(reg)
 	events := f.NewCounterVec(prometheus.CounterOpts{
 		Name: "events_total", Help: "Events for subscribers on this node, by kind. An event counts once, however many receive it.",
@@ -38,6 +38,9 @@ func newMetrics(reg prometheus.Registerer, subscriptions func() float64) *metric
 	}
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "events_subscriptions", Help: "Open subscriptions on this node.",
-	}, subscriptions)
+	}, func() float64 { return float64(subscriptions()) })
+	f.NewGauge(prometheus.GaugeOpts{
+		Name: "events_subscriptions_max", Help: "Subscriptions that this node accepts: 90% of MAX_CONNECTIONS.",
+	}).Set(float64(limit))
 	return m
 }

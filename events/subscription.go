@@ -73,18 +73,23 @@ const (
 // Start sends [Ready], then the events queued since Subscribe, and then new ones.
 func (s *Subscription) Start(conn Conn) {
 	if s.origin != 0 {
-		s.start(conn, s.hub.encode(Event{Kind: Ready, Calls: true}))
+		s.start(conn, s.encodeReady(0))
 		return
 	}
 	s.hub.metrics.events[Ready].Inc()
-	s.start(conn, s.hub.ready())
+	s.start(conn, s.hub.ready[s.hub.spreadSeconds()]())
 }
 
 // StartWithHeartbeat is like Start, but also sends a [Heartbeat] at every interval until the
 // subscription ends.
 func (s *Subscription) StartWithHeartbeat(conn Conn, interval time.Duration) {
-	s.start(conn, s.hub.encode(Event{Kind: Ready, After: interval, Calls: s.origin != 0}))
+	s.start(conn, s.encodeReady(interval))
 	s.scheduleHeartbeat(interval)
+}
+
+func (s *Subscription) encodeReady(heartbeat time.Duration) *encodedEvent {
+	spread := time.Duration(s.hub.spreadSeconds()) * time.Second
+	return s.hub.encode(Event{Kind: Ready, After: heartbeat, Calls: s.origin != 0, Spread: spread})
 }
 
 // Align shortens the period of a subscriber's timer by up to a fiftieth, so that the timers of many

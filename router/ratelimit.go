@@ -1,11 +1,14 @@
 package router
 
 import (
+	"context"
+	"errors"
 	"net/netip"
 	"strconv"
 	"time"
 
 	"catbird/conversation"
+	"catbird/persistence"
 	"catbird/router/auth"
 )
 
@@ -45,6 +48,12 @@ func (rt *Router) limitAddress(r *request, err error) error {
 		return rateLimitError(quota)
 	}
 	return err
+}
+
+// isNodeFailure reports whether a token could not be looked up, which says nothing about its sender.
+func isNodeFailure(err error) bool {
+	return !errors.Is(err, context.Canceled) &&
+		(errors.Is(err, persistence.ErrUnavailable) || conversation.CodeOf(err) == conversation.Unavailable)
 }
 
 func rateLimitError(quota auth.Quota) error {

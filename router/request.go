@@ -87,6 +87,8 @@ func (rt *Router) admit(r *request) error {
 	switch {
 	case err != nil && r.caller != "": // rejected by checkRate
 		return err
+	case err != nil && auth.IsAccessToken(r.token) && isNodeFailure(err): // or valid tokens would lock their address out
+		return err
 	case err != nil:
 		return rt.limitAddress(r, err)
 	}

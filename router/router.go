@@ -170,6 +170,7 @@ type Router struct {
 	engine           *gin.Engine
 	inFlight         *inFlight
 	overload         overload
+	connects         *connects
 	joins            joins
 	accountLimiter   *auth.RateLimiter[string] // nil: no limit
 	addressLimiter   *addressLimiter
@@ -194,6 +195,7 @@ func New(c Config) (*Router, error) {
 	rt := &Router{
 		config:           c,
 		inFlight:         newInFlight(int64(c.MaxInFlight), c.MaxInFlightBytes),
+		connects:         newConnects(c.MaxInFlight),
 		accountLimiter:   auth.NewRateLimiter[string](c.RateLimit, c.RateBurst, c.Clock),
 		addressLimiter:   newAddressLimiter(&c),
 		ephemeralLimiter: auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),

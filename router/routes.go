@@ -87,7 +87,7 @@ func (rt *Router) guard(c *gin.Context) {
 // serve calls the request's endpoint and writes the response.
 func (rt *Router) serve(c *gin.Context) {
 	r := requestOf(c)
-	output, err := r.endpoint.serve(rt, r)
+	output, err := rt.serveInTurn(r)
 	if err == nil || r.missed != nil { // other errors may go to a caller who is not a member
 		rt.nameOwner(r)
 	}

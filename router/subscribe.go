@@ -268,6 +268,7 @@ type (
 		Type        eventType `json:"$type"`
 		HeartbeatMs int64     `json:"heartbeatMs,omitempty"`
 		Calls       bool      `json:"calls,omitempty"`
+		SpreadMs    int64     `json:"spreadMs,omitempty"`
 	}
 	heartbeatEvent struct { // also for devices and links
 		Type eventType `json:"$type"`
@@ -363,7 +364,7 @@ func eventPayload(e events.Event) any {
 	case events.Heartbeat, events.Devices, events.Links:
 		return heartbeatEvent{name}
 	default:
-		return readyEvent{name, e.After.Milliseconds(), e.Calls}
+		return readyEvent{name, e.After.Milliseconds(), e.Calls, e.Spread.Milliseconds()}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"catbird/internal/ctxwait"
 	"catbird/persistence/postgres"
+	"catbird/server/rebalance"
 )
 
 const (
@@ -91,6 +92,9 @@ func (s *Server) start(ctx context.Context) error {
 			background.Go(func() { s.fileCleaner.runSweeps(run, s.files, s.store) })
 		}
 		background.Go(func() { s.rollback.Run(run, s.moderator.interval) })
+		if s.redis != nil {
+			background.Go(func() { rebalance.Run(run, s.events, s.cluster.CompareSubscriptions, s.log) })
+		}
 		background.Go(func() { s.runEvictor(run) })
 		background.Go(func() { s.eraser.Run(run) })
 		background.Go(func() { s.eraser.RunSweeps(run) })

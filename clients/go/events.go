@@ -41,6 +41,7 @@ type Event struct {
 	Payload     Bytes       `json:"payload"`
 	AfterMs     int64       `json:"afterMs"`
 	HeartbeatMs int64       `json:"heartbeatMs"`
+	SpreadMs    int64       `json:"spreadMs"`
 	MembersOnly bool        `json:"membersOnly"`
 	Calls       bool        `json:"calls"`
 }

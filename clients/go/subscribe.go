@@ -18,8 +18,8 @@ const (
 )
 
 // Subscribe calls handle for each event in the caller's conversations. It returns when ctx is done
-// or handle returns an error. It reconnects whenever the connection closes, and gives up if servers
-// refuse the caller twice in a row.
+// or handle returns an error. It reconnects whenever the connection closes, after a random pause that
+// grows with the number of the node's clients, and gives up if servers refuse the caller twice in a row.
 //
 // Every new entry of an accepted conversation arrives as an [EventMessage] with its ciphertext,
 // exactly once and in order, even if events are lost in transit.
@@ -49,11 +49,13 @@ func (a *Caller) Subscribe(ctx context.Context, known map[string]int64, handle f
 		case ready:
 			wait = minReconnectWait
 		}
+		spread := s.spread
+		s.spread = 0
 		if s.reconnectRequested { // the server has already spread the reconnects of its clients
 			s.reconnectRequested = false
 			continue
 		}
-		if err := sleep(ctx, rand.N(wait)); err != nil {
+		if err := sleep(ctx, rand.N(wait+spread)); err != nil {
 			return err
 		}
 		wait = min(2*wait, maxReconnectWait)
@@ -69,8 +71,9 @@ func isRefusal(err error) bool {
 type subscription struct {
 	a                  *Caller
 	known              map[string]int64
-	listed             bool // the conversations have been listed once
-	reconnectRequested bool // the server has requested a reconnect
+	listed             bool          // the conversations have been listed once
+	reconnectRequested bool          // the server has requested a reconnect
+	spread             time.Duration // the node's clients return over this time if the connection breaks
 	handle             func(Event) error
 }
 
@@ -103,6 +106,7 @@ func (s *subscription) receive(ctx context.Context, e Event) error {
 	last, known := s.known[e.ConvoID]
 	switch e.Kind {
 	case EventReady:
+		s.spread = time.Duration(min(max(e.SpreadMs, 0), maxReconnectWait.Milliseconds())) * time.Millisecond
 		if err := s.deliver(e); err != nil {
 			return err
 		}

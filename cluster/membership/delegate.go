@@ -71,6 +71,7 @@ func (g *Gossip) removeNode(n *memberlist.Node) {
 	g.mu.Lock()
 	if i, ok := g.incarnations[n.Name]; ok {
 		delete(g.incarnations, n.Name)
+		delete(g.reported, n.Name)
 		if i.State != Leaving && len(g.lost) < maxLost {
 			g.lost[i.GossipAddress] = time.Now()
 		}

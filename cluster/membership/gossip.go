@@ -93,6 +93,9 @@ type Gossip struct {
 	incarnations map[string]incarnation     // of other nodes, by gossip name
 	lost         map[string]time.Time       // gossip addresses of nodes that vanished without leaving
 	pings        map[nonce]chan incarnation // pings awaiting a response
+	reported     map[string]int             // subscriptions of other nodes, by gossip name
+
+	subscriptions atomic.Uint32 // of this node
 
 	metadata        atomic.Pointer[[]byte] // self, encoded
 	view            atomic.Pointer[View]
@@ -135,6 +138,7 @@ func New(cfg Config) (*Gossip, error) {
 		incarnations:    map[string]incarnation{},
 		lost:            map[string]time.Time{},
 		pings:           map[nonce]chan incarnation{},
+		reported:        map[string]int{},
 		changed:         make(chan struct{}, 1),
 		metadataChanged: make(chan struct{}, 1),
 		checkName:       make(chan struct{}, 1),

@@ -33,12 +33,12 @@ func newAccessCache(size int) *accessCache {
 	return &accessCache{tokenCache: newTokenCache[claims](size), lookedUp: newLRU[tokenHash, time.Time](size)}
 }
 
-// lookUp returns the caller of a token, or the zero value if the store has no valid one.
-func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash tokenHash, now time.Time) (Caller, error) {
-	hashes := c.begin(hash, now)
+// lookUp returns the caller of each wanted token, or the zero value if the store has no valid one.
+func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, wanted []tokenHash, now time.Time) (map[tokenHash]Caller, error) {
+	hashes := c.begin(wanted, now)
 	rows, err := store.FindAccessTokens(ctx, hashes)
 	if err != nil {
-		return Caller{}, err
+		return nil, err
 	}
 	found := make(map[tokenHash]persistence.ValidToken, len(rows))
 	for _, t := range rows {
@@ -54,21 +54,32 @@ func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, hash t
 			c.add(tokenHash(h), &claims{Issuer: t.DID, device: t.Device}, now.Add(min(t.Valid, accessTokenCacheTTL)))
 		}
 	}
-	return Caller{found[hash].DID, found[hash].Device}, nil
+	callers := make(map[tokenHash]Caller, len(wanted))
+	for _, hash := range wanted {
+		callers[hash] = Caller{found[hash].DID, found[hash].Device}
+	}
+	return callers, nil
 }
 
-// begin returns hash and the tokens that are due.
-func (c *accessCache) begin(hash tokenHash, now time.Time) (hashes [][]byte) {
+// begin returns the wanted tokens and those that are due.
+func (c *accessCache) begin(wanted []tokenHash, now time.Time) (hashes [][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for {
+	add := func(hash tokenHash) {
 		c.lookedUp.Add(hash, now)
-		hashes = append(hashes, append([]byte(nil), hash[:]...))
-		var last time.Time
-		if hash, last, _ = c.lookedUp.GetOldest(); len(hashes) == tokensPerLookup || now.Sub(last) < accessTokenCacheTTL {
-			return hashes
-		}
+		hashes = append(hashes, hash[:])
 	}
+	for _, hash := range wanted {
+		add(hash)
+	}
+	for len(hashes) < tokensPerLookup {
+		hash, last, _ := c.lookedUp.GetOldest()
+		if now.Sub(last) < accessTokenCacheTTL {
+			break
+		}
+		add(hash)
+	}
+	return hashes
 }
 
 func (c *accessCache) forget(hash tokenHash) {

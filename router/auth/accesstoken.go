@@ -30,8 +30,6 @@ const (
 	// maxAccessTokenLookups limits concurrent lookups, so that bogus tokens cannot use
 	// all connections to the database.
 	maxAccessTokenLookups = 16
-	// maxLookupWait limits the wait for one of them to end.
-	maxLookupWait = 750 * time.Millisecond
 )
 
 // IsAccessToken reports whether token has the form of an access token. Service tokens are
@@ -95,15 +93,7 @@ func (v *Verifier) verifyAccessToken(ctx context.Context, token string) (caller 
 	if ctx.Value(cachedKeysOnly{}) != nil {
 		return Caller{}, errCachedKeysOnly
 	}
-	select {
-	case v.lookups <- struct{}{}:
-		defer func() { <-v.lookups }()
-	case <-time.After(maxLookupWait):
-		return Caller{}, conversation.NewError(conversation.Unavailable, "the database is too slow to look up the access token")
-	case <-ctx.Done():
-		return Caller{}, ctx.Err()
-	}
-	caller, err = v.accessTokens.lookUp(ctx, v.config.AccessTokens, sum, v.config.Clock())
+	caller, err = v.tokenLookups.lookUp(ctx, sum)
 	switch {
 	case err != nil:
 		return Caller{}, fmt.Errorf("find an access token: %w", err)

@@ -211,8 +211,8 @@ func TestLookupsOfAccessTokensAreLimited(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 2 * maxAccessTokenLookups {
 			wg.Go(func() { _, _ = v.Verify(ctx, unknown, nsid, nil) })
+			synctest.Wait()
 		}
-		synctest.Wait()
 		if waiting != maxAccessTokenLookups {
 			t.Errorf("%d concurrent lookups, want %d", waiting, maxAccessTokenLookups)
 		}

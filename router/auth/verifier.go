@@ -90,6 +90,7 @@ type Verifier struct {
 	cache        *tokenCache[claims] // of service tokens; nil with EnforceJTI
 	replays      *replayCache
 	accessTokens *accessCache
+	tokenLookups sharedLookups
 	revocations  *tokenCache[int64] // the last revoked second, by the hash of the account
 	lookups      chan struct{}      // one element for each lookup in the store
 	metrics      *verifierMetrics
@@ -125,6 +126,10 @@ func New(c Config) (*Verifier, error) {
 		replays:      newReplayCache(c.UsedTokens, defaultReplayCacheSize, c.Clock, c.Registerer),
 		accessTokens: newAccessCache(c.CacheSize), lookups: make(chan struct{}, maxAccessTokenLookups),
 		revocations: newTokenCache[int64](c.CacheSize),
+	}
+	v.tokenLookups.slots = v.lookups
+	v.tokenLookups.find = func(ctx context.Context, hashes []tokenHash) (map[tokenHash]Caller, error) {
+		return v.accessTokens.lookUp(ctx, c.AccessTokens, hashes, c.Clock())
 	}
 	if !c.EnforceJTI {
 		v.cache = newTokenCache[claims](c.CacheSize)

@@ -215,6 +215,7 @@ var fields = map[string]field{
 	".timerAt":                      {text: "In getConvos: when the newest notice of a timer was stored. Missing if there is none."},
 	".heartbeat":                    {text: "Requests #heartbeat events, for clients that cannot see pings."},
 	".membersOnly":                  {text: "Only members, their roles or their devices have changed, so getMembers is enough."},
+	".spreadMs":                     {text: "If the connection closes without #reconnect, add a random part of this time, in milliseconds, to the pause before the next attempt."},
 	".heartbeatMs":                  {text: "With heartbeat=true: the time between #heartbeat events, in milliseconds."},
 	".lastEntryAt":                  {text: "The createdAt of the entry lastSeq, even if it has expired. Missing if unknown."},
 	".lastSeenAt":                   {text: "When the device last called createSession or publishKeyPackages. Missing if unknown."},

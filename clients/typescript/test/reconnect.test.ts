@@ -4,6 +4,9 @@ import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { WebSocketServer } from 'ws'
+import type { WorkerContext } from '../src/account/context.js'
+import { Subscription } from '../src/account/subscription.js'
 import { Api } from '../src/api/api.js'
 import { Http } from '../src/api/http.js'
 import { RESPONSE_TIMEOUT_MS } from '../src/api/probe.js'
@@ -115,6 +118,39 @@ test('reconnect() ends the pause before a retry', async t => {
   const pause = api.pause(new CatbirdError('NetworkError', 'offline', { temporary: true }), 8)
   api.reconnect()
   assert.equal(await Promise.race([pause.then(() => 'ended'), setImmediate('waiting')]), 'ended')
+})
+
+/** Returns the pauses of a client whose server sends these events, and then closes the connection. */
+async function pausesAfter(t: TestContext, ...events: object[]): Promise<number[]> {
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 })
+  t.after(() => server.close())
+  server.on('connection', socket => {
+    for (const payload of events) socket.send(JSON.stringify({ payload }))
+    socket.close()
+  })
+  await once(server, 'listening')
+  const service = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`
+  const lifetime = new Lifetime()
+  const api = new Api({ service, did: 'did:example:alice', token: () => Promise.resolve('') }, lifetime)
+  t.mock.method(api.session, 'accessToken', () => Promise.resolve('token'))
+  const pauses: number[] = []
+  t.mock.method(lifetime, 'sleep', (ms: number) => {
+    if (pauses.push(ms) === 40) lifetime.end(new Error('enough'))
+    return Promise.resolve()
+  })
+  const registration = { check: () => Promise.resolve() }
+  const context = { api, lifetime, registration, directory: { refreshOwn: { wake() {} } }, report: assert.ifError }
+  await new Subscription(context as unknown as WorkerContext).run(() => {})
+  return pauses
+}
+
+test('the clients of a failed node return over the time that it has announced', async t => {
+  const ready = { $type: '#ready', spreadMs: 10_000 }
+  const spread = await pausesAfter(t, ready)
+  assert.ok(Math.min(...spread) < 4000 && Math.max(...spread) > 6400 && Math.max(...spread) <= 10_400, String(spread))
+  assert.ok(Math.max(...(await pausesAfter(t, { ...ready, spreadMs: 1e12 }))) <= 30_400)
+  assert.ok(Math.max(...(await pausesAfter(t, { $type: '#ready' }))) <= 400)
+  assert.ok(Math.max(...(await pausesAfter(t, ready, { $type: '#reconnect', afterMs: 0 }))) <= 400)
 })
 
 test('a write survives a suspension that is longer than the time limit of the store', async t => {

@@ -11,6 +11,7 @@ export type ServerEvent = { [K in keyof Events]: { kind: K } & Payload<K> }[keyo
 const SILENCE_TIMEOUT_MS = 120_000
 // How late a heartbeat may be. It has its own timer, so a busy event loop cannot use the time up.
 const GRACE_MS = 3000
+const MAX_SPREAD_MS = 30_000
 
 /** The connection for live events. */
 export class Subscription {
@@ -25,10 +26,11 @@ export class Subscription {
     const { lifetime, registration } = context
     for (let failures = 0; !lifetime.reason; failures++) {
       const restart = (this.#restart = new Deferred()).promise
+      let spreadMs = 0
       try {
         // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
         if ((await Promise.race([registration.check(2), restart])) !== 'restart')
-          await connect(context, restart, event => {
+          spreadMs = await connect(context, restart, event => {
             context.api.bundle?.noteEvent(event.kind)
             if (event.kind === 'ready') failures = 0
             if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
@@ -39,8 +41,9 @@ export class Subscription {
       }
       context.api.bundle?.noteEvent('disconnected')
       onEvent({ kind: 'disconnected' })
+      const pauseMs = backoff(failures + 2) + Math.random() * spreadMs
       // A network that has just returned may still refuse the first attempt, so the backoff starts over.
-      if (await Promise.race([lifetime.sleep(backoff(failures + 2)), restart])) failures = -1
+      if (await Promise.race([lifetime.sleep(pauseMs), restart])) failures = -1
     }
   }
 
@@ -51,20 +54,25 @@ export class Subscription {
   }
 }
 
+/**
+ * Serves one connection. If it was closed without notice, all clients of the node may have lost theirs at once, and the
+ * result is the time over which they should return. Otherwise it is 0.
+ */
 async function connect(
   { api, lifetime }: WorkerContext,
   restart: Promise<unknown>,
   onEvent: (event: ServerEvent) => void,
-): Promise<void> {
+): Promise<number> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
   const query = 'heartbeat=true&devices=true&bookmarks=true&preferences=true&links=true&calls=true'
   const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?${query}`
   const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
-  const ended = new Deferred()
-  const end = () => ended.resolve()
+  const ended = new Deferred<number>()
+  const end = () => ended.resolve(0)
   let timer = setTimeout(end, RESPONSE_TIMEOUT_MS)
   let silenceMs = SILENCE_TIMEOUT_MS
-  socket.onclose = socket.onerror = end
+  let spreadMs = 0
+  socket.onclose = socket.onerror = () => ended.resolve(spreadMs)
   socket.onmessage = ({ data }) => {
     try {
       const { payload } = JSON.parse(data)
@@ -72,6 +80,8 @@ async function connect(
       clearTimeout(timer)
       timer = setTimeout(() => (timer = setTimeout(end, GRACE_MS)), silenceMs)
       const event: ServerEvent = { ...payload, kind: payload.$type.split('#')[1] }
+      if (event.kind === 'ready' && payload.spreadMs > 0) spreadMs = Math.min(payload.spreadMs, MAX_SPREAD_MS)
+      if (event.kind === 'reconnect') spreadMs = 0
       if (event.kind === 'ready' && event.calls) api.calls.open(frame => socket.send(frame))
       if (event.kind === 'result') api.calls.settle(event)
       else onEvent(event)
@@ -81,7 +91,7 @@ async function connect(
   }
   globalThis.addEventListener?.('offline', end)
   try {
-    await lifetime.during(() => Promise.race([ended.promise, restart]), end)
+    return await lifetime.during(() => Promise.race([ended.promise, restart.then(() => 0)]), end)
   } finally {
     globalThis.removeEventListener?.('offline', end)
     clearTimeout(timer)

@@ -1368,6 +1368,8 @@ export interface Events {
     heartbeatMs?: number
     /** True if the client may send frames of the type call. */
     calls?: boolean
+    /** If the connection closes without #reconnect, add a random part of this time, in milliseconds, to the pause before the next attempt. */
+    spreadMs?: number
   }
   /** A new message or commit, without `ciphertext` above 64 KiB. */
   message: {

@@ -1,0 +1,26 @@
+package cluster
+
+import (
+	"time"
+
+	"catbird/cluster/membership"
+)
+
+// Incarnation identifies one run of a node.
+type Incarnation struct {
+	Name    string
+	Started time.Time
+}
+
+// CompareSubscriptions publishes the number of this node's subscriptions, and returns those of the other ready nodes
+// that have published theirs. It does not block.
+func (c *Cluster) CompareSubscriptions(own int) map[Incarnation]int {
+	c.Members.SetSubscriptions(own)
+	others := map[Incarnation]int{}
+	for _, m := range c.peers().Members() {
+		if n, ok := c.Members.Subscriptions(m); ok && m.State == membership.Ready {
+			others[Incarnation{m.Name, m.Started}] = n
+		}
+	}
+	return others
+}

@@ -1,0 +1,63 @@
+// Package rebalance moves open subscriptions to a node that has joined the cluster.
+//
+// A load balancer places only new connections, and a subscription lasts for an hour. So a node that has clearly more
+// subscriptions than a new one asks a few of its clients each second to reconnect, until the two are close.
+//
+// Nodes cannot choose where a client lands. If the load balancer prefers some nodes, or does not know the new one,
+// the numbers never meet. Moving therefore ends ten minutes after the new node has become ready.
+package rebalance
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"catbird/cluster"
+	"catbird/internal/ctxwait"
+)
+
+const (
+	interval = time.Second
+	// In each interval, a node moves one in movedOneIn of its subscriptions.
+	movedOneIn = 200
+	// newFor is how long a node counts as new.
+	newFor = 10 * time.Minute
+	// A difference is left alone if it is at most minGap subscriptions, or one in gapOneIn of the larger number.
+	minGap   = 200
+	gapOneIn = 5
+)
+
+// Hub has this node's subscriptions. [catbird/events.Hub] documents its methods.
+type Hub interface {
+	Subscriptions() int
+	Move(n int, within time.Duration)
+}
+
+// Run moves subscriptions until ctx is done. compare is [cluster.Cluster.CompareSubscriptions].
+func Run(ctx context.Context, hub Hub, compare func(own int) map[cluster.Incarnation]int, log *slog.Logger) {
+	var readySince map[cluster.Incarnation]time.Time
+	for wasMoving := false; ctxwait.Sleep(ctx, interval); {
+		own := hub.Subscriptions()
+		others := compare(own)
+		since := make(map[cluster.Incarnation]time.Time, len(others))
+		total, fewest := own, own // fewest is that of a new node
+		for node, n := range others {
+			first, known := readySince[node]
+			if !known {
+				first = time.Now()
+			}
+			since[node], total = first, total+n
+			if time.Since(first) < newFor {
+				fewest = min(fewest, n)
+			}
+		}
+		readySince = since
+		moving := own-fewest > max(minGap, own/gapOneIn) && own > total/(len(others)+1)
+		if moving && !wasMoving {
+			log.Info("moving subscriptions to a new node", "subscriptions", own, "new_node_subscriptions", fewest)
+		}
+		if wasMoving = moving; moving {
+			hub.Move(own/movedOneIn, interval)
+		}
+	}
+}
