@@ -15,6 +15,8 @@ autoscaling:
   minReplicas: 3
   maxReplicas: 12
   cpuUtilization: 65
+  # These two need prometheus-adapter. Without it, set them to 0.
+  subscriptions: 5000
   activeActors: 60000
 
 clusterSecret:

@@ -71,6 +71,8 @@ autoscaling:
   maxReplicas: 10
   # Target percentage of the requested CPU. 0: ignore CPU.
   cpuUtilization: 70
+  # Target number of subscriptions per node, such as 5000. 0: ignore them. Requires prometheus-adapter.
+  subscriptions: 0
   # Target number of active conversations per node. 0: ignore them. Requires prometheus-adapter.
   activeActors: 0
   # Additional `metrics` for the autoscaler.
@@ -264,6 +266,10 @@ migration:
   job:
     # Migrate the database in a Job before each install and upgrade.
     enabled: false
+    # Secret with the URL of PostgreSQL for the Job, whose role can have more rights. Default: the URL of the nodes.
+    databaseSecret: ""
+    # Key in this Secret.
+    databaseSecretKey: url
     # Total timeout for all attempts.
     timeoutSeconds: 240
     backoffLimit: 2
@@ -335,6 +341,8 @@ prometheusRule:
   labels: {}
   # URL of your copy of docs/runbooks.md, for links in alerts.
   runbooks: ""
+  # Names of alerts to leave out, such as CatbirdSlow.
+  disabledAlerts: []
 
 dashboard:
   # Create a ConfigMap with files/dashboard.json for Grafana's sidecar.

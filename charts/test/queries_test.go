@@ -307,3 +307,20 @@ func TestJobNameMatchesTheRules(t *testing.T) {
 		}
 	}
 }
+
+func TestSingleAlertsCanBeTurnedOff(t *testing.T) {
+	names := func(values string) (all []string) {
+		for _, g := range find[monitoringv1.PrometheusRule](t, render(t, values).Objects, "catbird").Spec.Groups {
+			for _, r := range g.Rules {
+				all = append(all, r.Alert+r.Record)
+			}
+		}
+		return all
+	}
+	all := names(`prometheusRule: {enabled: true}`)
+	want := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name == "CatbirdSlow" || name == "CatbirdErrors" })
+	got := names(`prometheusRule: {enabled: true, disabledAlerts: [CatbirdSlow, CatbirdErrors]}`)
+	if !slices.Equal(got, want) || len(got) != len(all)-2 {
+		t.Errorf("the rules are %v, want %v", got, want)
+	}
+}

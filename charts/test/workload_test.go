@@ -237,7 +237,7 @@ func TestAutoscaling(t *testing.T) {
 			names += string(m.Resource.Name) + " "
 		}
 	}
-	if names != "cpu actor_registry_active_actors=50k memory " || *scaler.Spec.MinReplicas != 4 || scaler.Spec.MaxReplicas != 10 {
+	if names != "cpu actor_registry_active_actors=50k events_subscriptions=5k memory " || *scaler.Spec.MinReplicas != 4 || scaler.Spec.MaxReplicas != 10 {
 		t.Errorf("min %d, max %d, %s", *scaler.Spec.MinReplicas, scaler.Spec.MaxReplicas, names)
 	}
 }

@@ -480,6 +480,76 @@ tests:
     eval_time: 20m
     exp_samples:
     - {labels: '{alertname="CatbirdActorsNearLimit"}', value: 1}
+- name: 'a single node has room for subscriptions'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'events_subscriptions{job="catbird",instance="a"}'
+    values: '8000x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="a"}'
+    values: '9000x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples: []
+- name: 'a single node is almost full of subscriptions'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'events_subscriptions{job="catbird",instance="a"}'
+    values: '8200x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="a"}'
+    values: '9000x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples:
+    - {labels: '{alertname="CatbirdSubscriptionsNearLimit"}', value: 1}
+- name: 'two nodes have room for the subscriptions of a third'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'events_subscriptions{job="catbird",instance="a"}'
+    values: '5900x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="a"}'
+    values: '9000x60'
+  - series: 'events_subscriptions{job="catbird",instance="b"}'
+    values: '5900x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="b"}'
+    values: '9000x60'
+  - series: 'events_subscriptions{job="catbird",instance="c"}'
+    values: '5900x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="c"}'
+    values: '9000x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples: []
+- name: 'two nodes lack room for the subscriptions of a third'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'events_subscriptions{job="catbird",instance="a"}'
+    values: '6100x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="a"}'
+    values: '9000x60'
+  - series: 'events_subscriptions{job="catbird",instance="b"}'
+    values: '6100x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="b"}'
+    values: '9000x60'
+  - series: 'events_subscriptions{job="catbird",instance="c"}'
+    values: '6100x60'
+  - series: 'events_subscriptions_max{job="catbird",instance="c"}'
+    values: '9000x60'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 12m
+    exp_samples:
+    - {labels: '{alertname="CatbirdSubscriptionsNearLimit"}', value: 1}
 - name: 'an actor crashes'
   interval: 30s
   input_series:

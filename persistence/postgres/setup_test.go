@@ -93,6 +93,18 @@ func TestWrongPassword(t *testing.T) {
 	prepare(t, server.URL()+"&password=right")
 }
 
+// The manual's default privileges cover what a later migration creates.
+func TestDefaultPrivileges(t *testing.T) {
+	url := servers.Postgres(t)
+	role, roleURL := newRole(t, url)
+	run(t, connect(t, url), "ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO "+role+
+		"; ALTER DEFAULT PRIVILEGES GRANT USAGE ON SEQUENCES TO "+role)
+	prepare(t, url)
+	s := prepare(t, roleURL)
+	newConvo(t, s, "aa", "did:plc:alice")
+	execute(t, s, "aa", "did:plc:alice", message("x"))
+}
+
 // Each step applies the cure of the error before it.
 func TestMissingPrivileges(t *testing.T) {
 	url := servers.Postgres(t)

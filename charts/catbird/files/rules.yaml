@@ -296,6 +296,18 @@ groups:
       summary: The session of a Catbird node was ended
       description: '{{ $labels.instance }} did not renew its session for LEASE_TTL, so another node ended it.'
       runbook_url: docs/runbooks.md#catbirdsessionlost
+  - alert: CatbirdSubscriptionsNearLimit
+    expr: |-
+      events_subscriptions{job=~".*catbird.*"} > 0.9 * events_subscriptions_max{job=~".*catbird.*"}
+      or sum by (namespace, job) (events_subscriptions{job=~".*catbird.*"})
+        > (sum by (namespace, job) (events_subscriptions_max{job=~".*catbird.*"})
+          - max by (namespace, job) (events_subscriptions_max{job=~".*catbird.*"}) > 0)
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Catbird is running out of room for subscriptions
+      description: '{{ or $labels.instance $labels.job }} has {{ $value | humanize }} subscriptions. New clients will soon be refused, or those of a failed node would be.'
+      runbook_url: docs/runbooks.md#catbirdsubscriptionsnearlimit
   - alert: CatbirdMemoryGrows
     expr: |-
       min_over_time(process_resident_memory_bytes{job=~".*catbird.*"}[1h])

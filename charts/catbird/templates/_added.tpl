@@ -4,10 +4,18 @@ defaults of the installed chart instead of values.yaml. Add every new value here
 under "required" in the schema.
 */}}
 {{- define "catbird.addedValues" -}}
+autoscaling:
+  subscriptions: 0
 database:
   embedded:
     backupSize: ""
 domain: ""
+migration:
+  job:
+    databaseSecret: ""
+    databaseSecretKey: url
+prometheusRule:
+  disabledAlerts: []
 s3Secret:
   existingSecret: ""
   existingSecretKey: S3_SECRET_ACCESS_KEY

@@ -31,6 +31,9 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- if and $v.redis.enabled (not (or $v.redis.url $v.redis.existingSecret (include "catbird.inExtraEnv" (list . "REDIS_URL")))) }}
 {{- fail "redis: set redis.existingSecret or redis.url, or redis.enabled to false" }}
 {{- end }}
+{{- if and $v.migration.job.databaseSecret (not $v.migration.job.enabled) }}
+{{- fail "migration.job.databaseSecret: requires migration.job.enabled" }}
+{{- end }}
 {{- if and $v.migration.job.enabled $v.database.embedded.enabled }}
 {{- fail "migration.job.enabled: not supported with the embedded database, which the node migrates itself" }}
 {{- end }}
@@ -99,8 +102,14 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- if lt (int $a.maxReplicas) (int $a.minReplicas) }}
 {{- fail "autoscaling.maxReplicas: must not be less than autoscaling.minReplicas" }}
 {{- end }}
-{{- if not (or $a.cpuUtilization $a.activeActors $a.extraMetrics) }}
-{{- fail "autoscaling: set cpuUtilization, activeActors or extraMetrics" }}
+{{- if not (or $a.cpuUtilization $a.subscriptions $a.activeActors $a.extraMetrics) }}
+{{- fail "autoscaling: set cpuUtilization, subscriptions, activeActors or extraMetrics" }}
+{{- end }}
+{{- /* A node accepts subscriptions up to 90% of MAX_CONNECTIONS, and the autoscaler tolerates 10% above its target. */}}
+{{- $highest := div (mul (get $v.config "MAX_CONNECTIONS" | default 10000 | int) 8) 10 | int }}
+{{- $setElsewhere := or $v.extraEnvFrom (include "catbird.inExtraEnv" (list . "MAX_CONNECTIONS")) (contains "--max-connections" (join " " $v.extraArgs)) }}
+{{- if and (gt (int $a.subscriptions) $highest) (not $setElsewhere) }}
+{{- fail (printf "autoscaling.subscriptions: nodes would refuse clients before the autoscaler adds one: set it to at most %d, or raise config.MAX_CONNECTIONS" $highest) }}
 {{- end }}
 {{- if and $a.cpuUtilization (not (dig "requests" "cpu" (dig "limits" "cpu" "" $v.resources) $v.resources)) }}
 {{- fail "autoscaling.cpuUtilization: requires resources.requests.cpu: set it, or set cpuUtilization to 0" }}

@@ -21,14 +21,16 @@ spec:
           type: Utilization
           averageUtilization: {{ .cpuUtilization }}
     {{- end }}
-    {{- if gt (int .activeActors) 0 }}
+    {{- range $metric, $target := dict "events_subscriptions" .subscriptions "actor_registry_active_actors" .activeActors }}
+    {{- if gt (int $target) 0 }}
     - type: Pods
       pods:
         metric:
-          name: actor_registry_active_actors
+          name: {{ $metric }}
         target:
           type: AverageValue
-          averageValue: {{ .activeActors | int64 | quote }}
+          averageValue: {{ $target | int64 | quote }}
+    {{- end }}
     {{- end }}
     {{- with .extraMetrics }}
     {{- toYaml . | nindent 4 }}

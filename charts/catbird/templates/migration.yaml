@@ -6,7 +6,11 @@
 {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $database := $.Values.database }}
 {{- $own := list }}
-{{- if $database.url }}
+{{- $extraEnv := $.Values.extraEnv }}
+{{- if .databaseSecret }}
+{{- $own = append $own (dict "name" "DATABASE_URL" "valueFrom" (dict "secretKeyRef" (dict "name" .databaseSecret "key" .databaseSecretKey))) }}
+{{- range $extraEnv }}{{ if eq .name "DATABASE_URL" }}{{ $extraEnv = without $extraEnv . }}{{ end }}{{ end }}
+{{- else if $database.url }}
 {{- $own = append $own (dict "name" "DATABASE_URL" "valueFrom" (dict "secretKeyRef" (dict "name" $name "key" "DATABASE_URL"))) }}
 apiVersion: v1
 kind: Secret
@@ -54,7 +58,7 @@ spec:
             {{- toYaml . | nindent 12 }}
           {{- end }}
           env:
-            {{- include "catbird.withExtraEnv" (dict "root" $ "own" $own) | nindent 12 }}
+            {{- include "catbird.withExtraEnv" (dict "root" (dict "Values" (dict "extraEnv" $extraEnv)) "own" $own) | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .resources | nindent 12 }}

@@ -10,5 +10,19 @@ spec:
   {{- with .Values.prometheusRule.runbooks }}
   {{- $rules = replace "docs/runbooks.md#" (printf "%s#" .) $rules }}
   {{- end }}
-  {{- $rules | nindent 2 }}
+  {{- $disabled := .Values.prometheusRule.disabledAlerts }}
+  {{- $unknown := $disabled }}
+  {{- $groups := list }}
+  {{- range $group := (fromYaml $rules).groups }}
+  {{- $kept := list }}
+  {{- range $group.rules }}
+  {{- if and .alert (has .alert $disabled) }}{{ $unknown = without $unknown .alert }}{{ else }}{{ $kept = append $kept . }}{{ end }}
+  {{- end }}
+  {{- if $kept }}{{ $groups = append $groups (set $group "rules" $kept) }}{{ end }}
+  {{- end }}
+  {{- with $unknown }}
+  {{- fail (printf "prometheusRule.disabledAlerts: files/rules.yaml has no alert called %s" (join " or " .)) }}
+  {{- end }}
+  groups:
+    {{- toYaml $groups | nindent 4 }}
 {{- end }}

@@ -38,6 +38,13 @@ spec:
         averageValue: "60000"
         type: AverageValue
     type: Pods
+  - pods:
+      metric:
+        name: events_subscriptions
+      target:
+        averageValue: "5000"
+        type: AverageValue
+    type: Pods
   minReplicas: 3
   scaleTargetRef:
     apiVersion: apps/v1

@@ -385,6 +385,21 @@ spec:
       expr: increase(session_lost_total{job=~".*catbird.*"}[10m]) > 0
       labels:
         severity: warning
+    - alert: CatbirdSubscriptionsNearLimit
+      annotations:
+        description: '{{ or $labels.instance $labels.job }} has {{ $value | humanize
+          }} subscriptions. New clients will soon be refused, or those of a failed
+          node would be.'
+        runbook_url: docs/runbooks.md#catbirdsubscriptionsnearlimit
+        summary: Catbird is running out of room for subscriptions
+      expr: |-
+        events_subscriptions{job=~".*catbird.*"} > 0.9 * events_subscriptions_max{job=~".*catbird.*"}
+        or sum by (namespace, job) (events_subscriptions{job=~".*catbird.*"})
+          > (sum by (namespace, job) (events_subscriptions_max{job=~".*catbird.*"})
+            - max by (namespace, job) (events_subscriptions_max{job=~".*catbird.*"}) > 0)
+      for: 10m
+      labels:
+        severity: warning
     - alert: CatbirdMemoryGrows
       annotations:
         description: '{{ $labels.instance }} uses {{ $value | humanize1024 }}B. That
