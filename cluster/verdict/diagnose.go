@@ -61,7 +61,8 @@ func Diagnose(nodes []Node) (found []Finding) {
 			serving = append(serving, n)
 		}
 	}
-	found = append(found, compareSettings(serving, slices.ContainsFunc(nodes, isRestarting))...)
+	restarting := slices.ContainsFunc(nodes, func(n Node) bool { return isRestarting(n) && (n.Ended || !isIsolated(n, main)) })
+	found = append(found, compareSettings(serving, restarting)...)
 	return append(found, differences(serving)...)
 }
 

@@ -71,8 +71,11 @@ func TestDiagnose(t *testing.T) {
 		"a rollout":                     {[]Node{a, b, node("x", shortLived, restarting)}, "rollout", "MESSAGE_RETENTION"},
 		"a rollout between two nodes":   {[]Node{a, node("b", stopped), node("x", shortLived)}, "rollout", ""},
 		"a restart that is no rollout":  {[]Node{a, node("x", shortLived), node("b", restarting)}, "settings x", ""},
-		"a drained node's settings":     {nodes: []Node{a, node("x", shortLived, leaving)}},
-		"a setting of a later release":  {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
+		"a node that cannot join is no rollout": {
+			[]Node{node("a", misses("y")), node("x", shortLived, misses("y")), node("y", joining, restarting, misses("a", "x"))}, "isolated y, settings x", "",
+		},
+		"a drained node's settings":    {nodes: []Node{a, node("x", shortLived, leaving)}},
+		"a setting of a later release": {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
 
 		"flags":    {[]Node{a, node("b", func(n *Node) { n.RolloutPercent = 5 })}, "flags", "actors serve 5% on b"},
 		"versions": {[]Node{a, node("b", func(n *Node) { n.Version, n.Reports = "0.6.0", false })}, "versions", "not checked on b"},

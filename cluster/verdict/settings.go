@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"catbird/cluster/membership"
 )
 
 const (
@@ -18,14 +16,10 @@ const (
 )
 
 func isRestarting(n Node) bool {
-	switch {
-	case n.Ended:
+	if n.Ended {
 		return !n.Expired() && n.EndedAgo < rolloutGap
-	case n.Reports:
-		return n.Restarting
-	default:
-		return n.is(membership.Joining) || n.is(membership.Leaving)
 	}
+	return n.Restarting
 }
 
 // compareSettings returns a problem for each node whose settings differ from those of most nodes, or else of the oldest.

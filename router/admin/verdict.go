@@ -74,18 +74,28 @@ func (c *Client) Forget(ctx context.Context, node string) (f Forgotten, err erro
 	return f, c.do(ctx, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(node), nil, &f)
 }
 
+// maxSurveyed bounds the members that Survey asks, because each of them asks all others.
+const maxSurveyed = 8
+
 // Survey is [Client.Cluster] for a cluster that may be in an upgrade. A node of release 0.6 has no verdict, so Survey
-// then returns the view of a member with another version, if one has a verdict.
+// then returns the view of another member, if it finds one with a verdict.
 func (c *Client) Survey(ctx context.Context) (ClusterView, error) {
 	v, err := c.Cluster(ctx)
 	self := slices.IndexFunc(v.Members, func(m Member) bool { return m.Name == v.Node })
 	if err != nil || v.Findings != nil || self < 0 {
 		return v, err
 	}
+	var others []Member
 	for _, m := range v.Members {
-		if m.Version == v.Members[self].Version || m.Checks == nil {
-			continue
+		switch {
+		case m.Name == v.Node || m.Checks == nil:
+		case m.Version == v.Members[self].Version: // builds without a version all have the same
+			others = append(others, m)
+		default:
+			others = slices.Insert(others, 0, m)
 		}
+	}
+	for _, m := range others[:min(len(others), maxSurveyed)] {
 		if other, err := c.ForNode(m.Name, m.Address); err == nil {
 			if newer, err := other.Cluster(ctx); err == nil && newer.Findings != nil {
 				return newer, nil
