@@ -49,20 +49,16 @@ export interface Host {
 
 /** What the client can tell about the work of a call. */
 interface Work {
-  subject: 'text' | 'other message' | 'member'
+  hasText: boolean
   /** Whether the call has waited for something, such as a backend. */
   waited: boolean
 }
 
 /** A call that ignores a photo or some chatter also succeeds during an outage, so it says nothing about a failed one. */
 const isLike = (success: Work, failure: Work) =>
-  (success.subject === 'text' ? failure.subject !== 'member' : success.subject === failure.subject) &&
-  (success.waited || !failure.waited)
+  (success.hasText || !failure.hasText) && (success.waited || !failure.waited)
 
-const workFor = (message: Incoming): Work => ({
-  subject: isMessage(message) ? (message.text ? 'text' : 'other message') : 'member',
-  waited: false,
-})
+const workFor = (message: Incoming): Work => ({ hasText: isMessage(message) && message.text !== '', waited: false })
 
 /** The latest failed attempt of a conversation's next message. */
 interface Failure {
