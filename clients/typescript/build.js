@@ -70,7 +70,7 @@ await build({
 // The command imports the package by its name, as any other program does.
 await build({
   ...common,
-  entryPoints: { cli: 'src/cli/main.ts' },
+  entryPoints: { cli: 'src/cli/main.ts', 'cli-keeper': 'src/cli/keeper.ts' },
   outdir: 'dist',
   chunkNames: 'cli-[name]-[hash]',
   splitting: true,

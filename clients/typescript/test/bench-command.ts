@@ -12,6 +12,7 @@ import { promisify } from 'node:util'
 import { Catbird, memoryStore, repositoryIdentity, type DeviceRecord, type Store } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { randomId } from '../src/base/bytes.js'
+import { STORE } from '../src/cli/home.js'
 import { atMost, inTurns, median, report, setting } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
 import { Command } from './support/command.js'
@@ -50,7 +51,7 @@ export async function command(cluster: Cluster): Promise<void> {
     assert.equal((await catbird.run(pds.login(did), '', { CATBIRD_PASSWORD: PASSWORD })).stderr, '')
     const reader = await open(`did:plc:${randomId()}`, 'laptop', memoryStore())
     cleanups.push(() => reader.close())
-    const me = await open(did, [...recordsOf(did).keys()].join(), fileStore(join(home, 'store')))
+    const me = await open(did, [...recordsOf(did).keys()].join(), fileStore(join(home, STORE)))
     for (let i = 0; i < CHATS; i++) {
       const { id } = await me.create({ name: `Team ${String(i)}`, members: [reader.did] })
       while (!reader.inbox().some(chat => chat.id === id && chat.info.status === 'active'))

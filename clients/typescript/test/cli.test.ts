@@ -55,8 +55,9 @@ test('the command signs in, and keeps its device private', async t => {
     assert.equal(statSync(path).mode & 0o077, 0, name)
     assert(!statSync(path).isFile() || !readFileSync(path).includes(PASSWORD), name)
   }
+  for (const name of ['hooks', 'store']) mkdirSync(join(catbird.home, name))
   await catbird.ok('logout')
-  assert.deepEqual([await devices(), readdirSync(catbird.home)], [0, []])
+  assert.deepEqual([await devices(), readdirSync(catbird.home)], [0, ['hooks', 'store']])
 })
 
 test('the command sends to the chat that is meant, and accepts no invitation by itself', async t => {
@@ -71,7 +72,12 @@ test('the command sends to the chat that is meant, and accepts no invitation by 
   assert.deepEqual([text, file?.name, file?.type], ['ok\n100%', 'report.html', 'text/html'])
   assert.equal(await (await chat.download(file!)).text(), '<p>')
   await catbird.fails(['send', 'Team'], /nothing to send/, ' \n')
-  await catbird.fails(['send', 'Team'], /more than 1 MiB/, new Uint8Array(2 << 20))
+  await catbird.fails(['send', 'Team', 'run', 'with', '-h'], /unknown option/)
+  const log = numbered(120_000, 'line').join('\n')
+  assert.equal((await catbird.run(['send', 'Team', 'Failed:', '-'], log)).code, 0)
+  await until(ann, 'change', () => chat.info.lastMessage?.text.startsWith('Failed:\n…\nline '))
+  const long = await chat.entry(chat.info.lastMessage!.id)
+  assert.deepEqual([long!.text.slice(-11), long!.files[0]?.size], ['line 119999', log.length])
   await catbird.fails(['send', 'Team', 'x', '-f', directory], /cannot read/)
 
   const eve = await open(t)
@@ -113,12 +119,12 @@ test('commands work side by side', async t => {
   assert.equal((await second.line()).slice(17), `${handleOf(ann.did)}: \\u001b]0;title\\u0007\\u009b2J\\u202e`)
   assert.equal(await second.line(), '    2027-01-01 12:00 boss.test: pay')
 
-  // The first tail has the store, and dies while it works for the others.
+  // The first tail has opened the store. It is paused, and then dies while the others use the store.
+  process.kill(first.pid!, 'SIGSTOP')
   const sending = sendAll(beside)
-  await first.line()
+  const shown = [(await second.line()).split(': ')[1]]
   await first.stop('SIGKILL')
   await sending
-  const shown = []
   while (shown.length < beside.length) shown.push((await second.line()).split(': ')[1])
   assert.deepEqual(shown.sort(), beside.toSorted())
   const all = await textsOf(chat, last => catbird.ok('send', 'Team', last))
@@ -127,20 +133,49 @@ test('commands work side by side', async t => {
   assert.equal(await second.stop(), 0)
 })
 
-test('send fails while the server lacks the message', async t => {
+test('send fails while the server lacks the message, which then arrives once', async t => {
   const { catbird, chat } = await team(t)
   const serve = catbird.start(t, 'serve', '--listen', '0')
   await serve.line()
   await catbird.ok('send', 'Team', 'before')
+  process.kill(serve.pid!, 'SIGSTOP')
+  await catbird.fails(['send', 'Team', 'while paused', '--timeout', '1'], /Is it paused/)
+  process.kill(serve.pid!, 'SIGCONT')
+  const url = await catbird.ok('hook', 'Team')
   const nodes = (await cluster.cluster()).nodes.map(({ name }) => name)
   await Promise.all(nodes.map(node => cluster.control(node, 'kill')))
   try {
     const { code, stderr } = await catbird.run(['send', 'Team', 'during', '--timeout', '2'])
     assert.deepEqual([code, /stays in the outbox/.test(stderr)], [1, true], stderr)
+    assert.equal((await fetch(url, { method: 'POST', body: 'alert' })).status, 200)
+    await serve.stop()
   } finally {
     for (const node of nodes) await cluster.control(node, 'start')
   }
-  assert.deepEqual(await textsOf(chat, last => catbird.ok('send', 'Team', last)), ['before', 'during'])
+
+  // The waiting messages, the id and the URL follow a replacement.
+  const successor = await chat.replace()
+  await catbird.start(t, 'serve', '--listen', new URL(url).port).line()
+  await texts(successor, 'alert')
+  await catbird.ok('send', chat.id, 'after')
+  const all = await textsOf(successor, body => fetch(url, { method: 'POST', body }))
+  assert.deepEqual([await texts(chat, 'before'), all], [['before'], ['during', 'alert', 'after']])
+})
+
+test('a send alone waits for a server that restarts', async t => {
+  const { catbird, chat } = await team(t)
+  await catbird.ok('send', 'Team', 'before')
+  const nodes = (await cluster.cluster()).nodes.map(({ name }) => name)
+  await Promise.all(nodes.map(node => cluster.control(node, 'kill')))
+  const sending = catbird.run(['send', 'Team', 'during'])
+  try {
+    // Another command gives up in the meantime, without a message.
+    await catbird.fails(['send', 'Team', 'never', '--timeout', '12'], /no progress/)
+  } finally {
+    for (const node of nodes) await cluster.control(node, 'start')
+  }
+  assert.equal((await sending).code, 0, (await sending).stderr)
+  assert.deepEqual(await texts(chat, 'during'), ['before', 'during'])
 })
 
 test('serve posts each webhook once, and only to the chat of its URL', async t => {
@@ -192,7 +227,20 @@ test('the bodies of webhooks become texts', () => {
     [slack, 'application/json', shown],
     [slack, form, shown],
     [new URLSearchParams({ payload: slack }).toString(), form, shown],
-    ['{"text":"x"}', 'text/plain', '{"text":"x"}'],
+    ['{"text":"\\u001b[1mx"}', 'text/plain', 'x'],
+    ['text=a+%C3%BC', form, 'a ü'],
+    ['{"text":"Full","alerts":[{"host":"db"}]}', 'application/json', 'Full'],
+    ['{"text":"a","blocks":[{"text":{"text":"a"}},{"fields":[{"text":"b"}]}]}', 'application/json', 'a\nb'],
+    [
+      '{"attachments":[{"title":"a","title_link":"u","fields":[{"title":"b","value":1}]},{"title":"c","fallback":"d"}]}',
+      'application/json',
+      'a\nb: 1\nu\nc\nd',
+    ],
+    [
+      '{"alerts":[{"labels":{},"annotations":{"message":"m","value":"9"},"generatorURL":"u"}]}',
+      'application/json',
+      '🔥 Firing\nm\nvalue=9\nu',
+    ],
     ['{"attachments":[{"title":"a","text":"b","fallback":"c"},{"fallback":"d"}]}', 'application/json', 'a\nb\nd'],
     ['{"text":', 'application/json', ''],
     ['{"text":7}', 'application/json', ''],

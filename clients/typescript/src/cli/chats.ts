@@ -1,26 +1,59 @@
 // Finds the chat that the user means, and checks that it can take a message.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
 
-const fold = (name: string) => name.normalize('NFKC').trim().replace(/\s+/g, ' ').toLowerCase()
+const RETRY_MS = 1000
+/** How often to look for the successor of a chat, which the account joins a moment after the replacement. */
+const SUCCESSOR_LOOKS = 20
+
+const fold = (name: string) =>
+  name.normalize('NFKC').replaceAll('\ufe0f', '').replace(/[‘’]/g, "'").trim().replace(/\s+/g, ' ').toLowerCase()
 
 /** Returns the handle of an account if it can be verified now, and otherwise its DID. */
 export const nameOf = async (me: Catbird, did: string) => (await me.handleOf(did).catch(() => undefined)) ?? did
 
-/** Finds a chat by its id, its name or an account. It never accepts an invitation. */
-export async function findChat(me: Catbird, typed: string): Promise<Conversation> {
-  await me.catchUp()
+/** Returns the chat in which this one continues, as far as the account has joined it. */
+export function latestOf(me: Catbird, chat: Conversation, seen = new Set<Conversation>()): Conversation {
+  const next = me.conversations().find(({ id, info }) => id === chat.info.replacedBy && info.replaces === chat.id)
+  return next?.info.accepted && !seen.has(next) ? latestOf(me, next, seen.add(chat)) : chat
+}
+
+/** Returns the chat itself if the account was left out of its successor. */
+export async function awaitSuccessor(me: Catbird, chat: Conversation): Promise<Conversation> {
+  for (let i = 0; i < SUCCESSOR_LOOKS && latestOf(me, chat) === chat; i++) await sleep(RETRY_MS)
+  return latestOf(me, chat)
+}
+
+/** Waits out an outage, until the command gives up. */
+async function catchUp(me: Catbird, signal: AbortSignal): Promise<void> {
+  await me.catchUp().catch(async (error: unknown) => {
+    if (!(error instanceof CatbirdError && error.temporary)) throw error
+    await sleep(RETRY_MS, undefined, { signal })
+    await catchUp(me, signal)
+  })
+}
+
+/** Finds a chat by its id, its name or an account. It accepts no invitation, and invites only with `mayInvite`. */
+export async function findChat(
+  { me, signal }: { me: Catbird; signal: AbortSignal },
+  typed: string,
+  mayInvite = false,
+): Promise<Conversation> {
+  await catchUp(me, signal)
   const wanted = fold(typed)
   const byId = me.conversations().find(({ id }) => id === wanted)
-  if (byId) return byId
+  if (byId) return byId.info.replacedBy ? awaitSuccessor(me, byId) : byId
   // Anybody can give a group the name of an account, so these forms never match a name.
-  if (/^(@|did:|at:\/\/|https?:\/\/)/.test(wanted)) return directChat(me, await me.resolve(typed))
+  if (/^(@|did:|at:\/\/|https?:\/\/)/.test(wanted)) return directChat(me, await me.resolve(typed), mayInvite)
 
   const named = me.inbox().filter(({ info }) => wanted !== '' && info.accepted && fold(info.name) === wanted)
   const did = /^\S+\.\S+$/.test(wanted) ? await me.resolve(typed).catch(unlessUnknown) : undefined
   const choices = [...named.map(({ id }) => id), ...(did ? [`@${wanted}`] : [])]
   if (choices.length > 1) throw new Error(`"${typed}" is ambiguous: write ${choices.join(' or ')}`)
-  if (did) return directChat(me, did)
+  if (did) return directChat(me, did, mayInvite)
   if (named[0]) return named[0]
+  if (me.inbox().some(({ info }) => info.accepted && info.profileMissing))
+    throw new Error('a new device learns the names of groups once a member opens an app: use the id from catbird chats')
   throw new Error(`no accepted chat or account is named "${typed}": catbird chats lists chats and invitations`)
 }
 
@@ -29,8 +62,11 @@ function unlessUnknown(error: unknown): undefined {
 }
 
 /** direct() would accept an invitation. */
-async function directChat(me: Catbird, did: string): Promise<Conversation> {
-  return me.inbox().find(({ info }) => info.directWith === did && !info.accepted) ?? me.direct(did)
+async function directChat(me: Catbird, did: string, mayInvite: boolean): Promise<Conversation> {
+  if (did === me.did) throw new Error('this is the account of the command itself')
+  const known = me.inbox().find(({ info }) => info.directWith === did && !(mayInvite && info.accepted))
+  if (!known && !mayInvite) throw new Error('there is no chat with this account yet: catbird send starts one')
+  return known ?? me.direct(did)
 }
 
 export function checkAccepted({ id, info }: Conversation): void {
@@ -41,7 +77,7 @@ export function checkAccepted({ id, info }: Conversation): void {
 export function checkWritable(chat: Conversation): void {
   const { id, status, replacedBy, unconfirmed } = chat.info
   if (status === 'removed') throw new CatbirdError('NotMember', 'this account is no longer in the chat')
-  if (replacedBy) throw new CatbirdError('ConvoReplaced', `the chat continues in ${replacedBy}`)
+  if (replacedBy) throw new CatbirdError('ConvoReplaced', 'the chat was replaced by one that this account is not in')
   checkAccepted(chat)
   if (!unconfirmed?.members.length) return
   const members = unconfirmed.members.join(' ')

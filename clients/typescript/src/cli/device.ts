@@ -68,13 +68,21 @@ export async function logIn(account: string, options: LoginOptions, password: ()
 
 export async function logOut(force: boolean): Promise<void> {
   const me = await openDevice(readSettings())
-  const unsent = force ? 0 : await me.countUnsent()
-  if (unsent > 0) {
+  const obstacle = force ? undefined : await obstacleToLogout(me)
+  if (obstacle) {
     await me.close()
-    throw new Error(`${String(unsent)} messages were not sent, and would be lost: add --force`)
+    throw new Error(`${obstacle}. To log out anyway, add --force`)
   }
   await me.signOut()
   for (const name of [STORE, HOOKS, SETTINGS]) rmSync(name, { recursive: true, force: true })
+}
+
+async function obstacleToLogout(me: Catbird): Promise<string | undefined> {
+  const failure = await me.loadInbox().catch((error: unknown) => error)
+  if (failure instanceof CatbirdError && failure.temporary)
+    return 'the server does not respond, so the account would keep this device in its list'
+  const unsent = await me.countUnsent()
+  return unsent > 0 ? `${String(unsent)} messages are in the outbox, and catbird serve would send them` : undefined
 }
 
 /** Asks the handle's own domain, so that no third party chooses who gets the password. */

@@ -4,17 +4,26 @@ import { rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CatbirdError, type Catbird } from '@catbird/client'
+import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
 import { openDevice } from './device.js'
 import { readSettings, SOCKET } from './home.js'
 import { operations, type Context, type Operations, type Progress } from './operations.js'
+import { clearRefused } from './refused.js'
 
 /** How long a process that is done goes on working for other commands. They then open the store themselves. */
 const LINGER_MS = 5000
 
-/** A connection has one request, and then replies until a result or an error. Each is a line of JSON. */
+/**
+ * A connection has a greeting, one request, and then replies until a result or an error. Each is a line of JSON. Without
+ * the greeting, a paused process would later run the requests that have already been reported as failed.
+ */
 export type Request = [name: keyof Operations, ...args: unknown[]]
-export type Reply = Progress & { done?: true; result?: unknown; error?: { code?: string; message: string } }
+export type Reply = Progress & {
+  ready?: true
+  done?: true
+  result?: unknown
+  error?: { code?: string; message: string }
+}
 
 export class Holder {
   readonly #server = createServer(socket => {
@@ -23,11 +32,17 @@ export class Holder {
   readonly #sockets = new Set<Socket>()
   /** The connections whose operation never ends. */
   readonly #watchers = new Set<Socket>()
+  /** The chats that wait for clearRefused(), which handles one at a time. */
+  readonly #refused = new Set<Conversation>()
+  #clearing = Promise.resolve()
 
   private constructor(private readonly me: Catbird) {
-    me.on('error', error => {
-      if (!error.temporary) this.#warn(error.message)
+    me.on('error', (error, chat) => {
+      if (error.temporary) return
+      if (error.code !== 'ConvoReplaced') this.#warn(error.message)
+      if (chat) this.#onRefused(chat)
     })
+    for (const chat of me.conversations()) if (chat.info.replacedBy) this.#onRefused(chat)
     me.on('gap', (chat, { reason }) => {
       this.#warn(`messages of ${chat.id} are missing (${reason})`)
     })
@@ -59,7 +74,7 @@ export class Holder {
   async close(): Promise<void> {
     const closed = once(this.#server.close(), 'close')
     for (const socket of this.#watchers) socket.destroy()
-    await Promise.race([closed, sleep(LINGER_MS, undefined, { ref: false })])
+    await Promise.race([closed.then(() => this.#clearing), sleep(LINGER_MS, undefined, { ref: false })])
     for (const socket of this.#sockets) socket.destroy()
     await this.me.close()
   }
@@ -73,6 +88,7 @@ export class Holder {
       this.#watchers.delete(socket)
     })
     const lines = createInterface(socket).on('error', () => socket.destroy())
+    socket.write(encode({ ready: true }))
     lines.once('line', line => {
       this.#run(socket, line, gone.signal).then(
         result => socket.end(encode({ done: true, result })),
@@ -94,8 +110,9 @@ export class Holder {
           resolve()
         }),
       )
-    const context: Context = { me: this.me, signal, report, warn: this.#warn }
-    return Reflect.apply(operations[name], undefined, [context, ...args])
+    const context: Context = { me: this.me, signal, report, onRefused: this.#onRefused }
+    const all: Record<Request[0], (context: Context, ...args: never[]) => unknown> = operations
+    return await all[name](context, ...(args as never[]))
   }
 
   #refuseIfSignedOut(socket: Socket): boolean {
@@ -105,6 +122,17 @@ export class Holder {
     return deviceRemoved || signedOut
   }
 
+  readonly #onRefused = (chat: Conversation): void => {
+    if (this.#refused.has(chat)) return
+    this.#refused.add(chat)
+    this.#clearing = this.#clearing.then(async () => {
+      this.#refused.delete(chat)
+      await clearRefused(this.me, chat, this.#warn).catch((error: unknown) => {
+        this.#warn(`a message to ${chat.id} was not sent: ${failureOf(error).message}`)
+      })
+    })
+  }
+
   readonly #warn = (warning: string): void => {
     for (const socket of this.#watchers) if (!socket.writableNeedDrain) socket.write(encode({ warning }))
   }
@@ -112,7 +140,11 @@ export class Holder {
 
 const encode = (reply: Reply) => `${JSON.stringify(reply)}\n`
 
-function fail(socket: Socket, error: unknown): void {
+export function failureOf(error: unknown): NonNullable<Reply['error']> {
   const { code, message = String(error) } = Object(error) as Partial<CatbirdError>
-  if (socket.writable) socket.end(encode({ error: { code, message } }))
+  return { code, message }
+}
+
+function fail(socket: Socket, error: unknown): void {
+  if (socket.writable) socket.end(encode({ error: failureOf(error) }))
 }

@@ -3,10 +3,11 @@ import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'no
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
-export const SOCKET = 'socket'
-export const STORE = 'store'
-export const SETTINGS = 'login.json'
-export const HOOKS = 'hooks'
+// The directory may have other files, which `catbird logout` must not erase.
+export const SOCKET = 'catbird.socket'
+export const STORE = 'catbird-store'
+export const SETTINGS = 'catbird-login.json'
+export const HOOKS = 'catbird-hooks'
 
 /** What `catbird login` has found out. It has no password or token: the device signs in with its own key. */
 export interface Settings {

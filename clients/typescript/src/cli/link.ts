@@ -1,8 +1,9 @@
 // Runs operations in the process that has the store. If there is none, this process opens the store.
+import { once } from 'node:events'
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Holder, Reply } from './holder.js'
+import type { Reply } from './holder.js'
 import { SOCKET } from './home.js'
 import type { Context, Operations, Progress } from './operations.js'
 import { warn } from './terminal.js'
@@ -22,8 +23,17 @@ export interface CallOptions {
 
 const timedOut = (message: string) => Object.assign(new Error(message), { code: 'TimedOut' })
 
+const errorOf = (failure: NonNullable<Reply['error']>) => Object.assign(new Error(failure.message), failure)
+const PAUSED = 'another catbird command has the store, and does not respond. Is it paused?'
+
+interface Holding {
+  close(): Promise<void>
+}
+
 export class Link {
-  #holder?: Promise<Holder | undefined>
+  /** Opens the store in a child process, which goes on working for other commands while a terminal pauses this one. */
+  opensApart = false
+  #holder?: Promise<Holding | undefined>
   #isClosed = false
 
   /** If the other process ends before the operation, the call repeats the operation, with what `args` then has. */
@@ -34,13 +44,15 @@ export class Link {
   ): Promise<Awaited<ReturnType<Operations[N]>>> {
     for (let since = performance.now(); performance.now() - since < (timeoutMs || TIMEOUT_MS);) {
       const socket = connect(SOCKET).setTimeout(timeoutMs)
-      socket.once('connect', () => socket.write(`${JSON.stringify([name, ...args])}\n`))
-      socket.once('timeout', () => socket.destroy(timedOut(`no progress for ${String(timeoutMs / 1000)} seconds`)))
+      socket.once('timeout', () =>
+        socket.destroy(timedOut(socket.bytesRead ? `no progress for ${String(timeoutMs / 1000)} seconds` : PAUSED)),
+      )
       try {
         for await (const line of createInterface(socket)) {
-          const { done, result, error, ...progress } = JSON.parse(line) as Reply
+          const { ready, done, result, error, ...progress } = JSON.parse(line) as Reply
+          if (ready) socket.write(`${JSON.stringify([name, ...args])}\n`)
           if (done) return result as Awaited<ReturnType<Operations[N]>>
-          if (error) throw Object.assign(new Error(error.message), error)
+          if (error) throw errorOf(error)
           if (progress.warning) warn(progress.warning)
           await onProgress?.(progress)
         }
@@ -53,7 +65,7 @@ export class Link {
       }
       if (!(await this.#open())) await sleep(Math.random() * MAX_PAUSE_MS)
     }
-    throw timedOut('another catbird command has the store, and does not respond')
+    throw timedOut(PAUSED)
   }
 
   async close(): Promise<void> {
@@ -66,8 +78,27 @@ export class Link {
     if (this.#isClosed) await new Promise(() => undefined) // The process is about to exit.
     if (await this.#holder) return false
     // Loading the library takes several times as long as a call to another process.
-    const holder = await (this.#holder ??= import('./holder.js').then(({ Holder }) => Holder.open()))
+    this.#holder ??= this.opensApart ? this.#openApart() : import('./holder.js').then(({ Holder }) => Holder.open())
+    const holder = await this.#holder
     if (!holder) this.#holder = undefined
     return holder !== undefined
+  }
+
+  async #openApart(): Promise<Holding | undefined> {
+    const { fork } = await import('node:child_process')
+    const child = fork(new URL('cli-keeper.js', import.meta.url), { detached: true, stdio: 'ignore' })
+    const exited = once(child, 'exit').then((): [Reply] => {
+      this.#holder = undefined
+      return [{ error: { message: 'the process that opens the store has ended' } }]
+    })
+    const [{ result, error }] = await Promise.race([once(child, 'message') as Promise<[Reply]>, exited])
+    async function close(): Promise<void> {
+      if (child.connected) child.disconnect()
+      await exited
+    }
+    if (result) return { close }
+    await close()
+    if (error) throw errorOf(error)
+    return undefined
   }
 }

@@ -46,7 +46,7 @@ function exitOnSignals(): void {
 program
   .name('catbird')
   .description('Post and read end-to-end encrypted messages from a shell or a webhook.')
-  .version(version)
+  .version(version, '--version')
   .addOption(new Option('--home <directory>', 'of the device (default: ~/.local/share/catbird)').env('CATBIRD_HOME'))
   .configureHelp({ showGlobalOptions: true })
 
@@ -88,7 +88,7 @@ program
   .action(async ({ json }: { json?: boolean }) => {
     enter()
     const chats = await link.call('chats', [])
-    if (chats.length === 0) warn('there is no chat yet: run catbird join LINK, or let somebody add this account')
+    if (chats.length === 0) warn('there is no chat yet. After catbird join LINK, a member must let this account in')
     for (const chat of chats) {
       const state = chat.accepted
         ? `${String(chat.members)} members`
@@ -100,9 +100,11 @@ program
 program
   .command('send')
   .description('post a message, and wait until the server has it')
+  .helpOption('--help') // A text with -h is an error, and not a success that sends nothing.
+  .showHelpAfterError()
   .argument('<chat>', CHAT)
-  .argument('[text...]', 'the message (default: the input)')
-  .option('-f, --file <path>', 'attach a file (repeatable)', (path, paths: string[] = []) => [...paths, path])
+  .argument('[text...]', 'the message, in which a final - stands for the input (default: -)')
+  .option('-f, --file <path>', 'attach a file (repeatable)', (path, paths?: string[]) => [...(paths ?? []), path])
   .option('--timeout <seconds>', 'give up after this time without progress', wholeNumber(1, 86_400), 60)
   .action(async (chat: string, words: string[], { file = [], timeout }: { file?: string[]; timeout: number }) => {
     const input = await readInput(words, file)
@@ -119,6 +121,7 @@ program
   .action(async (chat: string, { last, json }: { last: number; json?: boolean }) => {
     enter()
     exitOnSignals()
+    link.opensApart = true
     const start: TailStart = { last }
     async function onProgress({ position, message }: Progress) {
       if (position) start.position = position
@@ -164,7 +167,7 @@ program
 program
   .command('logout')
   .description('remove this device, and erase its keys, messages and URLs')
-  .option('--force', 'also if messages were not sent')
+  .option('--force', 'also if messages were not sent, or the server does not respond')
   .action(async ({ force = false }: { force?: boolean }) => {
     enter()
     await (await import('./device.js')).logOut(force)

@@ -1,7 +1,7 @@
 // What commands ask of the process that has opened the device.
 import { readJoinLink, type Attachment, type Catbird, type Conversation, type Message } from '@catbird/client'
 import mime from 'mime'
-import { checkAccepted, checkWritable, findChat, nameOf } from './chats.js'
+import { awaitSuccessor, checkAccepted, checkWritable, findChat, latestOf, nameOf } from './chats.js'
 
 /** How many stored entries `tail` searches for the last messages. Edits and reactions count too. */
 const MAX_LOOKBACK = 2000
@@ -42,8 +42,8 @@ export interface Context {
   /** Aborted when the command has gone. */
   signal: AbortSignal
   report: (progress: Progress) => Promise<void>
-  /** Warns all commands that keep running. */
-  warn: (warning: string) => void
+  /** Moves or drops the failed messages of a chat, in the background. */
+  onRefused: (chat: Conversation) => void
 }
 
 interface Post {
@@ -69,8 +69,8 @@ export const operations = {
   },
 
   /** Returns the id of a chat that can take messages. */
-  async find({ me }: Context, typed: string) {
-    const chat = await findChat(me, typed)
+  async find(context: Context, typed: string) {
+    const chat = await findChat(context, typed, true)
     checkWritable(chat)
     return chat.id
   },
@@ -86,15 +86,15 @@ export const operations = {
     return { name: chat.info.name }
   },
 
-  async approve({ me }: Context, typed: string, accounts: string[]) {
-    const chat = await findChat(me, typed)
+  async approve({ me, signal }: Context, typed: string, accounts: string[]) {
+    const chat = await findChat({ me, signal }, typed)
     const members = await Promise.all(accounts.map(account => me.resolve(account)))
     await chat.approve({ members, admins: [], permissions: [] })
   },
 
   /** Resolves once the server has the message. */
-  async send({ me, signal, report }: Context, post: Post, given: { name: string; base64: string }[]) {
-    const chat = await findChat(me, post.chat)
+  async send({ me, signal, report, onRefused }: Context, post: Post, given: { name: string; base64: string }[]) {
+    const chat = await findChat({ me, signal }, post.chat, true)
     checkWritable(chat)
     const files: Attachment[] = []
     for (const { name, base64 } of given) {
@@ -103,12 +103,16 @@ export const operations = {
       files.push(await chat.upload(Buffer.from(base64, 'base64'), options))
     }
     signal.throwIfAborted() // The command has reported that nothing was sent.
-    await chat.post({ text: post.text, files }, { id: post.id, onStored: () => void report({ stored: true }) })
+    const options = { id: post.id, onStored: () => void report({ stored: true }) }
+    await chat.post({ text: post.text, files }, options).catch((error: unknown) => {
+      onRefused(chat)
+      throw error
+    })
   },
 
   /** Resolves once the message is in the outbox, also offline. `post.chat` is an id. */
-  async enqueue({ me, warn }: Context, { chat: convoId, id, text }: Post) {
-    const chat = me.conversation(convoId)
+  async enqueue({ me, onRefused }: Context, { chat: convoId, id, text }: Post) {
+    const chat = latestOf(me, me.conversation(convoId))
     checkWritable(chat)
     const sent = new Promise<{ outcome: Promise<string> }>((resolve, reject) => {
       const onStored = () => {
@@ -117,25 +121,26 @@ export const operations = {
       const outcome = chat.post(text, { id, onStored })
       outcome.catch(reject)
     })
-    ;(await sent).outcome.catch((error: unknown) => {
-      if (Object(error).code !== 'Closed') warn(`a message to ${convoId} was not sent: ${String(error)}`)
+    ;(await sent).outcome.catch(() => {
+      onRefused(chat)
     })
   },
 
   async tail({ me, signal, report }: Context, typed: string, { last, position: from }: TailStart) {
-    let chat = from ? me.conversation(from.convoId) : await findChat(me, typed)
+    let chat = from ? me.conversation(from.convoId) : await findChat({ me, signal }, typed)
     checkAccepted(chat)
     for (let index = from?.index ?? (await startOf(chat, last)); ; index = 0) {
       const convoId = chat.id
       await report({ position: { convoId, index } })
       for await (const message of chat.messages({ from: index, signal })) {
         const position = { convoId, index: message.index + 1 }
-        if (isText(message)) await report({ position, message: await show(me, convoId, message) })
+        if (isText(message)) await report({ position, message: await show(me, chat, message) })
       }
       signal.throwIfAborted()
       if (!chat.info.replacedBy) throw new Error('this account is no longer in the chat')
-      await me.catchUp()
-      chat = me.conversation(chat.info.replacedBy)
+      const successor = await awaitSuccessor(me, chat)
+      if (successor === chat) checkWritable(chat)
+      chat = successor
     }
   },
 
@@ -160,8 +165,9 @@ async function startOf(chat: Conversation, last: number): Promise<number> {
   return indexes.slice(-last)[0] ?? end
 }
 
-async function show(me: Catbird, convoId: string, message: Message): Promise<ShownMessage> {
-  const { id, index, createdAt: at, sender, text, typed } = message
+async function show(me: Catbird, chat: Conversation, message: Message): Promise<ShownMessage> {
+  const { id, index, createdAt: at, sender, typed } = message
+  const [convoId, { text }] = [chat.id, (await chat.entry(id)) ?? message] // with its latest edit
   const files = (typed?.files ?? []).map(({ name, type, size }) => ({ name, type, size }))
   return { convoId, index, id, at, sender, from: await nameOf(me, sender), text, replyTo: typed?.replyTo, files }
 }

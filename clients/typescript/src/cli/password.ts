@@ -4,6 +4,8 @@ import { createInterface } from 'node:readline/promises'
 /** Returns a function that gives the password from a file, the environment or a prompt, in this order. */
 export function passwordFrom(file?: string): () => Promise<string> {
   const given = file === undefined ? process.env.CATBIRD_PASSWORD : readFileSync(file === '-' ? 0 : file, 'utf8')
+  if (given?.trim() === '') throw new Error(`${file ?? 'CATBIRD_PASSWORD'} is empty`)
+  if (given?.includes('\0')) throw new Error('save the password as UTF-8')
   return async () => (given ?? (await ask())).trim()
 }
 

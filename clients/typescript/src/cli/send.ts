@@ -1,13 +1,15 @@
 // The command `catbird send`.
-import { createReadStream } from 'node:fs'
+import { createReadStream, fstatSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Link } from './link.js'
 import type { Progress } from './operations.js'
-import { oneLine, plainText, readUpTo } from './terminal.js'
+import { oneLine, plainText, readUpTo, warn } from './terminal.js'
 
 const MIB = 1024 * 1024
 /** Longer texts are hard to read in a chat, and slow down every device that shows them. */
 const MAX_TEXT_BYTES = MIB
+/** A longer input becomes a file, and the text shows this much of its end. */
+const END_BYTES = 2000
 /** All files of a message are in memory at once. */
 const MAX_FILE_BYTES = 256 * MIB
 
@@ -16,18 +18,22 @@ export interface Input {
   files: { name: string; base64: string }[]
 }
 
-/** Without `words`, the text is the standard input, unless that is a terminal and there are files. */
+/** A final `-` stands for the standard input. So do no `words` at all, unless that is a terminal and there are files. */
 export async function readInput(words: string[], paths: string[]): Promise<Input> {
-  let text = words.join(' ')
-  if (text === '-' || (words.length === 0 && !(process.stdin.isTTY && paths.length > 0))) {
-    if (process.stdin.isTTY) process.stderr.write('Type the message, and end it with Ctrl-D.\n')
-    const bytes = await readUpTo(process.stdin, MAX_TEXT_BYTES)
-    if (!bytes) throw new Error('the text has more than 1 MiB: send it with --file')
-    text = new TextDecoder().decode(bytes)
-  }
-  // The files come second, because the program that writes the text may create them.
   const files = []
   let room = MAX_FILE_BYTES
+  let text = words.join(' ')
+  if (words.at(-1) === '-' || (words.length === 0 && !(process.stdin.isTTY && paths.length > 0))) {
+    if (process.stdin.isTTY) process.stderr.write('Type the message, and end it with Ctrl-D.\n')
+    const bytes = await readUpTo(process.stdin, room)
+    if (!bytes) throw new Error(`the input has more than ${String(MAX_FILE_BYTES / MIB)} MiB`)
+    const isLong = bytes.length > MAX_TEXT_BYTES
+    if (isLong) files.push({ name: 'output.txt', base64: bytes.toString('base64') })
+    room -= bytes.length
+    const input = new TextDecoder().decode(isLong ? bytes.subarray(-END_BYTES) : bytes)
+    text = `${words.slice(0, -1).join(' ')}\n${isLong ? input.replace(/^.*\n(?=.)/, '…\n') : input}`
+  } else if (fstatSync(0).isFIFO()) warn('the input is not sent. To send it too, end the text with -')
+  // The files come second, because the program that writes the text may create them.
   for (const path of paths) {
     const bytes = await readUpTo(createReadStream(path), room).catch((error: unknown) => {
       throw new Error(`cannot read ${path}`, { cause: error })
@@ -51,8 +57,11 @@ export async function send(link: Link, chat: string, { text, files }: Input, tim
     if (upload) showUpload(upload)
   }
   await link.call('send', [{ chat, id, text }, files], { timeoutMs, onProgress }).catch((error: unknown) => {
-    if (!state.stored || (error as { code?: string }).code !== 'TimedOut') throw error
-    throw new Error('the server does not have the message yet. It stays in the outbox, and the next command sends it')
+    const { code = '' } = error as { code?: string }
+    if (!state.stored || !['TimedOut', 'ConvoReplaced'].includes(code)) throw error
+    throw new Error(
+      'the server does not have the message yet. It stays in the outbox, for catbird serve or the next send to this chat',
+    )
   })
 }
 

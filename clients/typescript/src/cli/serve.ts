@@ -19,8 +19,8 @@ const STATUS_OF_ERROR: Record<string, number | undefined> = {
   QueueFull: 429,
   NotMember: 410,
   ConvoNotFound: 410,
-  ConvoReplaced: 410,
   UnconfirmedMembers: 409,
+  ERR_ENCODING_NOT_SUPPORTED: 415,
 }
 
 /** Listens on `address`, and returns the address that it got. */
@@ -47,10 +47,15 @@ export async function serve(link: Link, address: string): Promise<string> {
     const id = key ? idOfKey(chat, String(key)) : randomUUID()
     if (stored.has(id)) return [200, 'ok']
     if (!isWithinRate(chat)) return [429, `a chat takes ${String(RATE)} messages a second`]
+    const { 'content-type': type = '', 'content-encoding': encoding = 'identity' } = request.headers
+    const charset = /charset="?([\w-]+)/i.exec(type)?.[1]
+    if (/^multipart\//i.test(type) || encoding !== 'identity')
+      return [415, 'send the body uncompressed and in one part']
     const body = await readUpTo(request.iterator({ destroyOnReturn: false }), MAX_BODY_BYTES)
     if (!body) return [413, `the body must have at most ${String(MAX_BODY_BYTES)} bytes`]
-    const text = textOf(new TextDecoder().decode(body), request.headers['content-type']?.toLowerCase())
-    if (!text) return [400, 'send plain text, JSON with "text", or the JSON of Alertmanager']
+    const text = textOf(new TextDecoder(charset).decode(body), type.toLowerCase())
+    if (!text)
+      return [400, 'the body has no text: send plain text, or valid JSON in the format of Slack or Alertmanager']
     await link.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
     if (key) stored.add(id)
     return [200, 'ok'] // Senders for Slack expect this text.

@@ -1,0 +1,18 @@
+// Deals with the messages that the server has refused after their command or webhook had its answer.
+import type { Catbird, Conversation } from '@catbird/client'
+import { awaitSuccessor } from './chats.js'
+
+/** Moves the failed messages of a replaced chat to its successor. It reports and discards all others. */
+export async function clearRefused(me: Catbird, chat: Conversation, warn: (warning: string) => void): Promise<void> {
+  const timeline = await chat.timeline({ limit: 200 })
+  timeline.close()
+  for (const entry of timeline.entries) {
+    if (entry.kind !== 'message' || entry.status !== 'failed' || entry.convoId !== chat.id) continue
+    const { id, text, files, error } = entry
+    const successor = error?.code === 'ConvoReplaced' ? await awaitSuccessor(me, chat) : chat
+    // If the process ends in between, the same id prevents a second message.
+    if (successor !== chat) await successor.post({ text, files }, { id: `moved/${id}` })
+    else warn(`a message to ${chat.id} was dropped, because ${String(error?.message)}`)
+    await chat.discard(id)
+  }
+}
