@@ -1,10 +1,9 @@
 package server_test
 
 import (
+	"sync"
 	"testing"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
 	"catbird/test/harness"
@@ -19,8 +18,8 @@ func TestSubscriptionsMoveToANewNode(t *testing.T) {
 	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
 	old := harness.Start(t, database, harness.InCluster("old", redis))
 	c := harness.Client(t, nil, "http://"+old.ClientAddr())
-	var readers errgroup.Group
-	defer func() { _ = readers.Wait() }()    // they return no errors
+	var readers sync.WaitGroup
+	defer readers.Wait()
 	closed := make(chan string, subscribers) // the kind of each connection's last event
 	for i := range subscribers {
 		conn, err := c.As(harness.DID("mover", i)).OpenEvents(t.Context())
@@ -32,12 +31,11 @@ func TestSubscriptionsMoveToANewNode(t *testing.T) {
 		if want := int64((i+1)/200) * 1000; err != nil || last.SpreadMs != want {
 			t.Fatalf("subscriber %d got %+v, %v; want spreadMs %d", i+1, last, err, want)
 		}
-		readers.Go(func() error {
+		readers.Go(func() {
 			for e, err := conn.Next(); err == nil; e, err = conn.Next() {
 				last = e
 			}
 			closed <- last.Kind
-			return nil
 		})
 	}
 	if n := len(closed); n > 0 {
