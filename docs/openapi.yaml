@@ -1912,6 +1912,10 @@ paths:
                     items:
                       $ref: '#/components/schemas/ownDeviceView'
                     type: array
+                  erasedAt:
+                    description: 'With the status removed: the time of the account''s last erasure, if any. A device that is older has ended with the account.'
+                    format: date-time
+                    type: string
                   removalsSince:
                     description: 'With the status unknown: the second since which the service records removals. An older device may have been removed before.'
                     format: date-time
@@ -5446,6 +5450,8 @@ components:
         application/json:
           schema:
             properties:
+              erasedAt:
+                type: string
               error:
                 enum:
                   - AuthenticationRequired
@@ -5465,7 +5471,7 @@ components:
             type: object
       description: |
         - AuthenticationRequired: The token is missing.
-        - DeviceRemoved: The device that the token names was removed.
+        - DeviceRemoved: The device that the token names was removed. If it is older than `erasedAt`, it has ended with its account.
         - ExpiredToken: The token or session has ended.
         - InvalidToken: Wrong format, signature or claims.
         - ReplayDetected: The service token was used before.
@@ -6077,6 +6083,9 @@ components:
           items:
             $ref: '#/components/schemas/ownDeviceView'
           type: array
+        erasedAt:
+          format: date-time
+          type: string
         removalsSince:
           format: date-time
           type: string

@@ -1,6 +1,9 @@
 package persistence
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // DeviceKeys stores the public keys with which devices start sessions. A key is deleted with its device.
 type DeviceKeys interface {
@@ -17,4 +20,6 @@ type DeviceKeys interface {
 type DeviceKey struct {
 	Key     []byte // empty if the device has none
 	Removed bool   // the device was removed, and has not registered again
+	// ErasedAt is when the last erasure of the account was requested, or nil.
+	ErasedAt *time.Time
 }

@@ -56,6 +56,7 @@ type getDevicesOutput struct {
 	Devices       []ownDeviceView `json:"devices"`
 	Status        string          `json:"status,omitempty"`
 	RemovedAt     *xrpc.Time      `json:"removedAt,omitempty"`
+	ErasedAt      *xrpc.Time      `json:"erasedAt,omitempty"`
 	RemovalsSince *xrpc.Time      `json:"removalsSince,omitempty"`
 }
 
@@ -71,6 +72,11 @@ func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput,
 	}
 	if in.DeviceID != "" {
 		out.Status, out.RemovedAt, err = rt.deviceStatus(r, in.DeviceID, devices)
+	}
+	if err == nil && out.Status == "removed" {
+		key, err := rt.config.Store.DeviceKey(r.ctx, r.caller, in.DeviceID)
+		out.ErasedAt = viewErasure(key.ErasedAt)
+		return out, err
 	}
 	if err != nil || out.Status != "unknown" {
 		return out, err

@@ -2,6 +2,7 @@ package router
 
 import (
 	"context"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -107,6 +108,14 @@ func (rt *Router) deleteAccount(r *request, in *deleteAccountInput) (deleteAccou
 		rt.log.WarnContext(r.ctx, "cannot end the sessions of a deleted account yet", "request_id", r.tracing.id, "error", err)
 	}
 	return deleteAccountOutput{}, nil
+}
+
+// viewErasure returns the time of an account's last erasure, if it has had one.
+func viewErasure(at *time.Time) *xrpc.Time {
+	if at == nil {
+		return nil
+	}
+	return viewKnownTime(at.UTC())
 }
 
 // checkNotErasing refuses the service tokens of an account that is being erased, which has no access tokens.

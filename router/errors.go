@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"catbird/conversation"
+	"catbird/router/auth"
 	"catbird/router/xrpc"
 )
 
@@ -24,6 +25,8 @@ type errorBody struct {
 	Error   conversation.Code `json:"error"`
 	Message string            `json:"message"`
 	Reason  string            `json:"reason,omitempty"`
+	// ErasedAt lets a removed device tell whether it has ended with its account.
+	ErasedAt *xrpc.Time `json:"erasedAt,omitempty"`
 }
 
 // mismatchBody is the body of an EpochMismatch.
@@ -72,7 +75,11 @@ func (rt *Router) respondError(r *request, err error) {
 	case http.StatusRequestEntityTooLarge:
 		h["Connection"] = connectionClose // so that net/http does not read the rest of the body
 	}
-	var body any = errorBody{e.Code, e.Message, e.Reason}
+	plain := errorBody{Error: e.Code, Message: e.Message, Reason: e.Reason}
+	if removed, ok := errors.AsType[*auth.RemovedError](err); ok {
+		plain.ErasedAt = viewErasure(removed.ErasedAt)
+	}
+	var body any = plain
 	if r.missed != nil {
 		body = mismatchBody{errorBody{Error: e.Code, Message: e.Message}, *r.missed}
 	}

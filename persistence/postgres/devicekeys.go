@@ -18,7 +18,8 @@ UPDATE catbird_devices SET signature_key = @key WHERE did = @did AND id = @devic
 	deviceKeySQL = `
 SELECT (SELECT signature_key FROM catbird_devices WHERE did = @did AND id = @device),
 	EXISTS (SELECT FROM catbird_removed_devices WHERE account = @account AND did = @did AND id = @device)
-		AND NOT EXISTS (SELECT FROM catbird_devices WHERE did = @did AND id = @device)`
+		AND NOT EXISTS (SELECT FROM catbird_devices WHERE did = @did AND id = @device),
+	(SELECT decided_at FROM catbird_decisions WHERE account = @account AND subject = 'erasure' AND action = 'erase')`
 
 	deleteDeviceKeysSQL = `UPDATE catbird_devices SET signature_key = NULL WHERE account = $1 AND signature_key IS NOT NULL`
 )
@@ -40,7 +41,9 @@ func (s *Store) SaveDeviceKey(ctx context.Context, did, device string, key []byt
 // DeviceKey returns the key of a device.
 func (s *Store) DeviceKey(ctx context.Context, did, device string) (k persistence.DeviceKey, err error) {
 	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device}
-	err = s.queryRow(ctx, s.main, "find a device's key", reads, deviceKeySQL, []any{args}, func(r pgx.Row) error { return r.Scan(&k.Key, &k.Removed) })
+	err = s.queryRow(ctx, s.main, "find a device's key", reads, deviceKeySQL, []any{args}, func(r pgx.Row) error {
+		return r.Scan(&k.Key, &k.Removed, &k.ErasedAt)
+	})
 	return k, err
 }
 

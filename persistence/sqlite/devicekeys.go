@@ -24,8 +24,9 @@ func (s *Store) DeviceKey(ctx context.Context, did, device string) (k persistenc
 	err = s.query(ctx, "find device key", func(c *conn) error {
 		return c.row(`SELECT (SELECT signature_key FROM catbird_devices WHERE did = ?2 AND id = ?3),
 			EXISTS (SELECT 1 FROM catbird_removed_devices WHERE account = ?1 AND did = ?2 AND id = ?3)
-				AND NOT EXISTS (SELECT 1 FROM catbird_devices WHERE did = ?2 AND id = ?3)`,
-			conversation.Account(did), did, device).scan(&k.Key, &k.Removed)
+				AND NOT EXISTS (SELECT 1 FROM catbird_devices WHERE did = ?2 AND id = ?3),
+			(SELECT decided_at FROM catbird_decisions WHERE account = ?1 AND subject = 'erasure' AND action = 'erase')`,
+			conversation.Account(did), did, device).scan(&k.Key, &k.Removed, optionalTime{&k.ErasedAt})
 	})
 	return k, err
 }

@@ -11,6 +11,7 @@ import (
 var deviceKeyTests = []test{
 	{name: "DeviceKeysEndWithTheirDevice", run: deviceKeysEndWithTheirDevice},
 	{name: "DeviceKeysOfAnAccountAreDeleted", run: deviceKeysOfAnAccountAreDeleted},
+	{name: "DeviceKeysNameTheLastErasure", ownStore: true, run: deviceKeysNameTheLastErasure},
 	{name: "SessionsOfKeysRegisterNoDevice", run: sessionsOfKeysRegisterNoDevice},
 }
 
@@ -44,6 +45,19 @@ func deviceKeysEndWithTheirDevice(_ *testing.T, f *fixture) {
 	f.expectDeviceKey(alice, "phone", "", true)
 	f.publishFor(alice, "phone", "again")
 	f.expectDeviceKey(alice, "phone", "", false)
+}
+
+func deviceKeysNameTheLastErasure(_ *testing.T, f *fixture) {
+	alice := f.accountWithDevices("alice", "phone")
+	before, err := f.Store.DeviceKey(f.ctx, alice, "phone")
+	f.ok(err, "find a key")
+	equal(f, before.ErasedAt == nil, true, "there is no erasure yet")
+	f.ok(f.Store.RequestErasure(f.ctx, alice), "erase")
+	erasure, err := f.Store.FindErasure(f.ctx, alice)
+	f.ok(err, "find the erasure")
+	after, err := f.Store.DeviceKey(f.ctx, alice, "phone")
+	f.ok(err, "find a key")
+	equal(f, after.ErasedAt != nil && after.ErasedAt.Equal(erasure.RequestedAt), true, "it has the time of the request")
 }
 
 func deviceKeysOfAnAccountAreDeleted(_ *testing.T, f *fixture) {

@@ -22,6 +22,20 @@ const (
 // ErrUnknownDeviceKey refuses the token of a device that must send a service token first.
 var ErrUnknownDeviceKey = conversation.NewError(conversation.UnknownDeviceKey, "this key cannot start a session: send it with a service token first")
 
+var errDeviceRemoved = conversation.NewError(conversation.DeviceRemoved, "this device was removed from the account")
+
+// RemovedError refuses the token of a removed device.
+type RemovedError struct {
+	// ErasedAt is the time of the account's last erasure, or nil.
+	ErasedAt *time.Time
+}
+
+// Error returns the code and the message.
+func (*RemovedError) Error() string { return errDeviceRemoved.Error() }
+
+// Unwrap returns the error of the API, whose code is DeviceRemoved.
+func (*RemovedError) Unwrap() error { return errDeviceRemoved }
+
 // checkDeviceToken verifies a device's token, whose other claims are valid, with the stored key.
 func (v *Verifier) checkDeviceToken(ctx context.Context, t *token) error {
 	c := &t.claims
@@ -44,7 +58,7 @@ func (v *Verifier) checkDeviceToken(ctx context.Context, t *token) error {
 	case err != nil:
 		return fmt.Errorf("find a device's key: %w", err)
 	case stored.Removed:
-		return conversation.NewError(conversation.DeviceRemoved, "this device was removed from the account")
+		return &RemovedError{ErasedAt: stored.ErasedAt}
 	case !mls.VerifyEd25519(stored.Key, deviceLabel, []byte(t.signed), t.signature):
 		return ErrUnknownDeviceKey
 	}

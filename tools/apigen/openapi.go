@@ -87,6 +87,8 @@ func (a *api) errorResponses() object {
 		}}
 		headers := object{"X-Request-Id": object{"description": "The request's id in the server's log.", "schema": object{"type": "string"}}}
 		switch status {
+		case http.StatusUnauthorized:
+			body.fields = append(body.fields, value{name: "erasedAt", kind: "string"})
 		case http.StatusConflict:
 			for _, f := range a.defs["missedCommits"].fields {
 				f.required = false

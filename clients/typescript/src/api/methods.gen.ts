@@ -151,6 +151,7 @@ export interface GetDevicesOutput {
   devices: OwnDeviceView[]
   status?: string
   removedAt?: string
+  erasedAt?: string
   removalsSince?: string
 }
 
@@ -801,6 +802,8 @@ export interface Methods {
       status?: 'registered' | 'removed' | 'unknown'
       /** With the status removed: the time of the device's last removal. */
       removedAt?: string
+      /** With the status removed: the time of the account's last erasure, if any. A device that is older has ended with the account. */
+      erasedAt?: string
       /** With the status unknown: the second since which the service records removals. An older device may have been removed before. */
       removalsSince?: string
     }
