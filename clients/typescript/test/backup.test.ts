@@ -127,6 +127,19 @@ describe('a new phone', () => {
     assert.deepEqual(await writersOf(phone), ['laptop', 'new'])
   })
 
+  test('learns how far the backup reaches, also at a second attempt, and that it is unfinished', async t => {
+    const alice = await open(t)
+    await fillHistory(alice, 1, 10)
+    await startBackup(alice, code)
+    const phone = await newPhone(t, alice)
+    assert.equal((await restoreBackups(phone, code)).partial, true)
+    await backUp(alice)
+    const { createdAt, partial } = await restoreBackups(phone, code)
+    assert.equal(partial, undefined)
+    await backUp(phone)
+    assert.equal((await restoreBackups(phone, code)).createdAt, createdAt)
+  })
+
   test('keeps a backup that has changed since its import', async t => {
     const alice = await open(t)
     await backedUp(alice)
@@ -141,6 +154,17 @@ describe('a new phone', () => {
 })
 
 describe('a backup', () => {
+  test('is needed once there is a message that no member would send again', async t => {
+    const { alice, bob, aliceChat, bobChat } = await pair(t)
+    assert.equal(await aliceChat.needsBackup(), false)
+    await bobChat.post('unanswered')
+    await showsMessages(aliceChat, 'unanswered')
+    assert.deepEqual([await aliceChat.needsBackup(), await bobChat.needsBackup()], [false, true])
+    await bobChat.leave()
+    await until(alice, 'change', () => !aliceChat.info.members.includes(bob.did))
+    assert.equal(await aliceChat.needsBackup(), true)
+  })
+
   test('writes only the parts that have changed, without compression', async t => {
     const spy = new Spy()
     const { alice, aliceChat } = await pair(t, { fetch: spy.fetch })
@@ -261,7 +285,7 @@ describe('a backup', () => {
     await deleteBackup(phone, id)
     assert.deepEqual(await writersOf(phone), [])
     await backUp(alice)
-    assert.equal((await listBackups(phone)).backups[0]?.size, size)
+    assert.equal((await listBackups(alice)).backups[0]?.size, size)
     await deleteBackup(alice, id)
     assert.deepEqual([await backUp(alice), await writersOf(alice)], [false, []])
   })

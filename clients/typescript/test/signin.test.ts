@@ -127,6 +127,20 @@ test('a removed device with a PDS session does not register again', async t => {
   assert.deepEqual([await laptop.devices(), hasRecord(phone)], [['laptop'], false])
 })
 
+test('the devices of a deleted account are told so, and those of its next life are not', async t => {
+  const { phone, id } = await signedInPhone(t)
+  const { did } = phone
+  const keyless = await open(t, { ...deviceOf(did, 'keyless').options, fetch: withoutKey })
+  await (await open(t, { did })).deleteAccount()
+  for (const device of [phone, keyless]) await until(device, 'deviceRemoved', () => device.accountDeleted)
+  assert.deepEqual([phone.deviceRemoved, await storedTexts(phone.conversation(id))], [true, ['Hello']])
+
+  const later = await open(t, deviceOf(did, 'later').options)
+  await (await open(t, { did, deviceId: 'last' })).removeDevice('later')
+  await until(later, 'deviceRemoved', () => later.deviceRemoved)
+  assert.equal(later.accountDeleted, false)
+})
+
 test('a false report of a removal passes', async t => {
   const { options, phone } = await signedInPhone(t)
   await phone.close()

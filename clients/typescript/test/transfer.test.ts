@@ -18,7 +18,7 @@ import {
 import { newKeyPair } from '../src/archive/handshake.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { launch } from './support/browser.js'
-import { cluster, methodOf, newDid, newDirectory, open, withEdited } from './support/clients.js'
+import { cluster, methodOf, newDid, newDirectory, open, pair, reaches, texts, withEdited } from './support/clients.js'
 import { digestHistory, fillHistory, PAST, shownTexts } from './support/history.js'
 import { long } from './support/tier.js'
 
@@ -84,12 +84,34 @@ test('history moves once the user has compared the codes, and leaves nothing on 
   const phases = new Set<string>()
   const onProgress = ({ phase }: HistoryProgress) => phases.add(phase)
   const [summary, again] = await Promise.all([own.confirm({ onProgress }), own.confirm(), incoming.approve()])
-  assert.deepEqual([summary.conversations, summary.messages, again], [1, 3, summary])
+  assert.deepEqual([summary.conversations, summary.messages, summary.incomplete, again], [1, 3, [], summary])
   assert.deepEqual([...phases], ['waiting', 'verifying', 'importing'])
   assert.deepEqual(await shownTexts(phone.conversation(PAST.id)), await shownTexts(old.conversation(PAST.id)))
 
   await assertDeleted(phone, uploads)
   assert.deepEqual([await historyRequests(old), await ownHistoryRequest(phone)], [[], undefined])
+})
+
+test('a transfer names the group that waits for an answer on either device, and no other', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  await bobChat.post('earlier')
+  await texts(aliceChat, 'earlier')
+  const unproven: typeof fetch = async (url, init) =>
+    methodOf(url) === 'getBookmark' ? Response.json({ error: 'BookmarkNotFound' }, { status: 404 }) : fetch(url, init)
+  async function transfer(from: Catbird, to: Catbird) {
+    const own = await requestHistory(to)
+    const [incoming] = await historyRequests(from)
+    assert.ok(incoming)
+    await Promise.all([incoming.code(), own.code()])
+    return (await Promise.all([own.confirm(), incoming.approve()]))[0].incomplete
+  }
+  const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: unproven })
+  assert.equal((await reaches(phone, id, 'active')).info.acceptedElsewhere, true)
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  assert.deepEqual(await transfer(phone, tablet), [id])
+  assert.deepEqual(await transfer(bob, phone), [id])
+  assert.deepEqual(await transfer(bob, tablet), [])
+  assert.deepEqual(alice.errors, [])
 })
 
 test('either device can end a request, and only one old device answers it', slow, async t => {

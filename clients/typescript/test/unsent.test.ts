@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
-import { copyableStore, gapsOf, joined, methodOf, open, pair, texts } from './support/clients.js'
+import { copyableStore, gapsOf, joined, methodOf, open, pair, texts, until } from './support/clients.js'
 import { Network } from './support/network.js'
 import { messagesIn, recordsWith, showsMessages, when } from './support/timeline.js'
 
@@ -100,9 +100,11 @@ test('the client counts the messages and edits that a sign-out would erase', asy
   await new Promise<void>(onStored => calls.push(aliceChat.edit(first, 'edited', { onStored })))
   await unsentId(aliceChat, 'second')
   assert.equal(await alice.countUnsent(), 2)
+  await until(alice, 'change', () => aliceChat.info.unsent === 2)
   network.mend()
   await Promise.all(calls)
   assert.equal(await alice.countUnsent(), 0)
+  await until(alice, 'change', () => aliceChat.info.unsent === undefined)
 })
 
 for (const state of ['sent', 'unsent']) {

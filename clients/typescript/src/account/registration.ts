@@ -53,7 +53,8 @@ export class Registration {
     this.expiry = expireRetiredKeys(context, this.account)
     if (!options.staySignedIn) return
     checkCanSign(context.signer, context.engine)
-    this.signIn = new SignIn(context, this.account, () => this.#stored.predecessorRemovedAt === undefined)
+    const believesRemoval = () => this.#stored.predecessorRemovedAt === undefined
+    this.signIn = new SignIn(context, this.account, believesRemoval, () => this.since)
   }
 
   /** The device did not exist before this time, so it cannot miss earlier messages. */
@@ -180,7 +181,7 @@ export class Registration {
     if (tracked !== this.#stored.tracked) await this.#save({ tracked })
     this.keyPackages.noteListedName(devices.find(device => device.deviceId === signer.deviceId)?.name)
     if (listed) return
-    if (this.signIn) throw this.context.api.session.noteRemoval()
+    if (this.signIn) throw this.context.api.session.noteRemoval(found.erasedAt)
     lifetime.end(new CatbirdError('DeviceRemoved', 'this device was removed from the account'))
     lifetime.throwIfEnded()
   }

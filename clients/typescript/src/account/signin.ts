@@ -44,6 +44,7 @@ export class SignIn implements KeyHolder {
     private readonly context: Context,
     private readonly account: Account,
     readonly believesRemoval: () => boolean,
+    readonly registeredAt: () => number,
   ) {}
 
   get signatureKey(): Uint8Array {

@@ -115,8 +115,10 @@ export class ResponseError extends CatbirdError {
   readonly retryAfterMs: number
   /** From the Date header, in milliseconds. */
   readonly serverTime: number | undefined
+  /** With DeviceRemoved: when the account was last erased. */
+  readonly erasedAt: string | undefined
 
-  constructor({ status, headers }: Response, { error, message }: Record<string, unknown> = {}) {
+  constructor({ status, headers }: Response, { error, message, erasedAt }: Record<string, unknown> = {}) {
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
     const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
@@ -124,6 +126,7 @@ export class ResponseError extends CatbirdError {
     const temporary = !refused || refusesAccount(error) || error === 'MethodNotFound'
     super(named ? error : 'NetworkError', text, { temporary })
     this.status = status
+    this.erasedAt = typeof erasedAt === 'string' ? erasedAt : undefined
     this.serverTime = Date.parse(headers.get('date') ?? '') || undefined
     this.retryAfterMs = Math.min(Number(headers.get('retry-after')) * 1000 || 0, SILENCE_TIMEOUT_MS)
   }

@@ -1,7 +1,7 @@
 import { backoff, within, type Lifetime } from '../base/async.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
-import type { AccountOptions, Retention } from '../model/types.js'
+import type { AccountOptions, Removal, Retention } from '../model/types.js'
 import { Clock, type Reading } from './clock.js'
 import { PREFIX, ResponseError, type Http, type Input, type Method, type Output } from './http.js'
 import { claimOf, deviceToken, type SessionKey } from './tokens.js'
@@ -39,6 +39,8 @@ export interface KeyHolder {
   noteSignIn?(audience: string, keyStored: boolean): Promise<void>
   /** False if the server may mean an earlier device with this id. */
   believesRemoval(): boolean
+  /** When the device registered, by the server's clock. */
+  registeredAt?(): number
 }
 
 /** What another process needs to continue a session. */
@@ -57,8 +59,8 @@ export class Session {
   readonly clock = new Clock()
   /** Whether the user must sign in before the device can connect. */
   signedOut = false
-  /** Whether the server says that the device was removed. Only a device that stays signed in outlasts that. */
-  removed = false
+  /** What has ended the device, according to the server. Only a device that stays signed in outlasts that. */
+  removed?: Removal
   holder?: KeyHolder
   /** A request to join, by which a private service may admit the account. */
   link?: Input<'createSession'>['link']
@@ -144,10 +146,12 @@ export class Session {
   }
 
   /** Treats the removal like a ban, because the server's word may be false. Returns the error for the caller. */
-  noteRemoval(): CatbirdError {
+  noteRemoval(erasedAt = ''): CatbirdError {
     const error = new CatbirdError('DeviceRemoved', 'this device was removed from the account', { temporary: true })
     this.#pause(error)
-    this.#set({ signedOut: false, removed: true })
+    // An account can start anew after an erasure, and remove one of its new devices.
+    const isErased = Date.parse(erasedAt) >= (this.holder?.registeredAt?.() ?? 0)
+    this.#set({ signedOut: false, removed: isErased ? 'account' : 'device' })
     return error
   }
 
@@ -195,7 +199,7 @@ export class Session {
     const key = this.holder?.key
     const result = key && (await this.#tryKey(key))
     if (result && !isRefusal(result)) return this.#begin(result)
-    if (hasCode(result, 'DeviceRemoved') && this.holder?.believesRemoval()) throw this.noteRemoval()
+    if (result?.code === 'DeviceRemoved' && this.holder?.believesRemoval()) throw this.noteRemoval(result.erasedAt)
     const mayPass = result && !hasCode(result, 'UnknownDeviceKey') && ++this.#keyRefusals < REFUSALS_UNTIL_SIGNED_OUT
     try {
       return await this.signIn({ withKey: true })
@@ -240,7 +244,7 @@ export class Session {
     await admit?.(accessToken)
     this.latest = { accessToken, features, reading: { server: this.now(), wall: Date.now() } }
     this.#ban = undefined
-    this.#set({ signedOut: false, removed: false })
+    this.#set({ signedOut: false, removed: undefined })
     return accessToken
   }
 

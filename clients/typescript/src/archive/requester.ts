@@ -3,13 +3,14 @@ import type { HistoryRequestView } from '../api/methods.gen.js'
 import { CatbirdError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Catbird } from '../client/catbird.js'
+import type { ConversationInfo } from '../model/types.js'
 import { Container } from './format.js'
 import { agree, commitmentTo, newKeyPair, type Agreement, type KeyPair, type Party } from './handshake.js'
 import { ended, fetchRequest, listRequests, waitFor } from './mailbox.js'
 import { exclusive, Note } from './notes.js'
 import { deleteParts, downloader, openList, type PartList } from './parts.js'
 import { store, verify, type Checkpoint } from './reader.js'
-import type { HistoryOptions, HistorySummary, OwnHistoryRequest } from './types.js'
+import type { HistoryOptions, OwnHistoryRequest, TransferSummary } from './types.js'
 
 interface Asked extends Checkpoint {
   id: string
@@ -54,12 +55,16 @@ async function forget(me: Catbird, asked: Asked): Promise<void> {
   await noteOf(me).set(undefined)
 }
 
+/** An archive fills the gap of a new device, or gives another reason for it. */
+const lacksEarlier = ({ accepted, acceptedElsewhere, gaps }: ConversationInfo) =>
+  acceptedElsewhere ?? (accepted && gaps.some(({ reason }) => reason === 'newDevice'))
+
 class OwnRequest implements OwnHistoryRequest {
   readonly expiresAt: string
   confirmed: boolean
   readonly #me: Catbird
   readonly #id: string
-  #summary?: HistorySummary
+  #summary?: TransferSummary
 
   constructor(me: Catbird, asked: Asked, view: HistoryRequestView) {
     this.#me = me
@@ -82,7 +87,7 @@ class OwnRequest implements OwnHistoryRequest {
     return { code, deviceId: (asked.responder ?? offered).deviceId }
   }
 
-  confirm(options: HistoryOptions = {}): Promise<HistorySummary> {
+  confirm(options: HistoryOptions = {}): Promise<TransferSummary> {
     const run = async () => (this.#summary ??= await this.#receive(options))
     return exclusive(this.#me, `receive/${this.#id}`, run, options.signal)
   }
@@ -99,7 +104,7 @@ class OwnRequest implements OwnHistoryRequest {
     })
   }
 
-  async #receive(options: HistoryOptions): Promise<HistorySummary> {
+  async #receive(options: HistoryOptions): Promise<TransferSummary> {
     const me = this.#me
     const { secret } = await this.#agree(await this.#update(() => ({})))
     const asked = await this.#update(() => ({ confirmed: true }))
@@ -114,8 +119,9 @@ class OwnRequest implements OwnHistoryRequest {
     }
     const verified = await verify(me, archive, asked.verified, options, position => save({ verified: position }))
     const summary = await store(me, archive, { ...asked, verified }, options, position => save({ imported: position }))
+    await me.catchUp() // A conversation has its gaps once the device has joined it.
     await this.cancel()
-    return summary
+    return { ...summary, incomplete: me.inbox().flatMap(({ info }) => (lacksEarlier(info) ? [info.id] : [])) }
   }
 
   #waitForList(asked: Asked, { onProgress, signal }: HistoryOptions): Promise<PartList> {

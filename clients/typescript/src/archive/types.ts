@@ -28,6 +28,11 @@ export interface HistorySummary {
   createdAt: string
 }
 
+export interface TransferSummary extends HistorySummary {
+  /** The ids of the conversations whose earlier messages this device still lacks, or shows only after `accept()`. */
+  incomplete: string[]
+}
+
 /** A file, its bytes, or a function that opens it from the start. An import reads it twice. */
 export type ArchiveSource = Blob | Uint8Array | (() => ReadableStream<Uint8Array> | Promise<ReadableStream<Uint8Array>>)
 
@@ -39,7 +44,7 @@ export interface OwnHistoryRequest {
   /** Waits until an old device answers, and returns the code that the user must compare. */
   code(options?: Pick<HistoryOptions, 'signal'>): Promise<{ code: string; deviceId: string }>
   /** Call it once the user has said that the codes match. It waits for the archive and imports it. */
-  confirm(options?: HistoryOptions): Promise<HistorySummary>
+  confirm(options?: HistoryOptions): Promise<TransferSummary>
   /** Ends the request on both devices. */
   cancel(): Promise<void>
 }

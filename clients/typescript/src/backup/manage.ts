@@ -53,7 +53,7 @@ export function newOwn(code: string): Own {
 /** Stores an empty backup, so that a refusal of the server comes at once. */
 export async function create(me: Catbird, code: string): Promise<Own> {
   const own = newOwn(code)
-  await storeManifest(me, own)
+  await storeManifest(me, own, { parts: [], partial: true })
   return own
 }
 

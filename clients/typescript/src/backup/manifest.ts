@@ -40,15 +40,19 @@ export const oldestFirst = (parts: Part[]) =>
 export interface Manifest {
   did: string
   createdAt: string
+  /** Set if it was stored before the update had written everything. The parts do not show what was still to come. */
+  partial: boolean
   parts: Part[]
 }
 
 export const secretFor = (code: string, backupId: string) =>
   hkdf(sha256, secretOf(code), toUtf8(backupId), toUtf8('blue.catbird.mls.backup'), 32)
 
-export async function sealManifest(me: Catbird, secret: Uint8Array, parts: Part[]): Promise<Uint8Array> {
+export type Contents = Pick<Manifest, 'parts' | 'partial'>
+
+export async function sealManifest(me: Catbird, secret: Uint8Array, contents: Contents): Promise<Uint8Array> {
   const container = await Container.create(secret, newSalt())
-  const manifest = { kind: 'manifest', did: me.did, createdAt: new Date().toISOString(), parts }
+  const manifest = { kind: 'manifest', did: me.did, createdAt: new Date().toISOString(), ...contents }
   return concat([container.header, await container.writeFrame(0, manifest, false)])
 }
 
@@ -79,7 +83,8 @@ async function read(secret: Uint8Array, sealed: Uint8Array): Promise<Manifest> {
   const { record } = await archive.container.readFrame(0, new ByteReader(archive.read(HEADER_BYTES)))
   const fields = fieldsOf(record)
   if (fields.kind !== 'manifest') throw damaged('is not a manifest')
-  return { did: short(fields.did), createdAt: time(fields.createdAt), parts: list(fields.parts, toPart) }
+  const parts = list(fields.parts, toPart)
+  return { did: short(fields.did), createdAt: time(fields.createdAt), partial: fields.partial === true, parts }
 }
 
 function toPart(value: unknown): Part {

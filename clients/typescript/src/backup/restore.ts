@@ -18,12 +18,14 @@ export async function restoreBackups(me: Catbird, code: string, options: History
   const { signal, onProgress } = options
   async function run() {
     const backups = await openedBy(me, code)
-    const createdAt = backups.at(-1)?.manifest.createdAt
-    if (!createdAt) throw new CatbirdError('WrongRecoveryCode', 'this recovery code opens none of your backups')
+    // The device's own backup is often the newest, and brings it nothing.
+    const ownId = (await readOwn(me))?.id
+    const newest = (backups.findLast(({ id }) => id !== ownId) ?? backups.at(-1))?.manifest
+    if (!newest) throw new CatbirdError('WrongRecoveryCode', 'this recovery code opens none of your backups')
     // Otherwise the account's conversations would first appear as ended ones.
     await me.link.call('loadInbox')
     const total = backups.flatMap(({ manifest }) => manifest.parts).reduce((sum, part) => sum + part.messages, 0)
-    const summary = { backups: backups.length, messages: 0, missing: 0, createdAt }
+    const summary = { backups: backups.length, messages: 0, missing: 0, createdAt: newest.createdAt }
     const onStored = (count: number) => {
       summary.messages += count
       onProgress?.({ phase: 'importing', done: summary.messages, total: Math.max(total, summary.messages) })
@@ -36,7 +38,7 @@ export async function restoreBackups(me: Catbird, code: string, options: History
       if (summary.missing === before) absorbed.push({ id, revision })
     }
     const earlier = await takeOver(me, code, absorbed)
-    return { ...summary, ...(earlier && { earlier }) }
+    return { ...summary, ...(newest.partial && { partial: true as const }), ...(earlier && { earlier }) }
   }
   return exclusive(me, BACKUP, run, signal)
 }

@@ -37,8 +37,10 @@ export interface RestoreSummary {
   messages: number
   /** How many of their parts were missing or damaged. */
   missing: number
-  /** When the newest of them was written. */
+  /** When the newest of them was written. That of this device counts only if there is no other. */
   createdAt: string
+  /** Set if that one was interrupted or full, so that it lacks messages from before `createdAt`. */
+  partial?: true
   /** The id of this device's backup under another code, which gets no more messages. See replaceBackup(). */
   earlier?: string
 }

@@ -9,7 +9,7 @@ import type { Block } from '../messages/blocks.js'
 import { without } from '../messages/ranges.js'
 import type { ArchivedConversation, ConversationInfo, Covered } from '../model/types.js'
 import type { Archived, Outline } from '../timeline/types.js'
-import { CLOSING, fetchBackup, openManifest, sealManifest, type Part } from './manifest.js'
+import { CLOSING, fetchBackup, openManifest, sealManifest, type Contents, type Part } from './manifest.js'
 import { saveOwn, type Own } from './own.js'
 import { writePart } from './part.js'
 import { bytesIn, NoRoom, type Room } from './room.js'
@@ -32,6 +32,8 @@ export class Writer {
   /** The conversations with parts that have no room. */
   readonly #crowdedOut = new Set<string>()
   #isStored = false
+  /** What the stored manifest says. */
+  #isPartial = true
   #storedAt = performance.now()
 
   /** It raises `own.revision`, and sets `own.incomplete`. */
@@ -52,7 +54,9 @@ export class Writer {
       if (hasCode(error, 'QuotaExceeded', 'UploadTooLarge')) await this.#store()
       throw error
     }
-    await this.#store()
+    const partial = this.#crowdedOut.size > 0
+    this.#isStored &&= partial === this.#isPartial
+    await this.#store(partial)
     const withLarge = [...this.#parts.values()].filter(part => part.tooLarge).map(part => part.convoId)
     this.own.incomplete = [...new Set([...this.#crowdedOut, ...withLarge])]
     if (this.#crowdedOut.size > 0) throw new NoRoom()
@@ -101,7 +105,8 @@ export class Writer {
     const view = await fetchBackup(this.me, this.own.id)
     if (view && view.revision > this.own.revision)
       throw new CatbirdError('BackupConflict', 'another copy of this device has written its backup')
-    const { parts = [], createdAt = '' } = (await openManifest(this.me, this.own.secret, view)) ?? {}
+    const { parts = [], createdAt = '', partial = true } = (await openManifest(this.me, this.own.secret, view)) ?? {}
+    this.#isPartial = partial
     const wanted = new Set(
       sources.flatMap(({ info, blocks }) =>
         [...blocks.flatMap(({ name, replaces = [] }) => [name, ...replaces]), CLOSING].map(name =>
@@ -180,7 +185,7 @@ export class Writer {
     return idsOf(part).every(id => this.#uploads.has(id))
   }
 
-  async #store(): Promise<void> {
+  async #store(partial = true): Promise<void> {
     if (this.#isStored) return
     const { me, own } = this
     const parts = [...this.#parts.values()]
@@ -188,15 +193,16 @@ export class Writer {
     const uploads = parts.flatMap(idsOf).filter(id => this.#uploads.has(id))
     own.revision++
     await saveOwn(me, own)
-    await storeManifest(me, own, parts, uploads)
+    await storeManifest(me, own, { parts, partial }, uploads)
+    this.#isPartial = partial
     this.room.used = bytesIn(parts.filter(part => this.#isOnServer(part)))
     this.#isStored = true
     this.#storedAt = performance.now()
   }
 }
 
-export async function storeManifest(me: Catbird, own: Own, parts: Part[] = [], uploads: string[] = []): Promise<void> {
-  const manifest = { $bytes: await sealManifest(me, own.secret, parts) }
+export async function storeManifest(me: Catbird, own: Own, contents: Contents, uploads: string[] = []): Promise<void> {
+  const manifest = { $bytes: await sealManifest(me, own.secret, contents) }
   await me.link.call('putBackup', {
     backupId: own.id,
     deviceId: me.deviceId,

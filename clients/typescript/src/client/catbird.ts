@@ -38,6 +38,7 @@ import type {
   Gap,
   NewDevice,
   Options,
+  Removal,
   RemoveDeviceOptions,
   Retention,
 } from '../model/types.js'
@@ -114,7 +115,7 @@ export class Catbird {
   #deletion?: AccountDeletion
   #online = false
   #signedOut = false
-  #deviceRemoved = false
+  #removal?: Removal
   #closed = false
 
   private constructor(
@@ -194,7 +195,12 @@ export class Catbird {
 
   /** With staySignedIn: whether the server says that this device was removed. Stored messages stay readable. */
   get deviceRemoved(): boolean {
-    return this.#deviceRemoved
+    return this.#removal !== undefined
+  }
+
+  /** Whether the server gives the deletion of the account as the reason for `deviceRemoved`. Ask before you erase anything. */
+  get accountDeleted(): boolean {
+    return this.#removal === 'account'
   }
 
   /** Whether the client is connected and receives live events. */
@@ -546,8 +552,8 @@ export class Catbird {
       case 'signedOut':
         if (this.#signedOut !== event.signedOut) this.#emit('signedOut', event.signedOut)
         this.#signedOut = event.signedOut
-        if (this.#deviceRemoved !== Boolean(event.removed)) this.#emit('deviceRemoved', !this.#deviceRemoved)
-        this.#deviceRemoved = Boolean(event.removed)
+        if (this.#removal !== event.removed) this.#emit('deviceRemoved', event.removed !== undefined)
+        this.#removal = event.removed
         return
       case 'read':
         return conversation && this.#emit('read', conversation, event.seq)

@@ -257,6 +257,11 @@ export class Conversation {
     return this.#owner.call('hasAllVotes', this.id, checkMessageId(id))
   }
 
+  /** Reports whether the device has messages here that no member would send again if it were lost. */
+  needsBackup(): Promise<boolean> {
+    return this.#owner.call('needsBackup', this.id)
+  }
+
   /** Ends one of your polls, with an edit that appends `heading` and the count. The device must have all votes. */
   async closePoll(id: string, heading = ''): Promise<void> {
     await this.edit(id, closingText(await this.entry(id), await this.hasAllVotes(id), checkText(heading)))

@@ -162,6 +162,7 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     invitees: convoId => timelines.invitees(convoId),
     joinedWithout: (convoId, id) => timelines.joinedWithout(convoId, id),
     hasAllVotes: (convoId, id) => timelines.hasAllVotes(convoId, id),
+    needsBackup: convoId => timelines.needsBackup(convoId),
     erasedPins: convoId => timelines.erasedPins(convoId),
     newcomers: (convoId, id) => timelines.newcomers(convoId, id),
     lackedInPredecessors: convoId => timelines.lackedInPredecessors(convoId),

@@ -353,6 +353,8 @@ export interface ConversationInfo extends Profile {
   loading?: true
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]
+  /** The number of messages, edits and deletions that are pending or have failed. */
+  unsent?: number
   /** The newest message that is neither deleted nor expired. */
   lastMessage?: LastMessage
   /** The number of messages from other accounts that no device of this account has read, without edits and reactions. */
@@ -362,6 +364,9 @@ export interface ConversationInfo extends Profile {
   /** When the newest message was sent, or the account has joined. */
   activeAt: string
 }
+
+/** Whether a device was removed by itself, or with its account. */
+export type Removal = 'device' | 'account'
 
 export type FileKind = 'image' | 'video' | 'audio'
 
@@ -387,7 +392,7 @@ export interface LastMessage extends MessageSummary {
 
 export type Summary = Pick<
   ConversationInfo,
-  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading'
+  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading' | 'unsent'
 >
 
 /** Up to 20 of the account's messages in a group, and who would get them. Show it before `sendAgain()`. */
@@ -499,7 +504,7 @@ export type DeviceEvent =
   | { kind: 'forgotten'; convoId: string }
   | { kind: 'mailbox' }
   | { kind: 'requests' }
-  | { kind: 'signedOut'; signedOut: boolean; removed?: boolean }
+  | { kind: 'signedOut'; signedOut: boolean; removed?: Removal }
   | { kind: 'read'; convoId: string; seq: number }
   | { kind: 'linksEnded'; convoIds: string[] }
   | { kind: 'typing'; convoId: string; did: string }

@@ -21,6 +21,7 @@ import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { offerCopies } from '../messages/copyoffer.js'
+import { hasIrreplaceable } from '../messages/irreplaceable.js'
 import { lackedInPredecessors } from '../messages/lacked.js'
 import { inviteesOf, joinedAtIn, newcomersSince } from './newcomers.js'
 import { Passages } from './passages.js'
@@ -132,6 +133,14 @@ export class Timelines {
     return this.follower.read(history, async () => {
       const message = await new View(history).find(id)
       return message !== undefined && hasAllSince(history, message)
+    })
+  }
+
+  needsBackup(convoId: string): Promise<boolean> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, async () => {
+      for (const owner of history.chain()) if (await hasIrreplaceable(owner)) return true
+      return false
     })
   }
 

@@ -226,6 +226,7 @@ export interface TimelineOperations {
   offerAgain(convoId: string, ids?: string[]): Promise<CopyOffer>
   joinedWithout(convoId: string, id: string): Promise<string[]>
   hasAllVotes(convoId: string, id: string): Promise<boolean>
+  needsBackup(convoId: string): Promise<boolean>
   /** Returns the pins whose messages were deleted or have expired. */
   erasedPins(convoId: string): Promise<string[]>
   invitees(convoId: string): Promise<string[]>
