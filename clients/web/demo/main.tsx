@@ -8,6 +8,7 @@ import { Client } from '../src/Client.js'
 import { setFileLimit } from '../src/drafts/filelimit.js'
 import { preparePage } from '../src/platform/page.js'
 import { registerWorker } from '../src/platform/register.js'
+import { Deleted } from '../src/signin/Deleted.js'
 import { Screen } from '../src/ui/Screen.js'
 import { demoAccount, USERS } from './accounts.js'
 import { Panel } from './Panel.js'
@@ -38,15 +39,17 @@ if (await preparePage())
         {!query.has('plain') && <Panel server={server} run={run} />}
       </>
     ) : (
-      <Screen title="Choose a demo account">
-        <div class="dialog-actions">
-          {USERS.map(name => (
-            <a key={name} class="button" href={`?user=${name}`}>
-              {name}
-            </a>
-          ))}
-        </div>
-      </Screen>
+      <Deleted>
+        <Screen title="Choose a demo account">
+          <div class="dialog-actions">
+            {USERS.map(name => (
+              <a key={name} class="button" href={`?user=${name}`}>
+                {name}
+              </a>
+            ))}
+          </div>
+        </Screen>
+      </Deleted>
     ),
     document.body,
   )

@@ -10,6 +10,7 @@ import type { Account } from './session/account.js'
 import { withConfirmation } from './session/confirm.js'
 import { devicesChanged, forgetDevice, rememberDevice } from './session/devices.js'
 import { usePreference } from './session/preferences.js'
+import { noteDeletion } from './signin/Deleted.js'
 import { eraseLocalData } from './signin/erase.js'
 import { Failure } from './signin/Failure.js'
 import type { Outcome } from './signin/oauth.js'
@@ -76,9 +77,13 @@ export function Client({ account, problem, pending, onOpen }: Props) {
     enqueue(() => erase().then(account.endSession), t('Signing out…'))
   }
 
+  function eraseDeleted() {
+    enqueue(() => erase().then(noteDeletion).then(account.endSession), t('Signing out…'))
+  }
+
   async function deleteAccount() {
     const running = current.current
-    if (!running) return Catbird.deleteAccount(await account.options()).then(signOut)
+    if (!running) return Catbird.deleteAccount(await account.options()).then(eraseDeleted)
     running.unwatch()
     try {
       await running.me.deleteAccount()
@@ -87,7 +92,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
       throw error
     }
     forgetDevice(account, running.me.deviceId)
-    signOut()
+    eraseDeleted()
   }
 
   const perform = withConfirmation(account, {
@@ -128,14 +133,14 @@ export function Client({ account, problem, pending, onOpen }: Props) {
 
   useEffect(() => {
     setExplained('')
-    if (trouble?.code === 'DeviceRemoved') void account.endPdsSession?.()
+    if (current.current?.me.deviceRemoved) void account.endPdsSession?.()
   }, [trouble?.code])
 
   const link = readJoinLink(location.hash)
   const reopen = () => {
     enqueue(open, t('Opening your messages…'))
   }
-  const failure = { account, perform, onRestart: restart, onSignOut: signOut }
+  const failure = { account, perform, onRestart: restart, onSignOut: signOut, onErase: eraseDeleted }
   const explain = () => {
     setExplained('')
   }

@@ -7,6 +7,7 @@ import { preparePage } from './platform/page.js'
 import { registerWorker } from './platform/register.js'
 import type { Account } from './session/account.js'
 import { loadConfig } from './signin/config.js'
+import { Deleted } from './signin/Deleted.js'
 import { OAuth } from './signin/oauth.js'
 import { SignIn } from './signin/SignIn.js'
 import { describe } from './text/errors.js'
@@ -32,7 +33,12 @@ async function start() {
   const { problem, pending, isNew, isSignUp } = await oauth.finishSignIn()
   if (isNew) agreeToAsk()
   const account = oauth.account()
-  if (!account) return <SignIn oauth={oauth} problem={problem} />
+  if (!account)
+    return (
+      <Deleted>
+        <SignIn oauth={oauth} problem={problem} />
+      </Deleted>
+    )
   if (isSignUp) await askForName(account).catch(console.warn)
   return <Client account={account} problem={problem} pending={pending} />
 }

@@ -32,11 +32,25 @@ export async function signOut(page: Page): Promise<void> {
   await press(page, 'Sign out and erase')
 }
 
-/** Returns the names of the databases and of the keys in web storage that mention an account. */
+/** Returns the names of databases, and the entries of web storage and of the OAuth library, that mention an account. */
 export function storedFor(page: Page, did: string): Promise<string[]> {
   return page.evaluate(async did => {
     const databases = (await indexedDB.databases()).map(({ name }) => name ?? '')
     const entries = [localStorage, sessionStorage].flatMap(storage => Object.entries(storage).map(String))
+    const result = <T>(request: IDBRequest<T>) =>
+      new Promise<T>(resolve => {
+        request.onsuccess = () => {
+          resolve(request.result)
+        }
+      })
+    for (const name of databases.filter(name => name.includes('oauth'))) {
+      const database = await result(indexedDB.open(name))
+      for (const table of database.objectStoreNames) {
+        const store = database.transaction(table).objectStore(table)
+        entries.push(JSON.stringify([table, await Promise.all([result(store.getAllKeys()), result(store.getAll())])]))
+      }
+      database.close()
+    }
     return [...databases, ...entries].filter(text => text.includes(did))
   }, did)
 }

@@ -8,6 +8,7 @@ import { Demo, screenshots } from './support.js'
 import { setWindow } from './worker-support.js'
 
 const banner = (page: Page, text: string) => page.locator('.app-notice:visible', { hasText: text })
+const RISK = 'If you lose this device, you lose the history of 1 chat.'
 const backups = (page: Page) => page.getByRole('list', { name: 'Backups' }).locator('strong')
 
 async function enter(page: Page, code: string): Promise<void> {
@@ -30,9 +31,25 @@ test('the automatic backup', async t => {
   await say(alice, 'First')
   let code = ''
 
-  await t.test('is offered once, and starts when the code is entered', async () => {
-    await banner(alice, 'Keep an encrypted backup').waitFor()
-    await screenshots(alice, 'backup-offer')
+  await t.test('is offered once something could be lost, until the user decides', async () => {
+    const bob = await demo.open('bob', { size: 'phone' })
+    const direct = await alice.evaluate(async () => (await me.direct('did:example:bob')).id)
+    await bob.waitForFunction(id => me.conversations().some(chat => chat.id === id), direct)
+    await bob.evaluate(id => me.conversation(id).accept(), direct)
+    await alice.evaluate(id => me.conversation(id).post('Alice can send this again'), direct)
+    await row(bob, 'Alice can send this again').waitFor()
+    assert.equal(await banner(bob, 'you lose').count(), 0)
+    await bob.evaluate(id => me.conversation(id).post('Nobody can send this again'), direct)
+    await banner(bob, RISK).waitFor()
+    assert.deepEqual(await banner(bob, RISK).getByRole('button').allInnerTexts(), ['Set up', 'No backup'])
+    await screenshots(bob, 'backup-offer')
+    await press(bob, 'No backup')
+    await banner(bob, RISK).waitFor({ state: 'detached' })
+    await bob.context().close()
+  })
+
+  await t.test('starts when the code is entered', async () => {
+    await banner(alice, 'you lose the history of 2 chats').waitFor()
     await press(alice, 'Set up')
     assert.doesNotMatch(
       await dialog(alice, 'Set up your backup').getByText('can lose your messages').innerText(),
@@ -44,19 +61,49 @@ test('the automatic backup', async t => {
     await enter(alice, code.slice(1))
     await problem(alice, 'has 32 letters and digits')
     await enter(alice, code)
-    await banner(alice, 'Keep an encrypted backup').waitFor({ state: 'detached' })
+    await banner(alice, 'you lose').waitFor({ state: 'detached' })
     await openSettings(alice)
     await alice.getByText('Last complete: today').waitFor()
     await screenshots(alice, 'backup-settings')
   })
 
-  await t.test('is updated when the user leaves the app', async () => {
+  const stored = () => alice.waitForResponse(response => response.url().endsWith('putBackup') && response.ok())
+  await t.test('is updated each time that the user leaves the app', async () => {
     await show(alice, id)
-    await say(alice, 'In a hurry')
-    const stored = alice.waitForResponse(response => response.url().endsWith('putBackup') && response.ok())
-    await setWindow(alice, 'hidden')
-    await stored
-    await setWindow(alice, 'focused')
+    for (const text of ['In a hurry', 'Back again']) {
+      await say(alice, text)
+      await Promise.all([stored(), setWindow(alice, 'hidden')])
+      await setWindow(alice, 'focused')
+    }
+  })
+
+  await t.test('is updated at the next visit if the browser has ended the page first', async () => {
+    await say(alice, 'Cut off')
+    await alice.route('**/*.createUpload', route => route.abort())
+    await Promise.all([alice.waitForRequest('**/*.createUpload'), setWindow(alice, 'hidden')])
+    const address = alice.url()
+    await alice.goto('about:blank')
+    await alice.unrouteAll()
+    await Promise.all([stored(), alice.goto(address)])
+  })
+
+  await t.test('is said to be out of date at a sign-out without a connection', async () => {
+    await openSettings(alice)
+    await alice.route('**/xrpc/**', route => route.abort())
+    await alice.evaluate(() => {
+      me.reconnect()
+    })
+    await alice.getByText('You are offline').waitFor()
+    await press(alice, /^Sign out:/)
+    await alice
+      .getByRole('dialog')
+      .getByText(/could not be updated, so it may lack messages. Last complete: today/)
+      .waitFor()
+    await screenshots(alice, 'backup-sign-out-offline')
+    await press(alice, 'Cancel')
+    await alice.unrouteAll()
+    await alice.reload()
+    await alice.waitForFunction(() => 'me' in window && me.online)
   })
 
   await t.test('gets the newest messages before a sign-out', async () => {
@@ -98,7 +145,7 @@ test('the automatic backup', async t => {
     assert.deepEqual(await credentials(phone), ['text username', 'password current-password'])
     await screenshots(phone, 'backup-enter')
     await enter(phone, code.toLowerCase())
-    await phone.getByText('Your messages are back.').waitFor()
+    await phone.getByText(/^Your messages are back\. The backup reaches up to .+ at \d+:\d\d/).waitFor()
     await banner(phone, 'If it is lost, remove it').waitFor()
     await screenshots(phone, 'backup-old-device')
     await row(phone, 'Climbing').click()
@@ -159,7 +206,7 @@ test('after a theft', async t => {
     await dialog(phone, 'Delete the backup with your other code?').waitFor()
     await screenshots(phone, 'backup-other-code')
     await press(phone, 'Keep it')
-    await phone.getByText('Your messages are back.', { exact: true }).waitFor()
+    await phone.getByText(/^Your messages are back\./).waitFor()
     await press(phone, 'Open: Automatic backup')
     for (const title of ['This device', 'This device, earlier'])
       await backups(phone).getByText(title, { exact: true }).waitFor()

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
-import { list, openSettings, press, signOut } from './actions.js'
+import { list, openSettings, press, row, signOut } from './actions.js'
 import { box, button, message, show } from './chat-support.js'
 import { Demo, screenshots, watchedContext } from './support.js'
 import { becomes, observeWorker, setWindow, usePushService, WITH_WORKER } from './worker-support.js'
@@ -213,6 +213,22 @@ test('notifications', async t => {
     assert.ok(!alerts.some(body => body.includes('Not urgent')))
     await setWindow(bob, 'focused')
     await worker.shows()
+  })
+
+  await t.test('say that a message is not sent yet when the app is closed, and so does the list', async () => {
+    await context.route('**/*.sendMessage', route => route.abort())
+    await box(bob).fill('From the tunnel')
+    await box(bob).press('Enter')
+    await row(bob, 'Not sent yet: 1 message').waitFor()
+    await bob.evaluate(() => (location.hash = '#/'))
+    await screenshots(bob, 'not-sent-yet')
+    await setWindow(bob, 'hidden')
+    await bob.close()
+    await worker.shows('Not sent yet: Open Catbird to send what you have written.')
+    await context.unroute('**/*.sendMessage')
+    bob = await openApp(await worker.click())
+    await message(bob, 'From the tunnel').getByRole('img', { name: 'Sent' }).waitFor()
+    await row(bob, 'You: From the tunnel').waitFor()
   })
 
   await t.test('can hide the text', async () => {

@@ -22,6 +22,7 @@ let demo: Demo
 let alice: Page
 let bob: Page
 let phone: Page
+let laptop: Page
 const BACKUP = 'build/test/history.catbird'
 const HTML = '<img src=x onerror=alert(1)> Bring the rope'
 
@@ -200,7 +201,7 @@ test('a removed device says so, stays readable, starts again, and restores a bac
   await problem(phone, /code/)
   await screenshots(phone, 'restore')
   await submit(phone, 'Recovery code', ` ${code.toLowerCase()} `)
-  await phone.getByText(/Restored \d+ messages/).waitFor()
+  await phone.getByText(/Restored \d+ messages. The backup reaches up to/).waitFor()
   await phone.goBack()
   await row(phone, 'Six o’clock').waitFor()
   assert.equal(await phone.getByRole('button', { name: 'Get history' }).count(), 0)
@@ -286,11 +287,30 @@ test('a banned account exports and deletes its data, in its own browser and in a
     assert.match(await readFile(await download.path(), 'utf8'), /"kind":"device"/)
     await press(page, 'Delete your data')
     await submit(page, 'Type “delete” to confirm', 'delete')
-    await heading(page, 'Choose a demo account')
+    await heading(page, 'Your chat account was deleted')
   }
 })
 
-test('an account is exported and deleted', async () => {
+test('a transfer names the group that the other device has yet to continue', async () => {
+  const unproven = (page: Page) =>
+    page.route('**/*.getBookmark*', route => route.fulfill({ status: 404, json: { error: 'BookmarkNotFound' } }))
+  const waiting = await demo.open('bob', { device: 'phone', prepare: unproven })
+  await row(waiting, 'Check the members to continue').first().waitFor()
+  laptop = await demo.open('bob', { device: 'second' })
+  await press(laptop, 'Get history')
+  await press(waiting, 'Answer')
+  for (const page of [waiting, laptop]) await press(page, 'The codes match')
+  await laptop
+    .getByRole('dialog')
+    .getByText(/did not send all earlier messages of: .*Climbing/)
+    .waitFor()
+  await screenshots(laptop, 'transfer-missing')
+  await press(laptop, 'OK')
+  await waiting.context().close()
+})
+
+test('an account is exported and deleted, and its other device asks before it erases anything', async () => {
+  await laptop.evaluate(async () => (await me.create({ name: 'Notes' })).post('Only here'))
   await openSettings(bob)
   const [download] = await Promise.all([bob.waitForEvent('download'), press(bob, /^Export/)])
   assert.match(await readFile(await download.path(), 'utf8'), /did:example:bob/)
@@ -299,8 +319,23 @@ test('an account is exported and deleted', async () => {
   await problem(bob, 'Type the word')
   await screenshots(bob, 'delete-account')
   await submit(bob, 'Type “delete” to confirm', 'Delete ')
-  await heading(bob, 'Choose a demo account')
+  await bob.getByText('This browser has erased its messages.').waitFor()
   assert.deepEqual(await storedFor(bob, 'did:example:bob'), [])
+  await screenshots(bob, 'account-deleted')
+  await press(bob, 'OK')
+  await heading(bob, 'Choose a demo account')
+
+  await heading(laptop, 'Your chat account was deleted')
+  await laptop.reload()
+  await heading(laptop, 'Your chat account was deleted')
+  await screenshots(laptop, 'account-deleted-elsewhere')
+  await press(laptop, 'Read your messages')
+  await row(laptop, 'Only here').waitFor()
+  await laptop.getByRole('status').getByRole('button', { name: 'Details' }).click()
+  await press(laptop, 'Erase the messages')
+  await press(laptop, 'Erase')
+  await laptop.getByText('This browser has erased its messages.').waitFor()
+  assert.deepEqual(await storedFor(laptop, 'did:example:bob'), [])
   // The server removes the account's devices after it has responded.
   await becomes(() => alice.evaluate(() => me.canMessage(['did:example:bob'])), { 'did:example:bob': false })
 })

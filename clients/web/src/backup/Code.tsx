@@ -5,12 +5,14 @@ import { useState } from 'preact/hooks'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { formatMoment } from '../text/format.js'
 import { sentences, t } from '../text/translate.js'
 import { Form, Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
 import { BackupList } from './BackupList.js'
+import { Shortfall } from './Shortfall.js'
 
 /** Only Apple's browsers have this property. It is true on the Home Screen. */
 const isInSafari = () => Reflect.get(navigator, 'standalone') === false
@@ -132,7 +134,7 @@ export function EnterCode() {
   const [code, setCode] = useState('')
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function restore(signal: AbortSignal) {
-    const { backups, missing, earlier } = await restoreBackups(me, code, { signal, onProgress })
+    const { backups, missing, earlier, createdAt, partial } = await restoreBackups(me, code, { signal, onProgress })
     setPreference(account, 'backupOffered', 'done')
     if (earlier && (await askToDeleteEarlier())) await replaceBackup(me, earlier)
     if (missing > 0)
@@ -140,9 +142,16 @@ export function EnterCode() {
     setPreference(account, 'historyOffered', 'restored')
     // After a change of codes, the other backups usually have the code that this device has just used.
     const hasOthers = !earlier && backups < (list?.backups.length ?? 0)
-    toast(
-      hasOthers ? t('Some of your messages are back. Other backups need another code.') : t('Your messages are back.'),
-    )
+    const date = formatMoment(createdAt)
+    const reach = partial
+      ? t('The backup of {date} was not finished, so it may also lack earlier messages.', { date })
+      : t('The backup reaches up to {date}.', { date })
+    if (hasOthers || partial) {
+      const others = hasOthers ? [t('Some of your messages are back. Other backups need another code.')] : []
+      show(<Shortfall texts={[...others, reach]} />)
+      return
+    }
+    toast(sentences(t('Your messages are back.'), reach))
     hide()
   }
   return (

@@ -5,7 +5,8 @@ import { saveFile } from '../platform/save.js'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { t } from '../text/translate.js'
+import { formatMoment } from '../text/format.js'
+import { sentences, t } from '../text/translate.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
@@ -52,9 +53,14 @@ export function RestoreBackup() {
   async function restore(signal: AbortSignal) {
     const file = input.current?.files?.[0]
     if (!file) throw new Error(t('Choose a backup file.'))
-    const { messages } = await importHistory(me, file, code, { signal, onProgress })
+    const { messages, createdAt } = await importHistory(me, file, code, { signal, onProgress })
     setPreference(account, 'historyOffered', 'dismissed')
-    toast(t('Restored {count, plural, one {# message} other {# messages}}.', { count: messages }))
+    toast(
+      sentences(
+        t('Restored {count, plural, one {# message} other {# messages}}.', { count: messages }),
+        t('The backup reaches up to {date}.', { date: formatMoment(createdAt) }),
+      ),
+    )
     hide()
   }
   return (

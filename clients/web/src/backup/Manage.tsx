@@ -52,7 +52,7 @@ export function Manage() {
       ? t('This device stops backing up. It keeps its messages.')
       : t('Messages that none of your devices has are lost for good.')
     if (!(await confirm({ title: t('Delete this backup?'), text, action: t('Delete') }))) return
-    setPreference(account, 'backupOffered', 'done')
+    if (own) setPreference(account, 'backupOffered', 'done')
     await deleteBackup(me, id)
     reload()
     // There may be room now. The status shows another failure.

@@ -1,63 +1,67 @@
+import type { DeviceInfo } from '@catbird/client'
 import { listBackups, type BackupStatus } from '@catbird/client/backup'
-import type { ComponentChildren, VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import type { ComponentChildren } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { sentences, t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
-import { useLoaded } from '../ui/hooks.js'
+import { useEvents, useLoaded } from '../ui/hooks.js'
 import { EnterCode, NewCode } from './Code.js'
+import { useBackupOnLeaving } from './leaving.js'
 import { Manage } from './Manage.js'
-import { describeLeftOut, describeProblem, useBackupOnLeaving, useStatus } from './status.js'
+import { describeLeftOut, describeProblem, useStatus } from './status.js'
 
-/** Returns the account's backups, as long as this device has none and its user has not answered an offer. */
-function useUnanswered(status?: BackupStatus | 'off') {
+/** Returns the account's backups, as long as this device has none and its user has not decided against one. */
+function useUndecided(status?: BackupStatus | 'off') {
   const { me } = useSession()
-  const isOpen = !usePreference(useShell().account, 'backupOffered') && status === 'off'
+  const isOpen = usePreference(useShell().account, 'backupOffered') !== 'done' && status === 'off'
   const { value } = useLoaded(async () => (isOpen && me.online ? listBackups(me) : undefined), [me, me.online, isOpen])
   return isOpen ? value : undefined
 }
 
-interface Props {
-  label: string
-  dialog: VNode
-  children: ComponentChildren
-}
-
-function OneTimeNotice({ label, dialog, children }: Props) {
-  const { account, show } = useShell()
-  return (
-    <Banner
-      icon="download"
-      action={[
-        label,
-        () => {
-          show(dialog)
-        },
-      ]}
-      onDismiss={() => {
-        setPreference(account, 'backupOffered', 'dismissed')
-      }}
-    >
-      {children}
-    </Banner>
+/** Counts the chats whose messages would be lost with this device. */
+function useAtRisk(): number {
+  const { me } = useSession()
+  const found = useMemo(() => new Set<string>(), [me])
+  useEvents(me, 'conversation', 'change', 'forgotten')
+  const chats = me.conversations().filter(({ info }) => info.lastMessage && !info.replacedBy)
+  const others = chats.filter(({ id }) => !found.has(id))
+  useLoaded(
+    async signal => {
+      for (const chat of others) if (!signal.aborted && (await chat.needsBackup())) found.add(chat.id)
+    },
+    [me, others.map(({ id, info }) => [id, info.status, info.lastMessage?.sender === me.did]).join()],
   )
+  return chats.length - others.length
 }
 
 /** Offers the account's backups to a device without one, and reports that the device's own has stopped. */
 export function Urgent() {
   const session = useSession()
-  const { show } = useShell()
+  const { account, show } = useShell()
   const status = useStatus()
-  const list = useUnanswered(status)
+  const list = useUndecided(status)
+  const offered = usePreference(account, 'backupOffered')
   const [dismissed, setDismissed] = useState(false)
-  useBackupOnLeaving()
-  if (list?.backups.length)
+  useBackupOnLeaving(typeof status === 'object')
+  if (list?.backups.length && !offered)
     return (
-      <OneTimeNotice label={t('Enter code')} dialog={<EnterCode />}>
+      <Banner
+        icon="download"
+        action={[
+          t('Enter code'),
+          () => {
+            show(<EnterCode />)
+          },
+        ]}
+        onDismiss={() => {
+          setPreference(account, 'backupOffered', 'dismissed')
+        }}
+      >
         {t('You have a backup of your messages.')}
-      </OneTimeNotice>
+      </Banner>
     )
   if (status === 'off' || !status?.error || dismissed) return null
   return (
@@ -78,14 +82,37 @@ export function Urgent() {
   )
 }
 
-/** Offers the account's first backup. If the server accepts none, it shows `children` instead. */
-export function Offer({ children }: { children: ComponentChildren }) {
-  const list = useUnanswered(useStatus())
-  if (!list || list.backups.length > 0) return null
-  if (list.quota === 0) return <>{children}</>
+/** Offers a backup unless one of the other `devices` has one. If the server accepts none, it shows `children` instead. */
+export function Offer({ devices, children }: { devices?: DeviceInfo[]; children: ComponentChildren }) {
+  const list = useUndecided(useStatus())
+  if (!list || !devices) return null
+  if (list.backups.some(backup => devices.some(({ deviceId }) => deviceId === backup.deviceId))) return null
+  return list.quota === 0 ? <>{children}</> : <Risk hasOtherDevices={devices.length > 0} />
+}
+
+/** It has no button that only closes it, because that would not be a decision. */
+function Risk({ hasOtherDevices }: { hasOtherDevices: boolean }) {
+  const { account, show } = useShell()
+  const count = useAtRisk()
+  if (count === 0) return null
+  const setUp = () => {
+    show(<NewCode />)
+  }
+  const decline = () => {
+    setPreference(account, 'backupOffered', 'done')
+  }
   return (
-    <OneTimeNotice label={t('Set up')} dialog={<NewCode />}>
-      {t('Keep an encrypted backup, in case you lose this device.')}
-    </OneTimeNotice>
+    <Banner icon="warning" action={[t('Set up'), setUp]} instead={[t('No backup'), decline]}>
+      {sentences(
+        hasOtherDevices
+          ? t('If you lose your devices, you lose the history of {count, plural, one {# chat} other {# chats}}.', {
+              count,
+            })
+          : t('If you lose this device, you lose the history of {count, plural, one {# chat} other {# chats}}.', {
+              count,
+            }),
+        t('A backup prevents that.'),
+      )}
+    </Banner>
   )
 }

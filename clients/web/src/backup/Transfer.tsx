@@ -1,3 +1,4 @@
+import type { ConversationInfo } from '@catbird/client'
 import {
   ownHistoryRequest,
   requestHistory,
@@ -11,15 +12,18 @@ import { recognizeDevice } from '../devices/NewDevice.js'
 import { IncludeFiles } from '../media/FileSpace.js'
 import { devicesChanged, loadDevices, useDevices } from '../session/devices.js'
 import { setPreference } from '../session/preferences.js'
-import { useSession } from '../session/session.js'
+import { useSession, type Session } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { deviceName, listFormat } from '../text/format.js'
+import { shortTitleOf } from '../session/titles.js'
+import { deviceName, formatList, listFormat } from '../text/format.js'
+import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { Progress } from '../ui/Progress.js'
 import { rich } from '../ui/rich.js'
+import { Shortfall } from './Shortfall.js'
 
 interface Props {
   title: string
@@ -27,8 +31,8 @@ interface Props {
   instruction: string
   /** Waits for the code. It returns nothing if the user has already compared it. */
   code: (signal: AbortSignal) => Promise<{ code: string; deviceId: string } | undefined>
-  /** Returns the text that reports success. */
-  transfer: (options: HistoryOptions) => Promise<string>
+  /** Returns the text that reports success, and then those that say what is missing. */
+  transfer: (options: HistoryOptions) => Promise<string[]>
   end: () => Promise<void>
   /** What the user can choose beside the code. */
   choices?: VNode
@@ -36,7 +40,7 @@ interface Props {
 
 /** One side of a transfer: the comparison of the code, and then the progress. Closing it pauses the transfer. */
 function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
-  const { account, hide } = useShell()
+  const { account, show, hide } = useShell()
   const action = useAction()
   const [confirmed, setConfirmed] = useState(false)
   const [progress, setProgress] = useState<HistoryProgress | undefined>(undefined)
@@ -45,8 +49,12 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
     if (typeof shown.value === 'object') recognizeDevice(account, shown.value.deviceId)
     setConfirmed(true)
     action.run(async signal => {
-      toast(await transfer({ signal, onProgress: setProgress }))
-      hide()
+      const texts = await transfer({ signal, onProgress: setProgress })
+      if (texts.length > 1) show(<Shortfall texts={texts} />)
+      else {
+        toast(texts[0])
+        hide()
+      }
     })
   }
   const cancel = () => {
@@ -98,9 +106,31 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
   )
 }
 
+function describeMissing(ids: string[], session: Session): string[] {
+  const infos = session.me.conversations().flatMap(({ id, info }) => (ids.includes(id) ? [info] : []))
+  const waiting = infos.filter(info => info.acceptedElsewhere)
+  const lacking = infos.filter(info => !info.acceptedElsewhere)
+  const namesOf = (some: ConversationInfo[]) => ({
+    names: formatList(some.map(info => isolate(shortTitleOf(info, session)))),
+  })
+  return [
+    lacking.length > 0 &&
+      t(
+        'The other device did not send all earlier messages of: {names}. If it asks you to check the members there, do that, and get the history again.',
+        namesOf(lacking),
+      ),
+    waiting.length > 0 &&
+      t(
+        'These chats show their messages only after you have opened them here and checked the members: {names}.',
+        namesOf(waiting),
+      ),
+  ].filter(text => text !== false)
+}
+
 /** The side of the new device. */
 export function ReceiveHistory() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { account, hide } = useShell()
   const listed = useDevices().value?.others
   const { value, error } = useLoaded(async () => {
@@ -133,9 +163,10 @@ export function ReceiveHistory() {
       code={async signal => (request.confirmed ? undefined : request.code({ signal }))}
       transfer={async options => {
         setPreference(account, 'historyOffered', 'started')
-        const { messages } = await request.confirm(options)
+        const { messages, incomplete } = await request.confirm(options)
         setPreference(account, 'historyOffered', 'dismissed')
-        return t('Received {count, plural, one {# message} other {# messages}}.', { count: messages })
+        const received = t('Received {count, plural, one {# message} other {# messages}}.', { count: messages })
+        return [received, ...describeMissing(incomplete, session)]
       }}
       end={async () => {
         await request.cancel()
@@ -156,7 +187,7 @@ export function SendHistory({ request }: { request: HistoryRequest }) {
       code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
       transfer={async options => {
         await request.approve({ ...options, files })
-        return t('Your history was sent.')
+        return [t('Your history was sent.')]
       }}
       end={() => request.reject()}
       choices={<IncludeFiles checked={files} onChange={setFiles} />}

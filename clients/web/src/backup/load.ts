@@ -1,5 +1,6 @@
 // What backup.ts exports is downloaded only after a sign-in, so no other folder may import its files.
-import { useSession } from '../session/session.js'
+import { useSession, type Session } from '../session/session.js'
+import { t } from '../text/translate.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 
 const loadBackup = () => import('./backup.js')
@@ -10,3 +11,10 @@ export function useBackupComponents() {
   useEvents(me, 'online')
   return useLoaded(loadBackup, [me.online]).value
 }
+
+/** Updates the backup before the device is erased, and returns what the user must know about it, unless it is off. */
+export const backUpBeforeSignOut = (session: Session): Promise<string | undefined> =>
+  loadBackup().then(
+    backup => backup.backUpBeforeSignOut(session),
+    () => t('If you have a backup, it could not be updated, so it may lack messages.'),
+  )

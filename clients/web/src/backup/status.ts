@@ -11,8 +11,8 @@ import { sentences, t } from '../text/translate.js'
 /** How long a sign-out waits for the backup. */
 const PATIENCE_MS = 30_000
 const OFFLINE_PATIENCE_MS = 2000
+const STATUS_PATIENCE_MS = 3000
 const NAMED_CHATS = 5
-const LEAVING_INTERVAL_MS = 5 * 60_000
 
 /** Keeps the backup up to date while the component is shown. Returns undefined until the status is known. */
 export function useStatus(): BackupStatus | 'off' | undefined {
@@ -28,50 +28,31 @@ export function useStatus(): BackupStatus | 'off' | undefined {
   return status
 }
 
-/** A visit on a phone is short, and may be the device's last. So its messages are backed up when the user leaves. */
-export function useBackupOnLeaving(): void {
-  const { me } = useSession()
-  useEffect(() => {
-    let [hasChanged, startedAt] = [false, 0]
-    const onLeaving = () => {
-      if (!document.hidden || !hasChanged || !me.online || Date.now() - startedAt < LEAVING_INTERVAL_MS) return
-      hasChanged = false
-      startedAt = Date.now()
-      backUp(me).catch(console.warn) // The status has a lasting error.
-    }
-    const stop = me.on('timeline', () => (hasChanged = true))
-    document.addEventListener('visibilitychange', onLeaving)
-    return () => {
-      stop()
-      document.removeEventListener('visibilitychange', onLeaving)
-    }
-  }, [me])
-}
-
 /** Updates the backup, and returns what the user must know about it, unless it is off. */
 export async function backUpBeforeSignOut(session: Session): Promise<string | undefined> {
   const { me } = session
-  try {
-    const signal = AbortSignal.timeout(me.online ? PATIENCE_MS : OFFLINE_PATIENCE_MS)
-    if (!(await backUp(me, { signal }))) return undefined
-    const status = await new Promise<BackupStatus | undefined>(resolve => {
-      const stop = watchBackup(me, status => {
-        stop()
-        resolve(status)
-      })
+  const signal = AbortSignal.timeout(me.online ? PATIENCE_MS : OFFLINE_PATIENCE_MS)
+  const isUpdated = await backUp(me, { signal }).catch(() => false)
+  const status = await new Promise<BackupStatus | undefined>(resolve => {
+    const stop = watchBackup(me, status => {
+      stop()
+      resolve(status)
     })
-    const done = t('Your backup is up to date, except for files and disappearing messages. You need its recovery code.')
-    return sentences(done, describeLeftOut(status ?? {}, session))
-  } catch {
-    return t('Your backup could not be updated, so it may lack messages.')
-  }
+    setTimeout(resolve, STATUS_PATIENCE_MS, {}) // A closed client reports nothing.
+  })
+  if (!status) return undefined
+  if (!isUpdated) return sentences(t('Your backup could not be updated, so it may lack messages.'), describeAge(status))
+  const done = t('Your backup is up to date, except for files and disappearing messages. You need its recovery code.')
+  return sentences(done, describeLeftOut(status, session))
 }
+
+const describeAge = ({ completeAt }: BackupStatus) =>
+  completeAt ? t('Last complete: {date}.', { date: dayOrTime(completeAt) }) : t('Not complete yet.')
 
 export function describeStatus(status: BackupStatus | 'off', session: Session): string {
   if (status === 'off') return t('Off on this device.')
-  const { completeAt, error } = status
-  const progress = completeAt ? t('Last complete: {date}.', { date: dayOrTime(completeAt) }) : t('Not complete yet.')
-  return sentences(progress, error && describeProblem(error), describeLeftOut(status, session))
+  const { error } = status
+  return sentences(describeAge(status), error && describeProblem(error), describeLeftOut(status, session))
 }
 
 /** Names the conversations that the backup does not have whole, if there are any. */

@@ -33,7 +33,7 @@ export function Notices({ children }: { children?: ComponentChildren }) {
   const others = [
     <HistoryOffer key="history" devices={devices} />,
     <OldDevice key="old" devices={devices} />,
-    <Eviction key="backup" />,
+    <Eviction key="backup" devices={devices} />,
   ]
   // An offer that the user ignores must not hide the others for good.
   const offers = Date.now() - since > DAY_MS ? [...others, notifications] : [notifications, ...others]
@@ -156,7 +156,7 @@ function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
 }
 
 /** Asks the browser not to evict the keys and messages when space runs low, and suggests a backup. */
-function Eviction() {
+function Eviction({ devices }: { devices?: OwnDevices }) {
   const { me } = useSession()
   const { account, show } = useShell()
   const suggested = usePreference(account, 'backupSuggested')
@@ -181,5 +181,5 @@ function Eviction() {
       {t('This browser may erase your messages to free space. Keep a backup.')}
     </Banner>
   )
-  return <backup.Offer>{toFile}</backup.Offer>
+  return <backup.Offer devices={devices?.others}>{toFile}</backup.Offer>
 }

@@ -4,6 +4,7 @@ import { useRequestsFor } from '../join/requests.js'
 import { useReminder } from '../message/Copies.js'
 import { ChatFace } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
+import { useLasting } from '../session/offline.js'
 import { isInvitation } from '../session/rights.js'
 import { useSession, type Session } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
@@ -41,7 +42,15 @@ function Line({ label, text, marked }: { label?: string; text: string; marked?: 
 
 function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
   const session = useSession()
-  const last = info.lastMessage
+  const { lastMessage: last, unsent = 0 } = info
+  if (useLasting(unsent > 0))
+    return (
+      <Line
+        label={t('Not sent yet')}
+        text={t('{count, plural, one {# message} other {# messages}}', { count: unsent })}
+        marked
+      />
+    )
   if (draft)
     return (
       <Line

@@ -12,6 +12,7 @@ import { toast } from '../ui/index.js'
 import { check, pushProblems } from './check.js'
 import { addRecipient, canNotify, removeRecipient } from './subscription.js'
 import { TestItem } from './TestItem.js'
+import { watchUnsent } from './unsent.js'
 import { watchConversations } from './watch.js'
 
 const blockedText = () => t('Your browser blocks notifications. Allow them in its settings for this site.')
@@ -55,6 +56,7 @@ function useNotifications(): void {
     }
     return watchConversations(me, recipient)
   }, [me, on, hideText, language])
+  useEffect(() => (on ? watchUnsent(me, storeName) : undefined), [me, on])
   useEffect(() => {
     if (on) addRecipient(recipient()).catch(toast)
   }, [me, on, hideText, askForGroups, language, names])

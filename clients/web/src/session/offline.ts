@@ -2,13 +2,26 @@ import { useEffect, useState } from 'preact/hooks'
 import { useEvents } from '../ui/hooks.js'
 import { useSession } from './session.js'
 
-/** A reconnect that is faster than this needs no notice. */
-const OFFLINE_AFTER_MS = 2000
+/** A reconnect or a message that is faster than this needs no notice. */
+const NOTICE_AFTER_MS = 2000
+
+/** Reports whether a condition has held for long enough to say so. */
+export function useLasting(holds: boolean): boolean {
+  const [hasLasted, setLasted] = useState(false)
+  useEffect(() => {
+    if (!holds) return undefined
+    const timer = setTimeout(setLasted, NOTICE_AFTER_MS, true)
+    return () => {
+      clearTimeout(timer)
+      setLasted(false)
+    }
+  }, [holds])
+  return holds && hasLasted
+}
 
 /** Reports whether the device has been offline for long enough to say so. */
 export function useOffline(): boolean {
   const { me } = useSession()
-  const [shown, setShown] = useState(false)
   const [networked, setNetworked] = useState(true) // A local server also works without a network.
   useEvents(me, 'online', 'deviceRemoved')
   useEffect(() => {
@@ -25,17 +38,5 @@ export function useOffline(): boolean {
       controller.abort()
     }
   }, [])
-  const offline = (!me.online || !networked) && !me.deviceRemoved
-  useEffect(() => {
-    const timer = setTimeout(
-      () => {
-        setShown(offline)
-      },
-      offline ? OFFLINE_AFTER_MS : 0,
-    )
-    return () => {
-      clearTimeout(timer)
-    }
-  }, [offline])
-  return shown
+  return useLasting((!me.online || !networked) && !me.deviceRemoved)
 }

@@ -12,6 +12,7 @@ type Name =
   | 'historyOffered'
   | 'backupSuggested'
   | 'backupOffered'
+  | 'backupDue'
   | 'recentEmoji'
   | 'skinTone'
   | 'notifications'

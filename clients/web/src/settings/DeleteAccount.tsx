@@ -20,6 +20,11 @@ export function DeleteAccount({ onDelete, onClose }: { onDelete: () => Promise<u
             'You leave all conversations, and the server deletes your messages, files and devices. This cannot be undone.',
           )}
         </p>
+        <p>
+          {t(
+            'Your automatic backups and the messages in this browser are erased too. Your other devices keep their messages until you open Catbird there and agree to erase them.',
+          )}
+        </p>
         <p class="muted">{t('Other members keep what they have received. Your AT Protocol account stays as it is.')}</p>
         <VerbatimField label={t('Type “{word}” to confirm', { word: expected })} value={word} onChange={setWord} />
       </Form>

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { CreateBackup, RestoreBackup } from '../backup/FileBackup.js'
-import { useBackupComponents } from '../backup/load.js'
+import { backUpBeforeSignOut, useBackupComponents } from '../backup/load.js'
 import { ReceiveHistory } from '../backup/Transfer.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import { FileSpace, ServerSpace } from '../media/FileSpace.js'
@@ -223,13 +223,12 @@ function AccountItems() {
   const { account, show, hide, signOut, perform } = useShell()
   const { busy, error, run } = useAction()
   const signingOut = useAction()
-  const backup = useBackupComponents()
   const askToSignOut = async () => {
     const others = loadDevices(me, account).then(devices => devices.others)
     const backUp = () => {
       show(<CreateBackup />)
     }
-    const aboutBackup = await backup?.backUpBeforeSignOut(session)
+    const aboutBackup = await backUpBeforeSignOut(session)
     if (await confirmSignOut(others, me, backUp, aboutBackup)) signOut()
   }
   return (
@@ -256,7 +255,7 @@ function AccountItems() {
         <Item
           label={t('Delete')}
           title={t('Delete your chat account')}
-          text={t('Erases you from this service, on all devices.')}
+          text={t('Erases you from this service.')}
           danger
           onClick={() => {
             show(<DeleteAccount onDelete={() => perform('deleteAccount')} onClose={hide} />)

@@ -39,8 +39,11 @@ export async function confirmSignOut(
   ])
   const names = devices?.map(({ deviceId }) => deviceName(deviceId))
   const consequence = !names
-    ? t(
-        'If this is your only device, no message reaches you until you sign in again, and only a backup keeps your messages.',
+    ? sentences(
+        t(
+          'If this is your only device, no message reaches you until you sign in again, and only a backup keeps your messages.',
+        ),
+        aboutBackup,
       )
     : names.length === 0
       ? sentences(
@@ -65,11 +68,14 @@ export async function confirmSignOut(
 }
 
 /** Asks before a removed device is erased. `action` is the label of the button. */
-export function confirmErasing(action: string, backUp?: () => void): Promise<boolean> {
+export function confirmErasing(action: string, backUp?: () => void, aboutBackup?: string): Promise<boolean> {
   return confirm({
     title: t('Erase this device?'),
-    text: t(
-      'This erases all messages, drafts and keys from this browser. Only a backup or another device keeps your history.',
+    text: sentences(
+      t(
+        'This erases all messages, drafts and keys from this browser. Only a backup or another device keeps your history.',
+      ),
+      aboutBackup,
     ),
     action,
     instead: backUp && [t('Back up first'), backUp],

@@ -1,10 +1,12 @@
 import { Catbird } from '@catbird/client'
 import { useContext, useState } from 'preact/hooks'
 import { CreateBackup } from '../backup/FileBackup.js'
+import { backUpBeforeSignOut } from '../backup/load.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import type { Account } from '../session/account.js'
 import type { Perform } from '../session/confirm.js'
 import { othersAmong } from '../session/devices.js'
+import { SessionContext } from '../session/session.js'
 import { ShellContext } from '../session/shell.js'
 import { DeleteAccount } from '../settings/DeleteAccount.js'
 import { confirmErasing, confirmSignOut } from '../settings/signout.js'
@@ -26,6 +28,12 @@ const explanations = (): Partial<Record<string, [title: string, text?: string]>>
     t('This device was removed'),
     t(
       'It no longer sends or receives messages, but keeps those that it has. To chat here again, erase it and sign in. If you did not remove it, change your password, and remove any device that is not yours.',
+    ),
+  ],
+  AccountDeleted: [
+    t('Your chat account was deleted'),
+    t(
+      'This device still has its messages. Do you want to erase them? Until you do, anybody who uses this browser can read them.',
     ),
   ],
   AccountBanned: [
@@ -67,12 +75,14 @@ interface Props {
   /** Erases the device, and sets up a new one. */
   onRestart: () => void
   onSignOut: () => void
+  /** Erases the device of a deleted account. */
+  onErase: () => void
   /** Set if the client is open. The explanation is then a dialog above its messages. */
   onClose?: () => void
 }
 
 /** Explains why the client is not running or cannot connect, and offers the way out. */
-export function Failure({ error, account, perform, onRestart, onSignOut, onClose }: Props) {
+export function Failure({ error, account, perform, onRestart, onSignOut, onErase, onClose }: Props) {
   const code = kindOf(error)
   const shell = useContext(ShellContext)
   const action = useAction()
@@ -81,15 +91,21 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
     (() => {
       shell.show(<CreateBackup />)
     })
-  const restart = async () => {
-    if (await confirmErasing(t('Erase'), backUp)) onRestart()
+  const session = useContext(SessionContext)
+  // The server has deleted the backups with the account.
+  const aboutBackup = async () => (session && code !== 'AccountDeleted' ? backUpBeforeSignOut(session) : undefined)
+  const erases = (erase: () => void) => () => {
+    action.run(async () => {
+      if (await confirmErasing(t('Erase'), backUp, await aboutBackup())) erase()
+    })
   }
   const signOut = async () => {
     const others = async () => othersAmong(noteDevices(await Catbird.listDevices(await account.options())), account)
+    const about = await aboutBackup()
     const asked =
       code === 'DeviceRemoved'
-        ? confirmErasing(t('Sign out and erase'), backUp)
-        : confirmSignOut(others(), undefined, backUp)
+        ? confirmErasing(t('Sign out and erase'), backUp, about)
+        : confirmSignOut(others(), undefined, backUp, about)
     if (await asked) onSignOut()
   }
   const signIn = () => {
@@ -98,7 +114,8 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
   const remedies: Partial<Record<string, [label: string, onClick: () => void]>> = {
     SignedOut: [t('Sign in'), signIn],
     PdsTooOld: [t('Sign in again'), signIn],
-    DeviceRemoved: [t('Erase and start again'), () => void restart()],
+    DeviceRemoved: [t('Erase and start again'), erases(onRestart)],
+    AccountDeleted: [t('Erase the messages'), erases(onErase)],
   }
   const [label, onClick] = remedies[code] ?? [
     t('Try again'),
@@ -123,7 +140,16 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onClose
         <button class={onClose ? undefined : 'primary'} aria-disabled={action.busy} onClick={onClick}>
           {label}
         </button>
-        <button onClick={() => void signOut()}>{t('Sign out')}</button>
+        {code !== 'AccountDeleted' && (
+          <button
+            aria-disabled={action.busy}
+            onClick={() => {
+              action.run(signOut)
+            }}
+          >
+            {t('Sign out')}
+          </button>
+        )}
       </div>
       {REFUSALS.includes(code) && <OwnData perform={perform} />}
     </>

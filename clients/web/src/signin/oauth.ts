@@ -13,6 +13,7 @@ import { describe, pdsTooOld } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { fetchObject, type Config, type Source } from './config.js'
 import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
+import { clearOAuthDatabase } from './oauthdatabase.js'
 import {
   atprotoLoopbackClientMetadata,
   BrowserOAuthClient,
@@ -262,6 +263,7 @@ export class OAuth {
       endPdsSession: () => this.revoke(did),
       endSession: async () => {
         await this.revoke(did)
+        await clearOAuthDatabase().catch(console.warn)
         forgetLink()
         localStorage.removeItem(ACCOUNT_KEY)
         location.replace(home)

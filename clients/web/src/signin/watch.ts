@@ -7,6 +7,7 @@ import { REFUSALS } from './Failure.js'
 export type ClientState = { me: Catbird; trouble?: CatbirdError | undefined } | { error: unknown }
 
 const REMOVED = new CatbirdError('DeviceRemoved', 'this device was removed')
+const DELETED = new CatbirdError('AccountDeleted', 'the account was deleted')
 const SIGNED_OUT = new CatbirdError('SignedOut', 'the session has expired')
 
 /** Reports each state of an open client, until the result is called. */
@@ -16,7 +17,8 @@ export function watch(me: Catbird, report: (state: ClientState) => void): () => 
   let isSignInDue = false
   const reportSession = () => {
     const needsSignIn = me.signedOut || isSignInDue
-    report({ me, trouble: me.deviceRemoved ? REMOVED : (refusal ?? (needsSignIn ? SIGNED_OUT : undefined)) })
+    const removal = me.accountDeleted ? DELETED : REMOVED
+    report({ me, trouble: me.deviceRemoved ? removal : (refusal ?? (needsSignIn ? SIGNED_OUT : undefined)) })
   }
   const stops = [
     watchReturns(() => {

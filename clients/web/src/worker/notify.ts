@@ -4,6 +4,7 @@ import { closeAlerts, countNew, showAlert, wordAlert, type Alert, type AlertData
 import { setBadge } from '../notifications/badge.js'
 import { display } from '../notifications/display.js'
 import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
+import type { Unsent } from '../notifications/unsent.js'
 import { LIST, routeOf } from '../platform/route.js'
 import { askToJoin } from '../text/format.js'
 import { plain } from '../text/text.js'
@@ -18,6 +19,8 @@ import { resubscribe, tidy, type OptionsOf } from './upkeep.js'
  */
 const patienceMs = () => (navigator.userAgent.includes('AppleWebKit/6') ? 4000 : 20_000)
 const MARGIN_MS = 500
+/** A page that has just been left gets this long to send its messages. */
+const SENDING_MS = 3000
 /** The lookup of the sender's handle can use up the time of readPush(), whose result must not come too late then. */
 const readLimit = () => ({ timeoutMs: patienceMs() - MARGIN_MS })
 
@@ -129,6 +132,25 @@ async function onPush(push: Push | undefined, optionsOf: OptionsOf, navigate: Na
   if (!isShown) await showGeneral()
 }
 
+/** What each device has last reported. */
+const reports = new Map<string, Unsent>()
+
+/** Shows or closes the notification that the user has left something unsent. */
+async function onUnsent(report: Unsent): Promise<void> {
+  const { storeName, alert } = report
+  const tag = `unsent/${storeName}`
+  reports.set(storeName, report)
+  if (!alert) return closeAlerts(worker.registration, storeName, tag)
+  await after(SENDING_MS)
+  const recipient = (await recipients()).find(one => one.storeName === storeName)
+  if (!recipient || (await appPages()).some(page => page.focused)) return
+  const data: Partial<AlertData> = { url: recipient.url, storeName, convoId: alert.convoId }
+  await inTurn(async () => {
+    if (reports.get(storeName) === report)
+      await display(worker.registration, alert.title, { body: alert.body, data, tag })
+  })
+}
+
 async function open({ url = worker.registration.scope, convoId }: Partial<AlertData>): Promise<void> {
   const route = routeTo(convoId)
   const pages = await appPages()
@@ -142,6 +164,9 @@ export function serveNotifications(optionsOf: OptionsOf): void {
   worker.addEventListener('push', event => {
     const navigate = (url: string) => (event.notification ? url : undefined)
     event.waitUntil(onPush(parsePush(event.notification?.data ?? event.data?.text()), optionsOf, navigate))
+  })
+  worker.addEventListener('message', event => {
+    if (event.data?.unsent) event.waitUntil(onUnsent(event.data.unsent).catch(console.warn))
   })
   worker.addEventListener('notificationclick', event => {
     event.notification.close()

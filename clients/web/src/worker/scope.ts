@@ -1,4 +1,5 @@
 // The types of a service worker. TypeScript's own conflict with those of a page, whose code the worker shares.
+import type { Unsent } from '../notifications/unsent.js'
 
 export interface ExtendableEvent extends Event {
   waitUntil(work: Promise<unknown>): void
@@ -13,8 +14,8 @@ interface Events {
   install: ExtendableEvent
   activate: ExtendableEvent
   fetch: FetchEvent
-  /** A page has loaded a language. */
-  message: ExtendableEvent & { data: { language?: string } | null }
+  /** A page has loaded a language, or was left with unsent messages. */
+  message: ExtendableEvent & { data: { language?: string; unsent?: Unsent } | null }
   /** Safari passes a declarative push as a notification. */
   push: ExtendableEvent & { data: { text(): string } | null; notification?: Notification | null }
   pushsubscriptionchange: ExtendableEvent

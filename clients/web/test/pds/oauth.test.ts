@@ -287,6 +287,6 @@ test('signing out leaves nothing of the account', async () => {
   await screenshots(page, 'real-account')
   await signOut(page)
   await heading(page, 'Sign in to Catbird')
-  assert.deepEqual(await storedFor(page, alice.did), [])
+  for (const name of [alice.did, alice.handle]) assert.deepEqual(await storedFor(page, name), [])
   assert.equal(await deviceRecords(), 0)
 })

@@ -25,7 +25,7 @@ export class Person extends Organizer {
   dismisses(banner: keyof typeof BANNERS): Promise<void> {
     return this.visits(async visit => {
       const end = this.world.truth.begin({ kind: 'dismissed', device: this, banner })
-      await this.answer(visit, banner, 'Dismiss')
+      await this.answer(visit, banner, banner === 'backup' ? 'No backup' : 'Dismiss')
       end()
     })
   }
