@@ -134,7 +134,7 @@ func TestTypeScriptClient(t *testing.T) {
 		install(t, strings.ReplaceAll(documentedCommands(t, page, "npm install git+"), documentedURL, "file://"+filepath.Dir(repo.root)+"/"))
 	})
 	t.Run("tarball", func(t *testing.T) {
-		shell(t, repo.root, documentedCommands(t, page, "npm pack"), path)
+		shell(t, repo.root, documentedCommands(t, page, "npm ci --ignore-scripts"), path)
 		install(t, "npm install '"+repo.root+"'/clients/typescript/catbird-client-*.tgz")
 	})
 }
