@@ -5,7 +5,7 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 
 const loadBackup = () => import('./backup.js')
 
-/** Returns the app's part of the automatic backup, once it has arrived. */
+/** Returns the app's part of the automatic backup and of transfers, once it has arrived. */
 export function useBackupComponents() {
   const { me } = useSession()
   useEvents(me, 'online')

@@ -4,7 +4,6 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { CreateBackup } from '../backup/FileBackup.js'
 import { useBackupComponents } from '../backup/load.js'
-import { ReceiveHistory, SendHistory } from '../backup/Transfer.js'
 import { NewDevice } from '../devices/NewDevice.js'
 import { Update } from '../install/Update.js'
 import { NotificationOffer } from '../notifications/Notifications.js'
@@ -63,6 +62,8 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   useEffect(() => {
     if (requests.length > 0) devicesChanged() // The requester may be new.
   }, [requests])
+  const backup = useBackupComponents()
+  if (!backup) return null
   return (
     <>
       {requests
@@ -76,7 +77,7 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
             action={[
               t('Answer'),
               () => {
-                show(<SendHistory request={request} />)
+                show(<backup.SendHistory request={request} />)
               },
             ]}
             onDismiss={() => {
@@ -102,14 +103,15 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   const offer = unfinished
     ? t('The transfer of your history is not finished.')
     : isOffered && t('You can copy your earlier messages from a device that has them.')
-  if (!offer || offered === 'dismissed') return null
+  const backup = useBackupComponents()
+  if (!backup || !offer || offered === 'dismissed') return null
   return (
     <Banner
       icon="download"
       action={[
         t('Get history'),
         () => {
-          show(<ReceiveHistory />)
+          show(<backup.ReceiveHistory />)
         },
       ]}
       onDismiss={() => {

@@ -1,7 +1,6 @@
 import type { VNode } from 'preact'
 import { CreateBackup, RestoreBackup } from '../backup/FileBackup.js'
 import { backUpBeforeSignOut, useBackupComponents } from '../backup/load.js'
-import { ReceiveHistory } from '../backup/Transfer.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import { FileSpace, ServerSpace } from '../media/FileSpace.js'
 import { NotificationSettings } from '../notifications/Notifications.js'
@@ -84,11 +83,11 @@ export function Settings({ onBack }: { onBack: () => void }) {
         <h3>{t('Message history')}</h3>
         <ul class="card">
           {backup && <backup.BackupItem />}
-          {devices && devices.others.length > 0 && (
+          {backup && devices && devices.others.length > 0 && (
             <Item
               label={t('Transfer')}
               title={t('Get history from another device')}
-              onClick={opens(<ReceiveHistory />)}
+              onClick={opens(<backup.ReceiveHistory />)}
               text={t('A new device starts without earlier messages.')}
             />
           )}
