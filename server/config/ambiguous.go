@@ -13,14 +13,17 @@ import (
 
 var (
 	// minutesOrMonths matches the unit m, and minutesOfClock the cases in which a neighbor shows what it means.
-	minutesOrMonths = regexp.MustCompile(`([\d.]+) *m(?:[^A-Za-z]|$)`)
+	minutesOrMonths = regexp.MustCompile(`([\d.]+) *[mM](?:[^A-Za-z]|$)`)
 	minutesOfClock  = regexp.MustCompile(`[\d ]h *[\d.]+ *m|m *[\d.]+ *s`)
 	// groupedThousands matches 1.095, which is 1095 in many countries.
 	groupedThousands = regexp.MustCompile(`(?:^|\D)([1-9]\d{0,2})\.(\d{3})(?:\D|$)`)
 )
 
-// checkRetentionText checks how a valid duration is written, for a setting after which data is deleted.
+// checkRetentionText checks how a duration is written, for a setting after which data is deleted.
 func checkRetentionText(text string) error {
+	if n, err := strconv.Atoi(text); err == nil && n > 0 {
+		return fmt.Errorf(`%[1]d needs a unit: write "%[1]d days" or "%[1]d months"`, n)
+	}
 	if m := minutesOrMonths.FindStringSubmatch(text); m != nil && !minutesOfClock.MatchString(text) {
 		return fmt.Errorf(`%[1]sm can mean months or minutes: write "%[1]s months" or "%[1]s minutes"`, m[1])
 	}

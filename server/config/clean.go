@@ -39,6 +39,9 @@ func CleanEnvironment() (invalid error) {
 // laterAssignment matches a line of a file of variables, inside the value of an earlier one.
 var laterAssignment = regexp.MustCompile(`[\r\n][ \t#]*([A-Z0-9_]+)[ \t]*=`)
 
+// assignment matches the start of a line of a file of variables, a shell script or YAML.
+var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Z0-9_]+)\s*(?:=|:\s)`)
+
 // cleanVariable returns the value that the operator meant.
 func cleanVariable(name, text string) (string, error) {
 	for _, line := range laterAssignment.FindAllStringSubmatch(text, -1) {
@@ -48,6 +51,9 @@ func cleanVariable(name, text string) (string, error) {
 	}
 	if name == "DATA_DIR" && exists(text) { // it may have the data, however odd its name is
 		return text, nil
+	}
+	if line := assignment.FindStringSubmatch(clean(text)); line != nil && (line[1] == name || slices.Contains(Vars(), line[1])) {
+		return "", fmt.Errorf("%s: its value begins with the name %s; write only the value", name, line[1])
 	}
 	if name == "JWT_SECRET" && clean(text) != "" { // other nodes and programs sign with these very bytes
 		return text, nil

@@ -31,6 +31,20 @@ func TestValuesAsSecretStoresWriteThem(t *testing.T) {
 	}
 }
 
+func TestWholeLineAsAValue(t *testing.T) {
+	for _, name := range Vars() {
+		_, err := cleanVariable(name, name+"="+hidden)
+		expectError(t, name, err, "only the value")
+	}
+	expectErrors(t, map[string]string{
+		"DATABASE_URL=DATABASE_URL=postgresql://a:hunter2@db/x":          "only the value",
+		"DATABASE_URL=export DATABASE_URL='postgresql://a:hunter2@db/x'": "only the value",
+		"DATABASE_URL=POSTGRES_URL=postgresql://a:hunter2@db/x":          "only the URL",
+		`S3_SECRET_ACCESS_KEY="S3_SECRET_ACCESS_KEY: hunter2"`:           "only the value",
+		"OPERATOR_CONTACT=IRC: alice":                                    "",
+	})
+}
+
 // During a rolling upgrade, nodes of release 0.6 use the same values.
 func TestSharedSecretsKeepTheirKeys(t *testing.T) {
 	const stored = validSecret + "\n"

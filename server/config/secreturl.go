@@ -24,9 +24,21 @@ var (
 	ipv6Address = regexp.MustCompile(`\[[^\]]*\]`)
 	namedPort   = regexp.MustCompile(`:\d*[^\d,]`)
 	// passwordOption matches an option that pgx takes for part of the user if no slash precedes its @.
-	passwordOption = regexp.MustCompile(`^[^@/]*[?&]\w*password=[^@/]*@`)
+	passwordOption = regexp.MustCompile(`^[^@/]*[?&;]\w*password=[^@/]*@`)
 	strayPercent   = regexp.MustCompile(`%([^[:xdigit:]]|.[^[:xdigit:]]|.?$)`)
 )
+
+// passwordInQuery matches an option of a URL's query that no error shows.
+var passwordInQuery = regexp.MustCompile(`(^|&)\w*password=[^&]*`)
+
+// checkPasswordOptions refuses a password in the host, the path or another option of a URL without its user.
+func checkPasswordOptions(name, rest string) error {
+	address, query, _ := strings.Cut(rest, "?")
+	if passwordKeyword.MatchString(address + passwordInQuery.ReplaceAllString(query, "")) {
+		return errors.New(name + ": the password is part of another value; write user:password@ before the host, or ? before the first option and & between options")
+	}
+	return nil
+}
 
 // checkPostgresURL follows pgx, for which the password ends at the first @, and may contain ?, # and :.
 func checkPostgresURL(v Secret) error {
@@ -49,7 +61,7 @@ func checkPostgresURL(v Secret) error {
 	case namedPort.MatchString(ipv6Address.ReplaceAllString(rest[:strings.IndexAny(rest+"/", "/?")], "")):
 		return errors.New("DATABASE_URL: has a port that is not a number; write postgresql://user:password@host:port/database")
 	}
-	return nil
+	return checkPasswordOptions("DATABASE_URL", rest)
 }
 
 // checkRedisURL follows package url, for which the password ends at the last @ before any /, ? or #.
@@ -58,10 +70,11 @@ func checkRedisURL(v Secret) error {
 		return err
 	}
 	_, rest, _ := strings.Cut(v.Reveal(), "://")
-	if authority, tail := cutAuthority(rest); authority != "" && strings.Contains(namedOption.ReplaceAllString(tail, ""), "@") {
+	authority, tail := cutAuthority(rest)
+	if authority != "" && strings.Contains(namedOption.ReplaceAllString(tail, ""), "@") {
 		return passwordError("REDIS_URL")
 	}
-	return nil
+	return checkPasswordOptions("REDIS_URL", rest[strings.LastIndex(authority, "@")+1:])
 }
 
 // checkHTTPURL checks that v is empty or an HTTP URL. Its path may contain @ unless a password could precede that.

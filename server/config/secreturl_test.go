@@ -31,6 +31,24 @@ func TestPasswordsWithDelimiters(t *testing.T) {
 	})
 }
 
+func TestPasswordsInOtherPartsOfAURL(t *testing.T) {
+	const want = "the password is part of another value"
+	expectErrors(t, map[string]string{
+		"DATABASE_URL=postgresql://db/x&user=a&password=hunter2": want,
+		"DATABASE_URL=postgresql://db/x;user=a;password=hunter2": want,
+		"DATABASE_URL=postgresql://db;Pwd=hunter2":               want,
+		"DATABASE_URL=postgresql://db/x password=hunter2":        want,
+		"DATABASE_URL=postgresql://db/x?user=a;password=hunter2": want,
+		"DATABASE_URL=postgresql://db/x?user=a?password=hunter2": want,
+		"DATABASE_URL=postgresql://db;password=hunter2@a":        "%40",
+		"DATABASE_URL=postgresql://db/x?user=a&password=b":       "",
+		"DATABASE_URL=postgresql://db/x?sslpassword=password=":   "",
+		"DATABASE_URL=postgresql://a:password=@db/x":             "",
+		"REDIS_URL=redis://redis/0&password=hunter2":             want,
+		"REDIS_URL=redis://:password=@redis/0":                   "",
+	})
+}
+
 func TestTraceHeadersAreCheckedBeforeTheSDKPrintsThem(t *testing.T) {
 	for headers, want := range map[string]string{"Authorization=Bearer%20hunter2,a=b": "", "Authorization: Bearer hunter2": "must be pairs", "a=hunter2%": "%25"} {
 		t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", headers)

@@ -51,14 +51,18 @@ func decodeDuration(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	d, ok := parseDuration(strings.TrimSpace(token.String()))
+	text, examples := strings.TrimSpace(token.String()), "30s, 5m, 12h, 90d or 6 months"
+	if strings.HasSuffix(ctx.Value.Name, "-retention") {
+		if err := checkRetentionText(text); err != nil {
+			return err
+		}
+		examples = "30d, 6 months or 1y"
+	}
+	d, ok := parseDuration(text)
 	if !ok {
-		return fmt.Errorf("%q is not a duration such as 30s, 5m, 12h, 90d or 6 months", token.String())
+		return fmt.Errorf("%q is not a duration such as %s", token.String(), examples)
 	}
 	target.SetInt(int64(d))
-	if strings.HasSuffix(ctx.Value.Name, "-retention") {
-		return checkRetentionText(token.String())
-	}
 	return nil
 }
 
