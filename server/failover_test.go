@@ -178,6 +178,10 @@ func TestFailoverOfManagedRedis(t *testing.T) {
 
 			master := started(old.FailOverRedis(follows))
 			awaitDegraded(t, nodes, readers, g, "the Redis server is a replica")
+			for _, n := range nodes {
+				awaitBody(t, n, "/metrics", "\nredis_up 0\n")
+				awaitBody(t, n, "/health", `"redis":"rejecting"`) // and not "unreachable", with advice to start it
+			}
 			during := send(t, c, g, "during")
 			moveAddress(t, address, master, func() {
 				for _, s := range subscribers {

@@ -146,7 +146,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 	}
 	if s.redis != nil {
 		c.Redis = c.addProblems(s.redis.Problems())
-		if !s.redis.Up() { // the node stays ready, because requests work without Redis
+		if s.redis.Silent() { // the node stays ready, because requests work without Redis
 			c.Redis = unreachable
 			c.problems = append(c.problems, "Redis does not respond: check that it is running, and that REDIS_URL is correct")
 		}

@@ -86,6 +86,8 @@ type Client struct {
 	stale       atomic.Bool // the connections must be replaced
 	replaced    time.Time   // when they last were; only the probe uses it
 
+	silent atomic.Bool // the last failure was not a reply
+
 	down   atomic.Bool
 	ctx    context.Context // of the background work
 	cancel context.CancelFunc
@@ -138,6 +140,9 @@ func setLimits(o *redis.UniversalOptions, timeout time.Duration) {
 
 // Up reports whether Redis is considered reachable.
 func (r *Client) Up() bool { return !r.down.Load() }
+
+// Silent reports whether Redis is considered unreachable because it does not respond. Otherwise, Problems has the cause.
+func (r *Client) Silent() bool { return !r.Up() && r.silent.Load() }
 
 // Problems returns why Redis has recently rejected commands, and how to fix that.
 func (r *Client) Problems() []string { return r.rejections.Problems() }
@@ -242,6 +247,8 @@ func (r *Client) recordResponse() {
 }
 
 func (r *Client) recordFailure(err error) {
+	_, rejected := causeOf(err)
+	r.silent.Store(!rejected)
 	r.mu.Lock()
 	r.failures++
 	lost := r.failures >= maxFailures && !r.closed && !r.down.Load()
