@@ -29,7 +29,7 @@ type Files struct {
 	// Total limits the files of all accounts together, unless it is 0.
 	Total int64
 	// CheckRoom returns the refusal of a file for which Store has no room. It may be nil.
-	CheckRoom func(ctx context.Context, size int64) error
+	CheckRoom func(context.Context, persistence.NewUpload) error
 	// Deleted is called when a request may have ended uploads, so that their bytes go soon. It must not
 	// block, and may be nil.
 	Deleted func()
@@ -89,7 +89,7 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 	}
 	// This also refuses a retry, so that a client whose PUT did not fit gets an error that it does not repeat.
 	if check := rt.config.Files.CheckRoom; check != nil {
-		if err := check(r.ctx, upload.Size); err != nil {
+		if err := check(r.ctx, upload); err != nil {
 			return createUploadOutput{}, err
 		}
 	}

@@ -65,7 +65,9 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	}
 	s.cleaner.delay = o.CleanupDelay
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
-	s.buildEvictor()
+	if err := s.buildEvictor(); err != nil {
+		return err
+	}
 	s.eraser = s.newEraser()
 	if err := s.buildRecord(o.Store != nil); err != nil {
 		return err

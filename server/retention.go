@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"fmt"
 
 	"catbird/conversation"
 	"catbird/internal/disk"
+	"catbird/persistence"
 	"catbird/persistence/sqlite"
 	"catbird/router/moderation"
 	"catbird/server/eviction"
@@ -29,16 +31,21 @@ func (s *Server) policy() conversation.Policy {
 }
 
 // buildEvictor also does so with MESSAGE_RETENTION, because the messages from before that setting stay evictable.
-func (s *Server) buildEvictor() {
+func (s *Server) buildEvictor() error {
+	evicted := eviction.NewMetric()
+	if err := s.registry.Register(evicted); err != nil {
+		return fmt.Errorf("registering the metric of evictions: %w", err)
+	}
 	db := s.withLongRetention()
 	if db == nil {
-		return
+		return nil
 	}
 	s.evictor = eviction.New(eviction.Config{
 		Store: db, DatabaseDisk: disk.Measure(s.cfg.Database.DataDir).Size, Dir: s.blobDir, DeleteFiles: s.deleteExpiredFiles,
 		MaxFile: s.cfg.Attachments.MaxUploadBytes, Total: s.cfg.Attachments.TotalBytes, MessageQuota: s.cfg.Moderation.MaxBytes,
-		Backups: s.cfg.Backups.Days > 0, Logger: s.cleaner.log,
+		Backups: s.cfg.Backups.Days > 0, Logger: s.cleaner.log, Evicted: evicted,
 	})
+	return nil
 }
 
 func (s *Server) runEvictor(ctx context.Context) {
@@ -59,9 +66,9 @@ func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
 }
 
 // checkUpload returns QuotaExceeded if the disk has no room for a file, even without the evictable ones.
-func (s *Server) checkUpload(ctx context.Context, size int64) error {
+func (s *Server) checkUpload(ctx context.Context, u persistence.NewUpload) error {
 	if s.evictor != nil {
-		s.fileCleaner.report(ctx, s.evictor.MakeRoomFor(ctx, size))
+		s.fileCleaner.report(ctx, s.evictor.MakeRoomFor(ctx, u))
 	}
-	return s.storage.checkUpload(size)
+	return s.storage.checkUpload(u.Size)
 }

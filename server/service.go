@@ -26,6 +26,9 @@ func (s *Server) describeService() admin.Service {
 	case isWeb && !strings.Contains(host, ":") && !bool(s.cfg.Auth.DevTokens): // as in the DID document
 		d.URL = "https://" + strings.Replace(strings.ToLower(host), "%3a", ":", 1)
 	}
+	if s.evictor != nil {
+		d.EvictedAt = s.evictor.EvictedAt()
+	}
 	if d.Embedded || s.blobDir != nil {
 		space := disk.Measure(s.cfg.Database.DataDir)
 		d.Disk = &admin.Disk{Size: space.Size, Free: space.Free}

@@ -1,9 +1,11 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
+	"math"
 	"path/filepath"
 	"time"
 
@@ -45,6 +47,9 @@ const (
 
 	evictMessage = `DELETE FROM messages WHERE convo_id = ?1 AND seq = ?2 RETURNING convo_id, seq`
 
+	storedBytes = `SELECT (page_count - freelist_count) * page_size, (` + selectUploadBytes + `)
+		FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
+
 	// dailyBackupBytes finds the files of the last day by their expiry, which has an index.
 	dailyBackupBytes = `SELECT (page_count - freelist_count) * page_size + (SELECT coalesce(sum(size), 0) FROM catbird_uploads
 			WHERE expires_at BETWEEN @now + @retention - 86400000000 AND @now + @retention)
@@ -76,29 +81,58 @@ func evictionArgs(account string, limit int) []any {
 	}
 }
 
-// EvictFiles ends the oldest evictable uploads of all accounts, until they add up to bytes or fill a batch. It returns
-// their size. Their messages stay, and TakeExpiredUploads returns them for the deletion of their bytes.
-func (s *Store) EvictFiles(ctx context.Context, bytes int64) (freed int64, err error) {
+// EvictFiles ends the oldest evictable uploads of all accounts, until they add up to bytes or fill a batch, or the next
+// would exceed most. It returns their size. Their messages stay, and TakeExpiredUploads returns them for the deletion
+// of their bytes.
+func (s *Store) EvictFiles(ctx context.Context, bytes, most int64) (freed int64, err error) {
 	err = s.write(ctx, "evict files", func(c *conn) (err error) {
-		freed, err = evictFiles(c, oldestFiles, evictionArgs("", evictionBatch), bytes, 0)
+		freed, err = evictFiles(c, oldestFiles, evictionArgs("", evictionBatch), bytes, 0, most)
 		return err
 	})
 	return freed, err
 }
 
-// evictForUpload makes room for u in the quota of its account. It evicts nothing for the part of a backup, which has
-// a quota of its own. If u is refused anyway, the caller's transaction undoes the evictions.
-func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUsage) (evicted bool, err error) {
-	bytes, count := used.Bytes+u.Size-u.Quota, used.Count+1-u.MaxCount
-	if u.Backup != "" || bytes <= 0 && count <= 0 {
-		return false, nil
+// EvictFilesFor is like EvictFiles, but evicts nothing unless that frees all the bytes, and CreateUpload then accepts u.
+func (s *Store) EvictFilesFor(ctx context.Context, u persistence.NewUpload, bytes int64) (freed int64, err error) {
+	err = s.write(ctx, "evict files for an upload", func(c *conn) (err error) {
+		if freed, err = evictFiles(c, oldestFiles, evictionArgs("", conversation.MaxUploads), bytes, 0, math.MaxInt64); err != nil || freed < bytes {
+			return cmp.Or(err, error(errDiskFull))
+		}
+		if _, err := c.exec("SAVEPOINT trial"); err != nil {
+			return err
+		}
+		if _, _, err := createUpload(c, &u, time.Now()); err != nil {
+			return err
+		}
+		_, err = c.exec("ROLLBACK TO trial")
+		return err
+	})
+	if conversation.CodeOf(err) != "" {
+		return 0, nil
 	}
-	freed, err := evictFiles(c, oldestFilesOfAccount, evictionArgs(u.Account, conversation.MaxUploads), bytes, count)
-	return freed > 0, err
+	return freed, err
 }
 
-// evictFiles evicts the uploads that a query returns, until it has freed both bytes and count.
-func evictFiles(c *conn, query string, args []any, bytes, count int64) (freed int64, err error) {
+// TakeQuotaEvictions returns the size of the files that CreateUpload has evicted since the last call.
+func (s *Store) TakeQuotaEvictions() int64 { return s.quotaEvictions.Swap(0) }
+
+// evictForUpload makes room for u in the quota of its account. It evicts nothing for the part of a backup, which has
+// a quota of its own. If u is refused anyway, the caller's transaction undoes the evictions. So it returns 0 if they
+// are not enough, and the refusal states the usage without them.
+func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUsage) (freed int64, err error) {
+	bytes, count := used.Bytes+u.Size-u.Quota, used.Count+1-u.MaxCount
+	if u.Backup != "" || bytes <= 0 && count <= 0 {
+		return 0, nil
+	}
+	if freed, err = evictFiles(c, oldestFilesOfAccount, evictionArgs(u.Account, conversation.MaxUploads), bytes, count, math.MaxInt64); freed < bytes {
+		return 0, err
+	}
+	return freed, err
+}
+
+// evictFiles evicts the uploads that a query returns, until it has freed both bytes and count, or the next would
+// exceed most.
+func evictFiles(c *conn, query string, args []any, bytes, count, most int64) (freed int64, err error) {
 	type file struct{ account, id string }
 	var files []file
 	err = c.eachRow(func(rows *sql.Rows) error {
@@ -106,6 +140,9 @@ func evictFiles(c *conn, query string, args []any, bytes, count int64) (freed in
 		var size int64
 		if err := rows.Scan(&f.account, &f.id, &size); err != nil {
 			return err
+		}
+		if freed+size > most {
+			return errStop
 		}
 		if files, freed = append(files, f), freed+size; freed >= bytes && int64(len(files)) >= count {
 			return errStop
@@ -158,6 +195,12 @@ func (s *Store) EvictMessages(ctx context.Context, account string, bytes int64) 
 		return nil
 	})
 	return freed, err
+}
+
+// StoredBytes returns the size of the database without its free pages, and that of all uploads.
+func (s *Store) StoredBytes(ctx context.Context) (database, uploads int64, err error) {
+	err = s.query(ctx, "measure the stored data", func(c *conn) error { return c.row(storedBytes).scan(&database, &uploads) })
+	return database, uploads, err
 }
 
 // DailyBackupBytes estimates what a nightly backup adds to its disk if it shares its files: the database, and the

@@ -48,6 +48,8 @@ type Store struct {
 
 	empty         bool // the database has no tables; used by the holder of the writing connection
 	longRetention bool
+	// quotaEvictions is the next result of TakeQuotaEvictions.
+	quotaEvictions atomic.Int64
 
 	writeDB, readDB *sql.DB
 	writers         *pool // one connection

@@ -31,14 +31,18 @@ const (
 
 // CreateUpload records an upload if the account's limits allow it.
 func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id string, err error) {
+	var evicted int64
 	err = s.write(ctx, "create an upload", func(c *conn) (err error) {
-		id, err = createUpload(c, &u, time.Now())
+		id, evicted, err = createUpload(c, &u, time.Now())
 		return err
 	})
+	if err == nil {
+		s.quotaEvictions.Add(evicted)
+	}
 	return id, err
 }
 
-func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, err error) {
+func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, evicted int64, err error) {
 	args := []any{
 		sql.Named("account", u.Account), sql.Named("id", u.ID), sql.Named("convo", u.Convo), sql.Named("key", u.Key),
 		sql.Named("backup", u.Backup), sql.Named("size", u.Size), sql.Named("sha256", u.SHA256), sql.Named("now", micros(now)),
@@ -46,39 +50,38 @@ func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, 
 		sql.Named("old", micros(now.Add(-conversation.ShortRetention))),
 	}
 	if _, err := c.exec(releaseUploads, args...); err != nil {
-		return "", err
+		return "", 0, err
 	}
 	var size int64
 	var hash []byte
 	repeated, err := c.row(renewUpload, args...).found(&id, &size, &hash)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	if repeated {
-		return id, u.CheckRepeats(size, hash)
+		return id, 0, u.CheckRepeats(size, hash)
 	}
 	var used persistence.UploadUsage
 	readUsage := func() error {
 		return c.row(selectUploadUsage, args...).scan(&used.Bytes, &used.DeletedBytes, &used.Count)
 	}
 	if err := readUsage(); err != nil {
-		return "", err
+		return "", 0, err
 	}
-	evicted, err := evictForUpload(c, u, used)
-	if evicted {
+	if evicted, err = evictForUpload(c, u, used); evicted > 0 {
 		err = readUsage()
 	}
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	if err := c.row(selectUploadBytes).scan(&used.Total); err != nil {
-		return "", err
+		return "", 0, err
 	}
 	if err := cmp.Or(u.CheckLimits(used), c.takeRoom(0)); err != nil {
-		return "", err
+		return "", 0, err
 	}
 	_, err = c.exec(insertUpload, args...)
-	return u.ID, err
+	return u.ID, evicted, err
 }
 
 // UploadBytes returns the size of all uploads that are not deleted.

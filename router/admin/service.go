@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"catbird/events/push"
 )
@@ -28,6 +29,8 @@ type Service struct {
 	RetentionSeconds int64 `json:"retentionSeconds"`
 	// Evictable is true if messages and files over 30 days old are deleted early when space runs out.
 	Evictable bool `json:"evictable,omitempty"`
+	// EvictedAt is when that last happened, if it has since the node started. Quotas do not count.
+	EvictedAt time.Time `json:"evictedAt,omitzero"`
 }
 
 // Upload describes a request with a large body.

@@ -8,12 +8,20 @@
 //   - Messages go when the database has almost no room left.
 //   - An account's messages go when they reach its quota. The store itself applies the quota of files.
 //
+// Old data gives way only for new data: a lack of space evicts at most twice what members store while it lasts. So
+// space that something else has taken evicts nothing by itself, and neither do deletions that free none.
+//
 // The oldest go first. Once nothing is evictable, the limits refuse new data as usual.
 package eviction
 
 import (
 	"context"
 	"log/slog"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/persistence"
 	"catbird/persistence/blob"
@@ -27,6 +35,8 @@ const (
 	databaseShare = 64
 	// An eviction frees 1/quotaShare of a quota more than it must, so that not every message causes a count.
 	quotaShare = 100
+	// Each new byte may evict this many old ones: one for itself, and one for its copy in the next backup.
+	evictedPerStored = 2
 )
 
 // Config configures an Evictor.
@@ -45,6 +55,43 @@ type Config struct {
 	// Backups is true if the machine makes nightly backups.
 	Backups bool
 	Logger  *slog.Logger
+	// Evicted is the result of [NewMetric].
+	Evicted *prometheus.CounterVec
+}
+
+// The values of the metric's labels.
+const (
+	kindFiles, kindMessages = "files", "messages"
+	causeQuota, causeSpace  = "quota", "space"
+)
+
+// NewMetric returns the counter of evicted bytes.
+func NewMetric() *prometheus.CounterVec {
+	evicted := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "storage_evicted_bytes_total", Help: "Size of the messages and files over 30 days old that were deleted early, at an account's quota or for lack of space.",
+	}, []string{"kind", "cause"})
+	for _, kind := range []string{kindFiles, kindMessages} {
+		evicted.WithLabelValues(kind, causeQuota)
+		evicted.WithLabelValues(kind, causeSpace)
+	}
+	return evicted
+}
+
+// budget is how many bytes may be evicted for lack of space. It is negative after an eviction in advance of an upload.
+type budget struct{ left, stored int64 }
+
+// update adds what members have stored since the last call.
+func (b *budget) update(stored int64) {
+	b.left, b.stored = b.left+evictedPerStored*max(stored-b.stored, 0), stored
+}
+
+// available returns what may be evicted for a shortfall. Without one, the budget lapses, so that it does not pay for
+// space that something else takes later.
+func (b *budget) available(short int64) int64 {
+	if short <= 0 {
+		b.left = min(b.left, 0)
+	}
+	return b.left
 }
 
 // Evictor evicts messages and files. It is safe for concurrent use.
@@ -52,36 +99,98 @@ type Config struct {
 // It is also the [persistence.Usage] of its store, with a CountUsage that evicts.
 type Evictor struct {
 	persistence.Usage
-	cfg   Config
-	files chan struct{} // held while files are evicted, so that two callers do not both free the same shortfall
+	cfg       Config
+	evictedAt atomic.Int64 // in Unix seconds
+
+	lock            chan struct{} // guards the budgets, and keeps two callers from freeing the same shortfall
+	files, messages budget
 }
 
 // New returns an Evictor.
 func New(cfg Config) *Evictor {
-	return &Evictor{Usage: cfg.Store, cfg: cfg, files: make(chan struct{}, 1)}
+	unmeasured := budget{stored: math.MaxInt64}
+	return &Evictor{Usage: cfg.Store, cfg: cfg, lock: make(chan struct{}, 1), files: unmeasured, messages: unmeasured}
 }
 
-// MakeRoom evicts what the next uploads, messages and nightly backup need, so that no limit is reached or reported.
-// Call it every few seconds.
-func (e *Evictor) MakeRoom(ctx context.Context) error {
-	if err := e.evictFiles(ctx, e.shortOfMargin); err != nil {
-		return err
+// EvictedAt returns the time of the last eviction for lack of space, or the zero time.
+func (e *Evictor) EvictedAt() time.Time {
+	if at := e.evictedAt.Load(); at != 0 {
+		return time.Unix(at, 0).UTC()
 	}
+	return time.Time{}
+}
+
+// MakeRoom regains the room that members have used and that the next uploads, messages and nightly backup need, so
+// that no limit is reached or reported. Call it every few seconds.
+func (e *Evictor) MakeRoom(ctx context.Context) error {
+	e.record(kindFiles, causeQuota, e.cfg.Store.TakeQuotaEvictions())
+	return e.withBudgets(ctx, func() error {
+		short, err := e.shortOfMargin(ctx)
+		if err == nil && e.files.available(short) > 0 {
+			err = e.evictFiles(ctx, e.shortOfMargin, func(short int64) (int64, error) { return e.cfg.Store.EvictFiles(ctx, short, e.files.left) })
+		}
+		if err != nil {
+			return err
+		}
+		return e.makeRoomInDatabase(ctx)
+	})
+}
+
+func (e *Evictor) makeRoomInDatabase(ctx context.Context) error {
 	for {
 		room, err := e.cfg.Store.Room(ctx)
 		short := min(databaseRoom, e.cfg.DatabaseDisk/databaseShare) - room
-		if err != nil || short <= 0 {
+		if err != nil || e.messages.available(short) <= 0 {
 			return err
 		}
-		if freed, err := e.evictMessages(ctx, "", short); err != nil || freed == 0 {
+		freed, err := e.evictMessages(ctx, "", min(short, e.messages.left))
+		if err != nil || freed == 0 {
+			return err
+		}
+		e.messages.left -= freed
+		if err := e.updateBudgets(ctx); err != nil { // or the freed pages would hide the next growth
 			return err
 		}
 	}
 }
 
-// MakeRoomFor evicts files if an upload of this size would not fit.
-func (e *Evictor) MakeRoomFor(ctx context.Context, size int64) error {
-	return e.evictFiles(ctx, func(ctx context.Context) (int64, error) { return e.shortOf(ctx, size, size) })
+// MakeRoomFor evicts files if an upload would not fit, and is accepted without them.
+func (e *Evictor) MakeRoomFor(ctx context.Context, u persistence.NewUpload) error {
+	shortfall := func(ctx context.Context) (int64, error) { return e.shortOf(ctx, u.Size, u.Size) }
+	if short, err := shortfall(ctx); err != nil || short <= 0 {
+		return err
+	}
+	return e.withBudgets(ctx, func() error {
+		return e.evictFiles(ctx, shortfall, func(short int64) (int64, error) {
+			if short > e.files.left+evictedPerStored*u.Size {
+				return 0, nil
+			}
+			return e.cfg.Store.EvictFilesFor(ctx, u, short)
+		})
+	})
+}
+
+// withBudgets calls f with the lock held and the budgets up to date.
+func (e *Evictor) withBudgets(ctx context.Context, f func() error) error {
+	select {
+	case e.lock <- struct{}{}:
+		defer func() { <-e.lock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := e.updateBudgets(ctx); err != nil {
+		return err
+	}
+	return f()
+}
+
+func (e *Evictor) updateBudgets(ctx context.Context) error {
+	database, uploads, err := e.cfg.Store.StoredBytes(ctx)
+	if err == nil {
+		e.files.update(database + uploads)
+		e.messages.update(database)
+	}
+	return err
 }
 
 // shortOf returns how many bytes of files must go to leave this much room on the disk and below the total.
@@ -113,41 +222,47 @@ func (e *Evictor) shortOfMargin(ctx context.Context) (_ int64, err error) {
 	return e.shortOf(ctx, onDisk, min(2*e.cfg.MaxFile, e.cfg.Total/4+1))
 }
 
-// evictFiles evicts files until shortfall returns none.
-func (e *Evictor) evictFiles(ctx context.Context, shortfall func(context.Context) (int64, error)) error {
-	if short, err := shortfall(ctx); err != nil || short <= 0 {
-		return err
-	}
-	select {
-	case e.files <- struct{}{}:
-		defer func() { <-e.files }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	// Files that are deleted anyway may be enough.
+// evictFiles calls evict if there is a shortfall even without the files that are deleted anyway.
+func (e *Evictor) evictFiles(ctx context.Context, shortfall func(context.Context) (int64, error), evict func(short int64) (int64, error)) error {
 	if ok, err := e.cfg.DeleteFiles(ctx); !ok {
 		return err
 	}
-	// The disk is measured only once, because it may show freed space late, or never if it has snapshots.
 	short, err := shortfall(ctx)
-	for err == nil && short > 0 {
-		var freed int64
-		if freed, err = e.cfg.Store.EvictFiles(ctx, short); err != nil || freed == 0 {
-			break
-		}
-		e.cfg.Logger.Info("evicted old files to make room", "bytes", freed)
-		short -= freed
-		_, err = e.cfg.DeleteFiles(ctx)
+	if err != nil || short <= 0 {
+		return err
 	}
+	freed, err := evict(short)
+	if err != nil || freed == 0 {
+		return err
+	}
+	e.files.left, e.files.stored = e.files.left-freed, e.files.stored-freed
+	e.record(kindFiles, causeSpace, freed)
+	_, err = e.cfg.DeleteFiles(ctx)
 	return err
 }
 
 func (e *Evictor) evictMessages(ctx context.Context, account string, bytes int64) (int64, error) {
 	freed, err := e.cfg.Store.EvictMessages(ctx, account, bytes)
-	if err == nil && freed > 0 {
-		e.cfg.Logger.Info("evicted old messages to make room", "bytes", freed, "quota", account != "")
+	if err != nil {
+		return 0, err
 	}
-	return freed, err
+	cause := causeQuota
+	if account == "" {
+		cause = causeSpace
+	}
+	e.record(kindMessages, cause, freed)
+	return freed, nil
+}
+
+func (e *Evictor) record(kind, cause string, bytes int64) {
+	if bytes == 0 {
+		return
+	}
+	if cause == causeSpace {
+		e.evictedAt.Store(time.Now().Unix())
+	}
+	e.cfg.Evicted.WithLabelValues(kind, cause).Add(float64(bytes))
+	e.cfg.Logger.Info("evicted old data to make room", "kind", kind, "cause", cause, "bytes", bytes)
 }
 
 // CountUsage counts an account's stored bytes. If they have reached the quota, it evicts messages and counts again.

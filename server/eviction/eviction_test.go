@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"catbird/conversation"
 	"catbird/internal/disk"
 	"catbird/server"
+	"catbird/server/backups"
 	"catbird/server/config"
 	"catbird/test/harness"
 	"catbird/test/smalldisk"
@@ -29,6 +31,8 @@ import (
 const (
 	day = 24 * time.Hour
 	mib = 1 << 20
+	// interval is the time between two rounds of evictions.
+	interval = 50 * time.Millisecond
 	// The members of the group.
 	alice, bob = 0, 1
 )
@@ -76,7 +80,7 @@ func (h *host) start(settings harness.Option) {
 	}
 	h.node = harness.StartWithOptions(h.t, server.Options{
 		Config: harness.Settings(harness.DataDir(h.dir), harness.Actors(true), settings), Logger: harness.Logger(h.t),
-		ModerationInterval: 50 * time.Millisecond, UnreadInterval: 20 * time.Millisecond,
+		ModerationInterval: interval, UnreadInterval: 20 * time.Millisecond,
 	})
 	h.api = harness.Client(h.t, nil, h.node.URL)
 }
@@ -145,6 +149,14 @@ func (h *host) wantRefusal(err error, what string) {
 	}
 }
 
+func (h *host) awaitMetric(series string) {
+	h.t.Helper()
+	harness.Await(h.t, series, func() bool {
+		_, _, body := harness.Get(h.t, h.node.URL+"/metrics")
+		return strings.Contains(body, "storage_evicted_bytes_total"+series+"\n")
+	})
+}
+
 // report reports a photo of alice, with the MIMI content that names its file.
 func (h *host) report(i item) {
 	const render, external = 1, 2
@@ -194,6 +206,9 @@ func TestFilesGiveWayAtTheirAccountsQuota(t *testing.T) {
 
 	_, err := h.upload(alice, 30_000)
 	h.wantRefusal(err, "a file for which the old ones are not enough")
+	if !strings.Contains(err.Error(), "use 60000 of 60000 bytes") {
+		t.Errorf("the refusal has the wrong usage: %v", err)
+	}
 	h.wantKept(map[string]item{"the oldest file, after a refusal": oldest})
 	h.photo(alice, 10_000)
 	h.awaitGone("the oldest file", oldest)
@@ -204,6 +219,10 @@ func TestFilesGiveWayAtTheirAccountsQuota(t *testing.T) {
 	h.wantRefusal(err, "a file when nothing can give way")
 	h.wantKept(kept)
 	checkBackup()
+	h.awaitMetric(`{cause="quota",kind="files"} 20000`)
+	if at := must(h.node.Admin(t).Service(t.Context())).EvictedAt; !at.IsZero() {
+		t.Errorf("a quota counts as a lack of space at %v", at)
+	}
 }
 
 func TestMessagesGiveWayAtTheirAccountsQuota(t *testing.T) {
@@ -241,45 +260,141 @@ func TestMessagesGiveWayAtTheirAccountsQuota(t *testing.T) {
 	}
 }
 
-// occupy writes a file that leaves only this much of the disk free.
-func occupy(t *testing.T, dir string, free int64) {
+// occupy writes a file that leaves only this much of the disk free, and returns its name.
+func occupy(t *testing.T, dir string, free int64) string {
 	f := must(os.CreateTemp(dir, "other"))
 	must(f.Write(make([]byte, disk.Measure(dir).Free-free)))
 	must(0, f.Close())
+	return f.Name()
 }
 
-func TestOldDataGivesWayAtTheReserve(t *testing.T) {
+// oldPhotos stores n photos that may give way.
+func (h *host) oldPhotos(n, size int) (photos []item) {
+	for range n {
+		photos = append(photos, h.photo(bob, size))
+		h.pass(time.Hour)
+	}
+	h.pass(31 * day)
+	return photos
+}
+
+// wantGone checks that exactly the first n items go. No event marks a round without evictions, so it waits for several.
+func (h *host) wantGone(when string, items []item, n int) {
+	h.t.Helper()
+	if n > 0 {
+		h.awaitGone(when+": an old item", items[n-1])
+	}
+	time.Sleep(4 * interval)
+	for i, it := range items {
+		if h.has(it) != (i >= n) {
+			h.t.Fatalf("%s: item %d is kept: %v; want the first %d gone", when, i, i < n, n)
+		}
+	}
+}
+
+func TestFilesGiveWayOnlyForNewOnes(t *testing.T) {
 	tier.More(t)
 	smalldisk.Run(t, 64*mib, func(t *testing.T, d smalldisk.Disk) {
 		dir := string(d)
 		h := newHost(t, dir, func(c *config.Config) {
-			c.Attachments.MaxUploadBytes, c.Attachments.ReserveBytes, c.Backups.Days = 4*mib, 24*mib, 0
+			c.Attachments.MaxUploadBytes, c.Attachments.QuotaBytes, c.Attachments.ReserveBytes, c.Backups.Days = 2*mib, 13*mib, 16*mib, 0
 		})
 		checkBackup := h.backUp()
-		reported, oldText := h.photo(alice, mib), h.text(alice, 1000)
+		reported, text := h.photo(alice, 1000), h.text(alice, 1000)
 		h.report(reported)
-		oldest := h.photo(bob, 4*mib)
-		h.pass(day)
-		old := h.photo(alice, 4*mib)
-		h.pass(2 * day)
-		kept := map[string]item{"a file of 29 days": h.photo(bob, mib), "a message of 29 days": h.text(bob, 1000)}
-		h.pass(29 * day)
-		h.wantKept(map[string]item{"the oldest file, while there is room": oldest})
+		old := h.oldPhotos(12, mib)
+		h.wantGone("with room", old, 0)
 
-		occupy(t, dir, 30*mib) // less than the reserve and two files
-		h.awaitGone("the oldest file", oldest)
-		harness.Await(t, "its space", func() bool { return disk.Measure(dir).Free > 32*mib })
-		h.wantKept(map[string]item{"a file that need not go yet": old})
+		other := occupy(t, dir, 20*mib) // 8 MiB below the margin
+		h.text(alice, 1000)
+		h.wantGone("after another program has taken space", old, 0)
+		h.photo(alice, mib+mib/8)
+		h.wantGone("after an upload", old, 2)
+		h.awaitMetric(`{cause="space",kind="files"} 2.097152e+06`)
+		if must(h.node.Admin(t).Service(t.Context())).EvictedAt.IsZero() {
+			t.Error("the status has no eviction")
+		}
 
-		occupy(t, dir, 14*mib)
-		h.awaitGone("the next file", old)
-		_, err := h.upload(alice, 4*mib)
-		h.wantRefusal(err, "a file when no other can give way")
-		h.wantKept(map[string]item{"a reported file": reported, "an old message, while the database has room": oldText})
+		must(0, os.Remove(other))
+		other = occupy(t, dir, 10*mib)
+		_, err := h.upload(alice, mib)
+		h.wantRefusal(err, "a file far below the reserve")
+		h.wantGone("after that refusal", old, 2)
 
-		occupy(t, dir, mib/2)
-		h.awaitGone("the old message", oldText)
-		h.wantKept(kept)
+		must(0, os.Remove(other))
+		occupy(t, dir, 16*mib+mib/2)
+		h.photo(alice, mib+mib/8)
+		h.wantGone("after an upload at the reserve", old, 4)
+
+		// A restore leaves hard links, so that deletions free nothing.
+		must(0, filepath.WalkDir(filepath.Join(dir, "blobs"), func(path string, e os.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			return os.Link(path, filepath.Join(dir, "link-"+e.Name()))
+		}))
+		occupy(t, dir, 16*mib-mib/2)
+		for range 5 {
+			_, err = h.upload(alice, mib)
+			h.wantRefusal(err, "a file for which deletions free nothing")
+		}
+		h.wantGone("after deletions that free nothing", old, 6)
+		h.wantKept(map[string]item{"a reported file": reported, "an old message, while the database has room": text})
 		checkBackup()
+	})
+}
+
+func TestNothingGivesWayForARefusedUpload(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, sqlitetest.Dir(t), func(c *config.Config) {
+		c.Attachments.MaxUploadBytes, c.Attachments.QuotaBytes, c.Attachments.TotalBytes = 6*mib, 6*mib, 12*mib
+	})
+	old := h.oldPhotos(2, mib)
+	h.photo(alice, 6*mib)
+	_, err := h.upload(alice, 5*mib)
+	h.wantRefusal(err, "a file above its account's quota")
+	h.wantGone("after the refusal", old, 0)
+	h.photo(bob, 5*mib)
+	h.awaitGone("an old file, for an upload that is accepted", old[0])
+}
+
+func TestBackupFindsRoomOnADiskThatMembersFill(t *testing.T) {
+	tier.More(t)
+	smalldisk.Run(t, 64*mib, func(t *testing.T, d smalldisk.Disk) {
+		dir := string(d)
+		h := newHost(t, dir, func(c *config.Config) { c.Attachments.MaxUploadBytes, c.Backups.Days = mib, 7 })
+		h.oldPhotos(16, mib)
+		occupy(t, dir, 28*mib)
+		const today = 7
+		for range today {
+			h.photo(alice, mib)
+		}
+		next := backups.Backup{Size: today*mib + disk.Occupied(filepath.Join(dir, server.EmbeddedFile))}
+		harness.Await(t, "room for the backup", func() bool {
+			_, _, err := backups.Room{Space: disk.Measure(dir), Next: next, Days: 7}.Displaced()
+			return err == nil
+		})
+	})
+}
+
+func TestMessagesGiveWayOnlyForNewOnes(t *testing.T) {
+	tier.More(t)
+	smalldisk.Run(t, 64*mib, func(t *testing.T, d smalldisk.Disk) {
+		dir := string(d)
+		h := newHost(t, dir, func(*config.Config) {})
+		var old []item
+		for range 6 {
+			old = append(old, h.text(alice, 50_000))
+		}
+		h.pass(31 * day)
+		// The log is reused from its start, so that it takes no more of the disk.
+		must(h.db.ExecContext(t.Context(), "PRAGMA wal_checkpoint(RESTART)"))
+		h.wantGone("with room", old, 0)
+		occupy(t, dir, mib+mib/2) // the database has half of the room that it wants
+		h.wantGone("after another program has taken space", old, 0)
+		recent := h.text(bob, 60_000)
+		h.awaitGone("the oldest message", old[0])
+		time.Sleep(4 * interval)
+		h.wantKept(map[string]item{"the new message": recent, "a message beyond twice its size": old[4]})
 	})
 }

@@ -73,6 +73,7 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		}
 		r.add(c.checkPublic(ctx, service)...)
 		r.add(checkDisk(service.Disk)...)
+		r.add(checkEvictions(service.EvictedAt)...)
 		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
 		r.add(checkRetention(service.RetentionSeconds, service.Evictable)...)
 	}

@@ -48,6 +48,14 @@ func checkDisk(d *admin.Disk) []Finding {
 	return []Finding{ok("disk", "%s of %s are free.", free, size)}
 }
 
+func checkEvictions(last time.Time) []Finding {
+	if last.IsZero() {
+		return nil
+	}
+	return []Finding{note("disk", "Messages or files over 30 days old were deleted early for lack of space, most recently %s ago.", span(time.Since(last))).
+		advise("To keep them for a year, enlarge the disk, or raise UPLOAD_TOTAL_BYTES if it is set. See docs/host.md.")}
+}
+
 // checkPush reports no problem for the subscription of one account while other pushes arrive: the operator cannot fix it.
 func checkPush(services []push.ServiceHealth) Finding {
 	working := slices.ContainsFunc(services, func(s push.ServiceHealth) bool { return s.Failures == 0 })

@@ -118,7 +118,8 @@ var jobSteps = []step{
 		if !embedded { // PostgreSQL evicts nothing
 			return errorOf(w.store.UploadBytes(ctx))
 		}
-		return errors.Join(errorOf(db.UploadBytes(ctx)), errorOf(db.Room(ctx)), errorOf(db.DailyBackupBytes(ctx)), errorOf(db.EvictMessages(ctx, "", 1)))
+		_, _, err := db.StoredBytes(ctx)
+		return errors.Join(err, errorOf(db.UploadBytes(ctx)), errorOf(db.Room(ctx)), errorOf(db.DailyBackupBytes(ctx)), errorOf(db.EvictMessages(ctx, "", 1)))
 	}),
 	call("eraser.Run: one window of a log", members, func(ctx context.Context, w *world) error {
 		from := int64(100 + 20*w.round)
