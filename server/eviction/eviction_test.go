@@ -3,11 +3,13 @@ package eviction_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,8 +33,6 @@ import (
 const (
 	day = 24 * time.Hour
 	mib = 1 << 20
-	// interval is the time between two rounds of evictions.
-	interval = 50 * time.Millisecond
 	// The members of the group.
 	alice, bob = 0, 1
 )
@@ -80,7 +80,7 @@ func (h *host) start(settings harness.Option) {
 	}
 	h.node = harness.StartWithOptions(h.t, server.Options{
 		Config: harness.Settings(harness.DataDir(h.dir), harness.Actors(true), settings), Logger: harness.Logger(h.t),
-		ModerationInterval: interval, UnreadInterval: 20 * time.Millisecond,
+		ModerationInterval: 50 * time.Millisecond, UnreadInterval: 20 * time.Millisecond,
 	})
 	h.api = harness.Client(h.t, nil, h.node.URL)
 }
@@ -278,13 +278,28 @@ func (h *host) oldPhotos(n, size int) (photos []item) {
 	return photos
 }
 
-// wantGone checks that exactly the first n items go. No event marks a round without evictions, so it waits for several.
+// awaitRounds waits until the node has measured its disk several times, which it does as often as it evicts.
+func (h *host) awaitRounds() {
+	h.t.Helper()
+	gauge := regexp.MustCompile(`storage_room_bytes\{limit="database"\} .*`)
+	room := func() string {
+		_, _, body := harness.Get(h.t, h.node.URL+"/metrics")
+		return gauge.FindString(body)
+	}
+	for range 4 {
+		before := room()
+		must(0, os.WriteFile(filepath.Join(h.dir, rand.Text()), make([]byte, 4096), 0o600))
+		harness.Await(h.t, "a measurement of the disk", func() bool { return room() != before })
+	}
+}
+
+// wantGone checks that exactly the first n items go.
 func (h *host) wantGone(when string, items []item, n int) {
 	h.t.Helper()
 	if n > 0 {
 		h.awaitGone(when+": an old item", items[n-1])
 	}
-	time.Sleep(4 * interval)
+	h.awaitRounds()
 	for i, it := range items {
 		if h.has(it) != (i >= n) {
 			h.t.Fatalf("%s: item %d is kept: %v; want the first %d gone", when, i, i < n, n)
@@ -394,7 +409,7 @@ func TestMessagesGiveWayOnlyForNewOnes(t *testing.T) {
 		h.wantGone("after another program has taken space", old, 0)
 		recent := h.text(bob, 60_000)
 		h.awaitGone("the oldest message", old[0])
-		time.Sleep(4 * interval)
+		h.awaitRounds()
 		h.wantKept(map[string]item{"the new message": recent, "a message beyond twice its size": old[4]})
 	})
 }
