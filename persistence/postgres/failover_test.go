@@ -17,7 +17,7 @@ func TestRechecksBackOff(t *testing.T) {
 		began := time.Now()
 		r.start(func(context.Context) { checks = append(checks, time.Since(began)) })
 		failFor := func(d time.Duration, code string) {
-			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+			for end := time.Now().Add(d); time.Now().Before(end); <-time.After(10 * time.Millisecond) {
 				r.recordResult(&pgconn.PgError{Code: code})
 			}
 		}

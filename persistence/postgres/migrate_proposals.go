@@ -65,6 +65,7 @@ func findProposals(ctx context.Context, db *sql.DB, after time.Time) (ids []stri
 	if err != nil {
 		return nil, last, 0, err
 	}
+	defer rows.Close()
 	for ; err == nil && rows.Next(); read++ {
 		var id string
 		var prefix []byte
@@ -72,5 +73,5 @@ func findProposals(ctx context.Context, db *sql.DB, after time.Time) (ids []stri
 			ids = append(ids, id)
 		}
 	}
-	return ids, last, read, errors.Join(err, rows.Err(), rows.Close())
+	return ids, last, read, errors.Join(err, rows.Err())
 }

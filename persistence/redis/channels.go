@@ -185,7 +185,7 @@ func (c *Channels) receive(ctx context.Context, receive func([]byte), connected 
 	conn := current.client.Subscribe(ctx) // connects with the first command
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	defer context.AfterFunc(current.inUse, func() { _ = conn.Close() })()
+	defer current.afterRetire(func() { _ = conn.Close() })()
 
 	c.mu.Lock()
 	c.conn = conn

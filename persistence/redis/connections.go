@@ -18,15 +18,16 @@ const minReplaceInterval = 2 * time.Second
 // stays open. Only writes fail there, while its messages and subscriptions silently reach nobody.
 type connections struct {
 	client redis.UniversalClient
-	// inUse is canceled when the connections have been replaced.
-	inUse  context.Context
-	retire context.CancelFunc
+	// afterRetire runs f once the connections have been replaced, unless stop is called first.
+	afterRetire func(f func()) (stop func() bool)
+	retire      func()
 }
 
 // newConnections returns connections that are opened on first use.
 func (r *Client) newConnections() *connections {
 	inUse, retire := context.WithCancel(context.Background())
-	return &connections{r.open(), inUse, retire}
+	afterRetire := func(f func()) func() bool { return context.AfterFunc(inUse, f) }
+	return &connections{r.open(), afterRetire, retire}
 }
 
 // open returns a new client of go-redis. The caller must close it.

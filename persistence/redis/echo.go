@@ -59,7 +59,7 @@ func (c *Channels) publishEcho(ctx context.Context, newConnection bool) (counted
 		return counted, err
 	}
 	client := c.client.open()
-	defer client.Close()
+	defer func() { _ = client.Close() }() // the echo is already published, or has failed
 	ctx, cancel := context.WithTimeout(ctx, c.client.timeout)
 	defer cancel()
 	err = publish(ctx, client)

@@ -20,6 +20,7 @@ func keepProposals(ctx context.Context, tx *sql.Tx) error {
 	if err != nil {
 		return err
 	}
+	defer rows.Close()
 	var proposals []string
 	for err == nil && rows.Next() {
 		var id string
@@ -28,7 +29,7 @@ func keepProposals(ctx context.Context, tx *sql.Tx) error {
 			proposals = append(proposals, id)
 		}
 	}
-	if err := errors.Join(err, rows.Err(), rows.Close()); err != nil {
+	if err := errors.Join(err, rows.Err()); err != nil {
 		return err
 	}
 	_, err = tx.ExecContext(ctx, `UPDATE messages SET expires_at = ?1 WHERE id IN (SELECT value FROM json_each(?2))`, expiry, jsonList(proposals))

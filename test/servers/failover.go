@@ -69,8 +69,7 @@ func (s *Server) FailOverRedis(follows bool) (master *Server, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	old, promoted := redis.NewClient(&redis.Options{Addr: s.Addr()}), redis.NewClient(&redis.Options{Addr: replica.Addr()})
-	defer old.Close()
-	defer promoted.Close()
+	defer func() { _, _ = old.Close(), promoted.Close() }() // every command has had its answer
 	err = errors.Join(old.ConfigSet(ctx, "repl-diskless-sync-delay", "0").Err(), replicate(ctx, promoted, s))
 	for err == nil && !strings.Contains(promoted.Info(ctx, "replication").Val(), "master_link_status:up") {
 		select {
