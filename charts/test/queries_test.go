@@ -108,7 +108,7 @@ func TestMistakesInRulesAreDetected(t *testing.T) {
 		{`integrity_findings{job=~".*catbird.*", kind="d`, `integrity_finding{job=~".*catbird.*", kind="d`},
 		{`$labels.instance }} continues without Redis`, `$labels.node }} does not reach Redis`},
 		{`increase(session_lost_total`, `increase(session_age_seconds`},
-		{`and min by (namespace, job) (actor_rollout_percent`, `and min by (namespace) (actor_rollout_percent`},
+		{`unless sum by (namespace, job) (increase(housekeeping_runs_total`, `unless sum by (namespace) (increase(housekeeping_runs_total`},
 	} {
 		if !strings.Contains(text, mistake[0]) {
 			t.Fatalf("no rule contains %s", mistake[0])
