@@ -51,4 +51,4 @@ export const mayPost = ({ announce, policy, admins }: ConversationInfo, did: str
 export const maySetTimer = (
   { direct, policy, admins }: Pick<ConversationInfo, 'direct' | 'policy' | 'admins'>,
   did: string,
-): boolean => direct === true || policy?.profile !== 'admins' || admins.includes(did)
+): boolean => direct || policy?.profile !== 'admins' || admins.includes(did)
