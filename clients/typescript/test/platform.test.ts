@@ -52,7 +52,7 @@ const EXCEPTIONS: Record<string, string[] | undefined> = {
   'files/exchange.ts': ['.stream'], // for a response without a body, which Expo's fetch never returns
   'files/files.ts': ['new Blob'],
 }
-const NOT_FOR_PHONES = /^(media\/|node\.ts|store\/(idbconnection|indexeddb|lockfile|nodesqlite)\.ts)/
+const NOT_FOR_PHONES = /^(cli\/|media\/|node\.ts|store\/(idbconnection|indexeddb|lockfile|nodesqlite)\.ts)/
 
 /** Returns the globals that the code of each file uses, and the missing methods that it calls. */
 function platformUses(sources: Map<string, string>): string[] {

@@ -130,13 +130,14 @@ for (const protection of ['preferred', 'off'] as const)
       const request = String(url) + (await new Response(init?.body).text())
       return (request.includes(own.id) ? fetch : liar.fetch)(url, init)
     }
+    let isShown = false // Until then, the device only looks into its welcome, with the same request as for joining.
     const restart = (options: Client['options'], { links, joins }: { links: boolean; joins: boolean }) => {
       const lying = withViews(view => {
         if (view.id === id) Object.assign(view, { protected: true, replaces: links ? own.id : undefined })
         else if (links) view.replacedBy = id
       }, route)
       const fetch: typeof lying = (url, init) =>
-        !joins && methodOf(url) === 'getWelcome' && /afterSeq/.test(String(url)) && String(url).includes(id)
+        isShown && !joins && methodOf(url) === 'getWelcome' && /afterSeq/.test(String(url)) && String(url).includes(id)
           ? Promise.resolve(Response.json({ error: 'InvalidRequest' }, { status: 400 }))
           : lying(url, init)
       return open(t, { ...options, fetch })
@@ -144,7 +145,10 @@ for (const protection of ['preferred', 'off'] as const)
 
     // The roster cannot start yet when the server takes the link back, and the user accepts Mallory's group.
     let carol = await restart(first.options, { links: true, joins: false })
-    assert.equal((await joined(carol, id)).info.replaces, own.id)
+    const invitation = await reaches(carol, id, 'active')
+    isShown = true
+    await invitation.accept()
+    assert.deepEqual([invitation.info.status, invitation.info.replaces], ['joining', own.id])
     await until(carol, 'change', () => carol.conversation(own.id).info.accepted)
     await carol.close()
     carol = await restart(first.options, { links: false, joins: false })

@@ -49,8 +49,12 @@ export class Past {
       }
     }
     const before = { fetch, WebSocket: globalThis.WebSocket }
+    const hasSocket = 'WebSocket' in globalThis // Node 20 has none.
     Object.assign(globalThis, { fetch: shifting, WebSocket: ShiftingSocket })
-    t.after(() => Object.assign(globalThis, before))
+    t.after(() => {
+      Object.assign(globalThis, before)
+      if (!hasSocket) Reflect.deleteProperty(globalThis, 'WebSocket')
+    })
   }
 
   #shown(time: number): number {
