@@ -94,7 +94,7 @@ async function buildLibraries(names, outdir) {
   const plugin = {
     name: 'libraries',
     setup(bundler) {
-      bundler.onResolve({ filter: /^([@.]|intl-)/ }, ({ path, importer }) =>
+      bundler.onResolve({ filter: /^([@.]|intl-|linkify-)/ }, ({ path, importer }) =>
         names.includes(path) || importer === LATE_ENTRY ? { path, namespace: 'library' } : null,
       )
       bundler.onLoad({ filter: /./, namespace: 'library' }, ({ path }) => ({
@@ -182,7 +182,7 @@ async function licensesOf(files) {
   return texts.join('\n\n')
 }
 
-const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push', 'intl-messageformat']
+const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push', 'intl-messageformat', 'linkify-it']
 const SIGN_IN = ['@catbird/client/atproto', OAUTH_LIBRARY]
 
 // Accounts choose their own servers, so the app must be able to reach any HTTPS host.

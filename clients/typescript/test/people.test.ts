@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test'
 import {
   accountInLink,
   browserName,
+  readBrowserName,
   Catbird,
   chatLink,
   repositoryIdentity,
@@ -311,4 +312,6 @@ test('browserName() names the browser and the system', () => {
     Object.keys(agents),
   )
   assert.equal(browserName(), undefined)
+  assert.deepEqual(readBrowserName('Samsung Internet on Android'), { browser: 'Samsung Internet', system: 'Android' })
+  assert.equal(readBrowserName('Bot on Linux'), undefined)
 })

@@ -4,8 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { afterEach, test } from 'node:test'
 import { CatbirdError } from '@catbird/client'
 import ts from 'typescript'
+import { noteDevices } from '../src/text/devicenames.js'
 import { describe } from '../src/text/errors.js'
-import { countMembers, formatDate, formatList, formatSize, formatTimer } from '../src/text/format.js'
+import { countMembers, deviceName, formatDate, formatList, formatSize, formatTimer } from '../src/text/format.js'
 import { ENGLISH, LANGUAGES, pickLanguage } from '../src/text/languages.js'
 import { wordSummary } from '../src/text/summary.js'
 import { setLanguage, t } from '../src/text/translate.js'
@@ -107,11 +108,31 @@ test('a missing or broken translation is English, with English plurals', context
 })
 
 test('the choice goes before the browser’s languages, and dates keep their region', () => {
-  assert.deepEqual(pickLanguage('', ['nl', 'de-AT', 'en']), { tag: 'de', dates: 'de-AT' })
-  assert.deepEqual(pickLanguage('', ['pt-PT']), { tag: 'pt-BR', dates: 'pt-PT' })
-  assert.deepEqual(pickLanguage('ja', ['de']), { tag: 'ja', dates: 'ja' })
-  assert.deepEqual(pickLanguage('en', ['de', 'en-US@posix', 'en-GB']), { tag: 'en', dates: 'en-GB' })
-  for (const preferred of [[], ['nl'], ['en-GB', 'de']]) assert.deepEqual(pickLanguage('xx', preferred), { tag: 'en' })
+  assert.deepEqual(pickLanguage('', ['nl', 'de-AT', 'en']), { tag: 'de', dates: 'de-AT', digits: 'de-AT' })
+  assert.deepEqual(pickLanguage('', ['pt-PT']), { tag: 'pt-BR', dates: 'pt-PT', digits: 'pt-PT' })
+  assert.deepEqual(pickLanguage('ja', ['de']), { tag: 'ja', dates: 'ja-u-hc-h23', digits: 'de' })
+  assert.equal(pickLanguage('en', ['de', 'en-US@posix', 'en-GB']).dates, 'en-GB-u-hc-h23')
+  for (const preferred of [[], ['nl'], ['en-GB', 'de']])
+    assert.deepEqual(pickLanguage('xx', preferred), { tag: 'en', dates: undefined, digits: undefined })
+})
+
+test('a choice changes the words of dates, but neither the clock nor the order of digits', () => {
+  const shown = (chosen: string, preferred: string[]) => {
+    setLanguage({ ...pickLanguage(chosen, preferred), catalog: {} })
+    const styles = ['clock', 'short', 'dayOfMonth'] as const
+    return styles.map(style => formatDate('2026-03-01T19:00', style).replace(/\s/g, ' '))
+  }
+  assert.deepEqual(shown('en', ['de-DE', 'de', 'en-US', 'en']), ['19:00', '01.03.26', 'March 1'])
+  assert.deepEqual(shown('ja', ['es-MX']), ['午後7:00', '01/03/26', '3月1日'])
+})
+
+test('the name that a browser has got is translated, and any other stays', () => {
+  setLanguage({ tag: 'ja', catalog: { '{browser} on {system}': '{system}の{browser}' } })
+  const devices = noteDevices(['Chrome on Android', 'Bot on duty'].map(name => ({ deviceId: name, name })))
+  assert.deepEqual(
+    devices.map(({ deviceId }) => deviceName(deviceId)),
+    ['AndroidのChrome', 'Bot on duty'],
+  )
 })
 
 test('dates, lists, sizes and durations follow the language', () => {

@@ -2,7 +2,7 @@
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Page } from 'playwright-core'
+import type { Locator, Page } from 'playwright-core'
 import { findShared } from '../src/details/shared.js'
 import { press, problem, row } from './actions.js'
 import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
@@ -12,6 +12,11 @@ import { becomes, setWindow } from './worker-support.js'
 const pins = (page: Page) => page.getByRole('region', { name: 'Pinned messages' })
 const option = (page: Page, name: string) => log(page).getByRole('checkbox', { name })
 const totals = (page: Page) => () => log(page).locator('.poll b').allInnerTexts()
+
+async function savesVoice(page: Page, control: Locator): Promise<void> {
+  const [download] = await Promise.all([page.waitForEvent('download'), control.click()])
+  assert.match(download.suggestedFilename(), /^voice-[\d-]{17}\.webm$/)
+}
 
 const overflows: string[] = []
 
@@ -134,11 +139,16 @@ test('what a club does', async t => {
     await alice.evaluate(async id => {
       const chat = me.conversation(id)
       await chat.post({ text: 'Odd\n1️⃣ alone', custom: { type: 'blue.catbird.poll', value: 1 } })
+      for (const text of ['Fourth', 'Fifth']) await chat.pin(await chat.post(text))
       await chat.pin(await chat.post({ text: 'Soon gone', expiresIn: 8 }))
     }, id)
     for (const state of ['visible', 'detached'] as const) await pins(carol).getByText('Soon gone').waitFor({ state })
     await message(carol, '1️⃣ alone').waitFor()
     assert.equal(await carol.locator('.poll').count(), 0)
+    // The expired pin leaves room for a fifth, so nothing is asked or replaced.
+    await button(alice, 'All 4 pinned messages').waitFor()
+    await choose(alice, '1️⃣ alone', 'Pin')
+    await press(carol, 'All 5 pinned messages')
   })
 
   await step('a mention is picked by keyboard, marked in the list, and found among many messages', async () => {
@@ -214,6 +224,11 @@ test('what a club does', async t => {
         .evaluate((audio: HTMLAudioElement) => audio.currentTime > 0.5),
     )
     await look(bob, 'voice')
+    const note = log(bob).getByRole('article').last()
+    await note.hover()
+    await button(note, 'Message actions').click()
+    await look(bob, 'voice-menu')
+    await savesVoice(bob, bob.getByRole('menuitem', { name: 'Save' }))
     await button(bob, 'Play').first().press('Enter')
     await bob.waitForFunction(() => document.querySelector('audio')?.ended)
   })
@@ -236,6 +251,10 @@ test('what a club does', async t => {
     await Promise.all([bob.waitForEvent('download'), shared.getByText('minutes.txt').click()])
     await alice.evaluate(({ id, sent }) => me.conversation(id).delete(sent), { id, sent })
     await shared.getByText('minutes.txt').waitFor({ state: 'detached' })
+    await becomes(() => shared.getByRole('group', { name: 'Voice note' }).count(), 3)
+    assert.equal(await shared.getByText('voice.webm').count(), 0)
+    await look(bob, 'gallery-voice')
+    await savesVoice(bob, button(shared, 'Save').first())
     await shared.getByRole('tab', { name: 'Links' }).click()
     await shared.getByRole('link', { name: 'https://example.com/_a_/b' }).waitFor()
     await press(bob, 'Show in chat')

@@ -174,6 +174,63 @@ test('a phone', async t => {
     await becomes(() => copy.locator('.pictures button, .message-text').count(), 1)
   })
 
+  await t.test('40 photos go out as two messages, and the first has the text', async () => {
+    const url = await alice.evaluate(() => document.createElement('canvas').toDataURL())
+    const photo = { name: 'a.png', mimeType: 'image/png', buffer: Buffer.from(url.split(',')[1]!, 'base64') }
+    await alice.locator('.composer [type=file]').setInputFiles(Array(40).fill(photo))
+    await alice.getByText('40 files').waitFor()
+    await box(alice).fill('Tour')
+    await button(alice, 'Send').tap()
+    await message(bob, 'Tour').getByText('+26').waitFor()
+    await log(bob).getByRole('article').last().getByText('+2', { exact: true }).waitFor()
+    await screenshots(alice, 'album-split')
+  })
+
+  await t.test('a second tap on Send does nothing, and a later one records', async () => {
+    await button(alice, 'Record a voice note').waitFor()
+    await box(alice).fill('Twice')
+    const { x, y } = (await button(alice, 'Send').boundingBox())!
+    const start = Date.now() / 1000
+    const tapAfter = async (seconds: number) => {
+      const tap = { x: x + 20, y: y + 20, button: 'left', clickCount: 1, timestamp: start + seconds } as const
+      for (const type of ['mousePressed', 'mouseReleased'] as const)
+        await devtools.send('Input.dispatchMouseEvent', { type, ...tap })
+    }
+    const recorder = alice.locator('.recorder, dialog[open]')
+    await tapAfter(0)
+    await button(alice, 'Record a voice note').waitFor()
+    await tapAfter(0.6)
+    await message(bob, 'Twice').waitFor()
+    assert.deepEqual([await recorder.count(), await alice.locator('textarea:focus').count()], [0, 1])
+    await tapAfter(1.2)
+    await recorder.waitFor()
+  })
+
+  await t.test('a notification comes in front of dialogs, and Android’s Back then shows the list', async () => {
+    const userAgent = await alice.evaluate(() => navigator.userAgent)
+    await devtools.send('Emulation.setUserAgentOverride', { userAgent: `${userAgent} Android` })
+    const route = `#/chat/${id}`
+    const notify = (route: string) =>
+      navigator.serviceWorker.dispatchEvent(new MessageEvent('message', { data: { route } }))
+    await button(alice, 'Back').tap()
+    await button(alice, 'New chat').tap()
+    await becomes(dialogs, 1)
+    await alice.evaluate(notify, route)
+    await box(alice).waitFor()
+    await becomes(dialogs, 0)
+    await alice.evaluate(() => (document.activeElement as HTMLElement).blur())
+    await alice.keyboard.press('Escape') // It is the same request to close as Android's Back.
+    await list(alice).waitFor()
+    await devtools.send('Emulation.setUserAgentOverride', { userAgent })
+
+    await button(alice, 'New chat').tap()
+    await becomes(dialogs, 1)
+    await alice.evaluate(route => (location.hash = route), route) // As Safari opens a notification.
+    await becomes(dialogs, 0)
+    await alice.goBack()
+    await list(alice).waitFor()
+  })
+
   await t.test('a spammer goes with all posts in three taps, and one stub remains', async () => {
     for (const n of [1, 2, 3, 4]) await post(carol, `Spam ${n}`)
     await message(alice, 'Spam 4').waitFor()

@@ -58,6 +58,9 @@ test('languages', async t => {
     await tab.getByRole('link', { name: 'Notes' }).click()
     await press(tab, de.Emoji)
     await button(tab, 'grinsendes Gesicht').waitFor()
+    await tab.getByRole('dialog').locator('input').first().fill('avocado fruit') // The browser's words still work.
+    await button(tab, 'grinsendes Gesicht').waitFor({ state: 'detached' })
+    await button(tab, 'Avocado').waitFor()
     await tab.close()
   })
 

@@ -140,12 +140,15 @@ test('notifications', async t => {
   await t.test('lead an open app to the conversation without a reload', async () => {
     await box(bob).fill('A draft')
     await openSettings(bob)
+    await press(bob, /Blocked accounts/)
+    await bob.getByRole('dialog').waitFor()
     await setWindow(bob, 'hidden')
     await chat.post({ text: 'The code is 1234', expiresIn: 3600 })
     await worker.shows('alice in Climbing: Disappearing message')
     await bob.evaluate(() => Reflect.set(window, 'isSame', true))
     assert.equal(await worker.click(), '')
     await message(bob, 'The code is 1234').waitFor()
+    await bob.getByRole('dialog').waitFor({ state: 'detached' })
     assert.ok(await bob.evaluate(() => Reflect.get(window, 'isSame')))
   })
 

@@ -100,3 +100,21 @@ export const squeezed = (page: Page) =>
     })
     return [...new Set(found)]
   })
+
+/** Returns the app's own texts that are cut off. What people have written has its own direction, and may be shortened. */
+export const cutTexts = (page: Page) =>
+  page.evaluate(() => {
+    const top = [...document.querySelectorAll(':modal')].at(-1) ?? document.body
+    const pen = document.createElement('canvas').getContext('2d')!
+    return [...top.querySelectorAll('.ellipsis:not(bdi, [dir]), select, [placeholder]')].flatMap(element => {
+      if (!element.checkVisibility()) return []
+      const { font, paddingLeft, paddingRight } = getComputedStyle(element)
+      const isList = element instanceof HTMLSelectElement
+      const text = isList ? element.selectedOptions[0]!.text : element.getAttribute('placeholder')
+      if (text === null) return element.scrollWidth > element.clientWidth ? element.textContent : []
+      if (element instanceof HTMLTextAreaElement) return element.scrollHeight > element.clientHeight + 1 ? text : []
+      pen.font = font
+      const room = element.clientWidth - parseFloat(paddingLeft) - parseFloat(paddingRight) - (isList ? 16 : 0)
+      return pen.measureText(text).width > room ? text : []
+    })
+  })

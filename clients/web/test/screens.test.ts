@@ -1,4 +1,4 @@
-// Walks through the app on a phone, and checks each screen in two made-up languages, in Japanese, and in German, also at 200%.
+// Walks through the app on a phone, and checks each screen in two made-up languages, in Japanese, and in German, also at 360 px and 200%.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
@@ -15,15 +15,16 @@ import {
   setTimerAsFormerAdmin,
   show,
 } from './chat-support.js'
-import { clippedControls, cyrillic, latinWords, longer, squeezed } from './pseudo.js'
-import { Demo } from './support.js'
+import { clippedControls, cutTexts, cyrillic, latinWords, longer, squeezed } from './pseudo.js'
+import { Demo, SIZES } from './support.js'
 
 /** What people have written, names, the hexadecimal ends of devices' ids, and the units of Japanese. */
 const DATA = /^(Catbird|alice|bob|carol|laptop|phone|Choir|Hello|Wow|hill|png|kB|KB|byte|[a-f]{2,4})$/
 
 /** Does what a choice in another tab does. */
 async function switchTo(page: Page, tag: string, catalog?: object): Promise<void> {
-  if (catalog) await page.route(`**/texts-${tag}.json`, route => route.fulfill({ json: catalog }), { times: 1 })
+  const answer = catalog ? { json: catalog } : { path: `src/text/catalogs/${tag}.json` } // The page may be offline.
+  if (tag !== 'en') await page.route(`**/texts-${tag}.json`, route => route.fulfill(answer), { times: 1 })
   await page.evaluate(tag => {
     localStorage.setItem('catbird/language', tag)
     dispatchEvent(new StorageEvent('storage', { key: 'catbird/language' }))
@@ -53,6 +54,10 @@ test('no screen has a text from outside the catalog, or a clipped button', async
       if (found.length > 0) faults.push(`${name}, ${label}: ${found.join(' | ')}`)
       if (!catalog || found.length > 0) await page.screenshot({ path: `build/shots/language-${label}-${name}.png` })
       if (label === 'de') {
+        await page.setViewportSize({ ...SIZES.phone, width: 360 })
+        await page.screenshot({ path: `build/shots/narrow-${name}.png` })
+        faults.push(...(await cutTexts(page)).map(text => `${name}, narrow: ${text}`))
+        await page.setViewportSize(SIZES.phone)
         await page.evaluate(() => (document.documentElement.style.fontSize = '200%'))
         await page.screenshot({ path: `build/shots/large-${name}.png` })
         faults.push(...(await squeezed(page)).map(text => `${name}, large: ${text}`))
@@ -117,6 +122,11 @@ test('no screen has a text from outside the catalog, or a clipped button', async
   await press(alice, 'Let in: carol')
   await log(alice).getByText('You added carol').waitFor()
 
+  await alice.context().setOffline(true)
+  await alice.locator('.offline-hint').waitFor()
+  await check(alice, 'offline')
+  await alice.context().setOffline(false)
+  await alice.locator('.offline-hint').waitFor({ state: 'detached' })
   await checkDialog(alice, 'message-menu', 'Message actions')
   await checkDialog(alice, 'chat-menu', 'Conversation actions')
   await setTimerAsFormerAdmin(alice, bob, id, 3600)
@@ -167,6 +177,27 @@ test('no screen has a text from outside the catalog, or a clipped button', async
     delete: /^Delete:/,
   }
   for (const [name, opener] of Object.entries(dialogs)) await checkDialog(bob, name, opener)
+  await t.test('at 200%, a dialog opens at its top, and an error scrolls into view', async () => {
+    const isInSight = (element: Element) => {
+      const [own, frame] = [element.getBoundingClientRect(), element.closest('dialog')!.getBoundingClientRect()]
+      return own.top >= frame.top && own.bottom <= frame.bottom
+    }
+    await bob.evaluate(() => (document.documentElement.style.fontSize = '200%'))
+    for (const name of ['remove', 'sign-out', 'blocked'] as const) {
+      await press(bob, dialogs[name])
+      assert.ok(await bob.locator('dialog h2').evaluate(isInSight), name)
+      await bob.screenshot({ path: `build/shots/top-${name}.png` })
+      if (name !== 'blocked') await bob.keyboard.press('Escape')
+    }
+    await bob.locator('dialog form').evaluate((form: HTMLFormElement) => {
+      form.querySelector('input')!.required = false
+      form.requestSubmit() // Unlike typing, this scrolls nothing.
+    })
+    assert.ok(await bob.locator('dialog .problem').evaluate(isInSight))
+    await bob.screenshot({ path: 'build/shots/top-error.png' })
+    await bob.keyboard.press('Escape')
+    await bob.evaluate(() => (document.documentElement.style.fontSize = ''))
+  })
   assert.deepEqual(faults, [])
 
   await press(bob, 'Back')

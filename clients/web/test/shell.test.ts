@@ -120,6 +120,13 @@ test('read receipts are sent once they are switched on', async () => {
 test('blocking hides an invitation, and unblocking shows it again', async () => {
   await openSettings(bob)
   await press(bob, /Blocked accounts/)
+  for (const [typed, error] of [
+    ['foo bar', 'No account was found for “foo bar”.'],
+    ['bob', 'You cannot block yourself.'],
+  ] as const) {
+    await submit(bob, 'Handle to block', typed)
+    await problem(bob, error)
+  }
   await submit(bob, 'Handle to block', '@Alice')
   await titled(bob, 'Catbird')
   await bob.getByRole('button', { name: 'Unblock alice' }).waitFor()

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { toSpans } from '../src/text/links.js'
 import { findStyles, unstyled } from '../src/text/styles.js'
 
 const marked = (text: string, parts = findStyles(text)): string =>
@@ -16,6 +17,33 @@ test('marks at the boundaries of words are styles', () => {
     assert.equal(marked(text), expected)
 })
 
+test('a script without spaces needs none around bold and code', () => {
+  for (const [text, expected] of Object.entries({
+    '集合は*九時*です': '集合はstrong[九時]です',
+    'メンバー*9*人、Zoom**会議**で`ls`を': 'メンバーstrong[9]人、Zoomstrong[会議]でcode[ls]を',
+    '我们*九点*集合，_别迟到_哦': '我们strong[九点]集合，em[别迟到]哦',
+    '모임은 *아홉 시*입니다': '모임은 strong[아홉 시]입니다',
+    'เจอกัน*เก้าโมง*นะ': 'เจอกันstrong[เก้าโมง]นะ',
+  }))
+    assert.equal(marked(text), expected)
+})
+
+test('a style never changes a link, in a message or in its preview', () => {
+  const url = 'https://example.com/a_b'
+  for (const [text, href, preview = text] of [
+    ['https://example.com/(_a_)', 'https://example.com/(_a_)'],
+    ['https://example.com/~_a_', 'https://example.com/~_a_'],
+    ['_see https://example.com/a_', 'https://example.com/a_'],
+    ['_see https://example.com/a_/b now_', 'https://example.com/a_/b', 'see https://example.com/a_/b now'],
+    [`_${url}_.`, url, `${url}.`],
+    [`*_${url}_*`, url, url],
+    [`~${url}~`, url],
+    [`\`see ${url}\``, url, `see ${url}`],
+    [`場所は*${url}*です`, url, `場所は${url}です`],
+  ] as const)
+    assert.deepEqual([toSpans(text).flatMap(span => span.href ?? []), unstyled(text)], [[href], preview], text)
+})
+
 test('other marks stay', () => {
   const texts = [
     'snake_case_name',
@@ -28,6 +56,9 @@ test('other marks stay', () => {
     '***',
     '~5 to ~10',
     '~6pm~ 7pm',
+    '会議_資料_最終版',
+    '안녕~반가워~',
+    '縦は2*3*4です',
   ]
   for (const text of [
     ...texts,
@@ -41,7 +72,7 @@ test('other marks stay', () => {
 })
 
 test('a megabyte of marks does not hang the page', { timeout: 30_000 }, () => {
-  for (const piece of [' *a', ' _a ~b `c', '*', ' ']) {
+  for (const piece of [' *a', ' _a ~b `c', '*', ' ', ' あ* ', '(_www.']) {
     const text = `*${piece.repeat(1_000_000 / piece.length)}`
     assert.equal(unstyled(text).length, text.length)
   }

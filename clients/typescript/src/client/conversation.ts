@@ -276,6 +276,12 @@ export class Conversation {
     await this.#change(change)
   }
 
+  /** Returns the pins that count toward the five: `info.pins` without the messages that were deleted or have expired. */
+  async activePins(): Promise<string[]> {
+    const erased = await this.#owner.call('erasedPins', this.id)
+    return (this.#info.pins ?? []).filter(id => !erased.includes(id))
+  }
+
   async unpin(id: string): Promise<void> {
     await this.#change(this.#profileChange({ unpin: [checkMessageId(id)] }))
   }

@@ -25,3 +25,10 @@ export function browserName(
   const [browser, system] = [find(BROWSERS), find(SYSTEMS)]
   return browser && system ? `${browser} on ${system}` : browser
 }
+
+/** Returns the parts of a name that browserName() has made, so that an app can translate it. */
+export function readBrowserName(name: string): { browser: string; system: string } | undefined {
+  for (const [browser] of BROWSERS)
+    for (const [system] of SYSTEMS) if (name === `${browser} on ${system}`) return { browser, system }
+  return undefined
+}

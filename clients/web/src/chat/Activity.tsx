@@ -61,8 +61,8 @@ export function Activity({ chat }: { chat: Conversation }) {
   else if (status === 'joining' && accepted) text = t('Joining the conversation…')
   return (
     <div class="activity">
-      {offline && <small class="ellipsis offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}
-      <small class="ellipsis">{text}</small>
+      {offline && <small class="offline-hint">{t('Offline. Messages are sent when you are back.')}</small>}
+      <small>{text}</small>
       <Arrivals chat={chat} />
     </div>
   )

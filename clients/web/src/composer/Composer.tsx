@@ -23,6 +23,9 @@ import { TimerButton } from './Timer.js'
 /** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
 const QUOTE_CHECK_MS = 1000
 
+/** The microphone takes the place of Send, where a second tap would land on it. */
+const SECOND_TAP_MS = 1000
+
 const loadTools = () => import('./tools.js')
 
 export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
@@ -35,8 +38,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
+  const sentAt = useRef(-Infinity)
+  const isSecondTap = ({ detail, timeStamp }: MouseEvent) => detail > 0 && timeStamp - sentAt.current < SECOND_TAP_MS
   const { text, editing, replyTo, shownFiles: attached } = draft
   const { timer } = chat.info
+  const hint = timer && !editing ? t('Kept for {duration}', { duration: formatTimer(timer) }) : t('Write a message')
   const note = noteOn(draft)
   const mentions = editing ? [] : mentionsIn(text, chat, session)
   const isBlank = draft.isEmpty && !editing
@@ -137,15 +143,13 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         >
           <Icon name="attach" />
         </button>
-        <div class="composer-text" data-text={text.slice(0, 2000)}>
+        <div class="composer-text" data-text={text.slice(0, 2000) || hint}>
           <textarea
             ref={input}
             rows={1}
             dir="auto"
             aria-label={t('Message')}
-            placeholder={
-              timer && !editing ? t('Kept for {duration}', { duration: formatTimer(timer) }) : t('Write a message')
-            }
+            placeholder={hint}
             value={text}
             onInput={({ currentTarget }) => {
               draft.write(currentTarget.value)
@@ -184,8 +188,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             class="icon-button primary"
             aria-label={t('Record a voice note')}
             title={t('Record a voice note')}
-            onClick={({ detail }) => {
-              setRecording(detail < 2) // A double click on Send ends here.
+            onMouseDown={event => {
+              if (isSecondTap(event)) event.preventDefault()
+            }}
+            onClick={event => {
+              if (!isSecondTap(event)) setRecording(true)
             }}
           >
             <Icon name="microphone" />
@@ -198,6 +205,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             onMouseDown={event => {
               event.preventDefault()
             }} // An on-screen keyboard stays open.
+            onClick={({ timeStamp }) => (sentAt.current = timeStamp)}
           >
             <Icon name={editing ? 'check' : 'send'} />
           </button>

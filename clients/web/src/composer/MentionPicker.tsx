@@ -5,13 +5,11 @@ import { Face, Who } from '../people/Person.js'
 import { useRefresh } from '../platform/refresh.js'
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
-import { search } from '../text/words.js'
 import { isComposing } from './keys.js'
 import { mentionable } from './mentionable.js'
+import { suggest, typedName } from './suggest.js'
 
 const MAX_SHOWN = 6
-/** A part of a handle or a name, or a first name and the start of a surname. */
-const TYPED = /(?<![a-zA-Z\d/@])[@＠]([^\s@＠]{0,64}|[^\s@＠.]{1,32} \p{Lu}\p{L}{0,32})$/u
 
 /** Offers the members while the cursor follows an @. The focus stays in the field. */
 export function MentionPicker({
@@ -26,11 +24,8 @@ export function MentionPicker({
   const [state, setState] = useState({ before: '', at: 0, isClosed: false })
   const before = field?.value.slice(0, field.selectionEnd) ?? ''
   const { at, isClosed } = state.before === before ? state : { at: 0, isClosed: false }
-  const query = isClosed ? undefined : TYPED.exec(before)?.[1]
-  const people = query === undefined ? [] : mentionable(chat, session)
-  const found = search(people, ({ handle = '', displayName = '' }) => `${displayName} ${handle}`, query ?? '')
-    .sort((a, b) => Number(b.handle === query) - Number(a.handle === query))
-    .slice(0, MAX_SHOWN)
+  const query = isClosed ? undefined : typedName(before)
+  const found = query === undefined ? [] : suggest(mentionable(chat, session), query).slice(0, MAX_SHOWN)
   const pick = (handle = '') => {
     field?.setRangeText(`@${handle} `, before.length - (query?.length ?? 0) - 1, before.length, 'end')
     field?.dispatchEvent(new Event('input'))
@@ -41,7 +36,8 @@ export function MentionPicker({
     if (!chosen || isComposing(event) || event.shiftKey) return
     if (step !== undefined) setState({ before, at: (at + step) % found.length, isClosed })
     else if (event.key === 'Escape') setState({ before, at, isClosed: true })
-    else if (event.key === 'Tab' || (event.key === 'Enter' && chosen.handle !== query)) pick(chosen.handle)
+    else if (event.key === 'Tab' || (event.key === 'Enter' && chosen.handle !== query?.split(' ')[0]))
+      pick(chosen.handle)
     else return
     event.preventDefault()
     event.stopImmediatePropagation()

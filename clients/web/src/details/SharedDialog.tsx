@@ -1,12 +1,13 @@
 // The media, files and links of a conversation. Import it only on demand.
 import type { Attachment, Conversation, MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
-import { isPicture } from '../media/downloads.js'
+import { isPicture, isPlayable, isVoice } from '../media/downloads.js'
 import { Download } from '../media/Files.js'
 import { usePreviewUrl } from '../media/Frame.js'
 import type { Slide } from '../media/gallery.js'
 import { altOf } from '../media/Photo.js'
 import { Player } from '../media/Player.js'
+import { saveVoice } from '../media/saving.js'
 import { Words } from '../message/Words.js'
 import { Name } from '../people/Name.js'
 import { useEntries } from '../session/entries.js'
@@ -93,19 +94,19 @@ function List({ chat, tab, onShow }: Props & { tab: Tab }) {
   const [slide, setSlide] = useState<Slide>()
   const viewer = useLoaded(loadViewer, [slide])
   const item = (entry: MessageEntry, file: Attachment) =>
-    tab === 'files' ? (
-      <Download chat={chat} file={file} />
-    ) : isPicture(file) ? (
+    isPicture(file) ? (
       <Thumbnail
         file={file}
         onClick={() => {
           setSlide({ entry, file, index: entry.files.indexOf(file) })
         }}
       />
-    ) : (
+    ) : isPlayable(file) ? (
       <Player chat={chat} file={file}>
         <Download chat={chat} file={file} />
       </Player>
+    ) : (
+      <Download chat={chat} file={file} />
     )
   return (
     <>
@@ -127,6 +128,14 @@ function List({ chat, tab, onShow }: Props & { tab: Tab }) {
             >
               {t('Show in chat')}
             </button>
+            {filesIn(entry, tab).some(isVoice) && (
+              <>
+                {' · '}
+                <button class="text-button" onClick={() => void saveVoice(chat, entry)}>
+                  {t('Save')}
+                </button>
+              </>
+            )}
           </small>
         </article>
       ))}

@@ -49,7 +49,7 @@ export function DeviceList({ devices, problem, own, remove }: Props) {
           </li>
         ))}
       </ul>
-      <Problem text={action.error || problem} />
+      <Problem text={action.error || problem} unasked={!action.error} />
       {chosen !== undefined && (
         <RemoveDeviceDialog
           deviceId={chosen}

@@ -1,5 +1,5 @@
 // What the user is about to send. It outlives the composer, so it stays while another conversation is open.
-import { MAX_MENTIONS, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
+import { MAX_FILES, MAX_MENTIONS, type Catbird, type Conversation, type MessageEntry } from '@catbird/client'
 import { codeOf } from '../text/errors.js'
 import { explainFiles } from '../text/fileerrors.js'
 import { countFiles } from '../text/summary.js'
@@ -12,7 +12,7 @@ import { deleteFilesUnder, draftsWithFiles } from './filestore.js'
 import { mayEdit } from './newcomers.js'
 import { dropSent, keepSent, SENT, sentFrom, type Sent } from './sent.js'
 
-const MAX_FILES = 32
+const MAX_ATTACHED = 10 * MAX_FILES
 const MAX_TEXT_LENGTH = 65_536
 
 const drafts = new WeakMap<Conversation, Draft>()
@@ -301,8 +301,8 @@ export class Draft {
     const refused = chosen.filter(file => file.size > maxFileBytes && kindOf(file) === 'other')
     if (refused.length > 0) toast(refused.map(({ name, size }) => explainTooLarge(name, size)).join(' '))
     const files = chosen.filter(file => !refused.includes(file))
-    const room = Math.max(0, MAX_FILES - this.files.length)
-    if (files.length > room) toast(t('A message can have at most {max} files.', { max: MAX_FILES }))
+    const room = Math.max(0, MAX_ATTACHED - this.files.length)
+    if (files.length > room) toast(t('You can send at most {max} files at once.', { max: MAX_ATTACHED }))
     for (const file of files.slice(0, room)) this.#files.add(file)
   }
 
@@ -360,12 +360,15 @@ export class Draft {
 
   #post(mentions: string[]): void {
     const files = this.files.map(({ id }) => id)
-    const sent = { id: crypto.randomUUID(), text: this.#text, replyTo: this.#replyId, mentions, files }
-    keepSent(this.#key, sent)
+    const next = () => ({ id: crypto.randomUUID(), text: '', files: files.splice(0, MAX_FILES) })
+    // The files that do not fit follow in further messages.
+    const messages: Sent[] = [{ ...next(), text: this.#text, replyTo: this.#replyId, mentions }]
+    while (files.length > 0) messages.push(next())
+    for (const sent of messages) keepSent(this.#key, sent)
     this.#text = ''
     this.#replyId = undefined
     this.#save()
-    void this.#deliver(sent)
+    for (const sent of messages) void this.#deliver(sent)
   }
 
   /** Hands a sent message to the client. If that fails, it is a draft again. */

@@ -1,5 +1,5 @@
 // The list of emoji, which the build takes from Emojibase.
-import { emojiFile } from '../text/languages.js'
+import { emojiFile, pickLanguage } from '../text/languages.js'
 import { currentLanguage, t } from '../text/translate.js'
 
 export interface Emoji {
@@ -24,13 +24,29 @@ const RECENT_VERSION = 13
 
 let loaded: { file: string; categories: Category[] } | undefined
 
+async function fetchEmoji(file: string): Promise<Category[]> {
+  const response = await fetch(file, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
+  if (!response?.ok) throw new Error(t('The emoji cannot be loaded. Check your connection, and try again.'))
+  return (await response.json()) as Category[]
+}
+
+/** After a choice of another language, the words of the browser's language still find their emoji. */
+async function fetchWithOwnWords(file: string): Promise<Category[]> {
+  const ownFile = emojiFile(pickLanguage('', navigator.languages).tag)
+  const [categories, own] = await Promise.all([
+    fetchEmoji(file),
+    ownFile === file ? [] : fetchEmoji(ownFile).catch(() => []),
+  ])
+  const words = new Map(own.flatMap(({ emoji }) => emoji).map(({ text, label, tags }) => [text, ` ${label} ${tags}`]))
+  for (const one of categories.flatMap(({ emoji }) => emoji)) one.tags += words.get(one.text) ?? ''
+  return categories
+}
+
 /** Fetches the emoji from the app's folder, and leaves out those that this device cannot draw. */
 export async function loadEmoji(): Promise<Category[]> {
   const file = emojiFile(currentLanguage())
   if (loaded?.file === file) return loaded.categories
-  const response = await fetch(file, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
-  if (!response?.ok) throw new Error(t('The emoji cannot be loaded. Check your connection, and try again.'))
-  const categories = (await response.json()) as Category[]
+  const categories = await fetchWithOwnWords(file)
   const context = document.createElement('canvas').getContext('2d')
   if (context) context.font = `16px ${getComputedStyle(document.body).getPropertyValue('--emoji-font')}`
   // A missing emoji is drawn as a narrow box, or as its parts.

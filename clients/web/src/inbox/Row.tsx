@@ -40,6 +40,13 @@ function Line({ label, text, marked }: { label?: string; text: string; marked?: 
   )
 }
 
+/** Unlike a message, what the app itself says is shown whole. */
+const Status = ({ text }: { text: string }) => (
+  <span class="inbox-preview">
+    <bdi class="inbox-status">{text}</bdi>
+  </span>
+)
+
 function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
   const session = useSession()
   const { lastMessage: last, unsent = 0 } = info
@@ -59,8 +66,8 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
         marked
       />
     )
-  if (info.unconfirmed && info.held > 0) return <Line text={t('Check the members to continue')} />
-  if (!last || isInvitation(info)) return <Line text={statusOf(info, session)} />
+  if (info.unconfirmed && info.held > 0) return <Status text={t('Check the members to continue')} />
+  if (!last || isInvitation(info)) return <Status text={statusOf(info, session)} />
   const text = wordSummary(last)
   if (last.sender === session.me.did) return <Line label={t('You')} text={text} />
   return <Line label={info.direct ? undefined : session.shortNameOf(last.sender)} text={text} />

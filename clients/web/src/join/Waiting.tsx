@@ -102,7 +102,7 @@ export function WaitingRows({ route }: { route: string }) {
                 </span>
                 <span>
                   <span class="inbox-preview">
-                    <bdi class="ellipsis">
+                    <bdi class="inbox-status">
                       {ended ? t('Ask for a new link') : t('Waiting for {name}', { name: nameOf(creator) })}
                     </bdi>
                   </span>

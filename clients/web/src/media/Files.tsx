@@ -6,7 +6,7 @@ import { formatSize } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 import { Marked, matchesIn } from '../ui/Marked.js'
-import { isPicture, isPlayable, keyOf, save, useDownload } from './downloads.js'
+import { isPicture, isPlayable, isVoice, keyOf, save, useDownload } from './downloads.js'
 import { Photo } from './Photo.js'
 import { Player } from './Player.js'
 
@@ -86,7 +86,7 @@ export function Download({ chat, file, query }: Props & { file: Attachment }) {
       <span class="visually-hidden">{running ? t('Cancel the download') : t('Download')}</span>
       <span>
         <bdi>
-          <Marked text={file.name || t('File')} query={query} />
+          <Marked text={isVoice(file) ? t('Voice note') : file.name || t('File')} query={query} />
         </bdi>
         <small>{status ?? formatSize(file.size)}</small>
       </span>

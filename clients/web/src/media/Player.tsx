@@ -26,7 +26,7 @@ export function Player({ chat, file, children }: Props) {
   const [url, poster] = [useObjectUrl(blob), usePreviewUrl(file.preview)]
   const element = useRef<HTMLVideoElement & HTMLAudioElement>(null)
   const isVideo = file.type.startsWith('video/')
-  const name = file.name || (isVideo ? t('Video') : t('Sound'))
+  const name = isVoice(file) ? t('Voice note') : file.name || (isVideo ? t('Video') : t('Sound'))
   useLayoutEffect(() => {
     // The button that had the focus is gone.
     if (document.activeElement === document.body) element.current?.focus({ preventScroll: true })

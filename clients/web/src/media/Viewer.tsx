@@ -135,7 +135,7 @@ function Picture({ chat, slide, onStep, onClose }: PictureProps) {
             <span class="ellipsis">
               <Name did={entry.sender} short />
             </span>
-            <span class="ellipsis">{dayOrTime(entry.at)}</span>
+            <span>{dayOrTime(entry.at)}</span>
           </>
         )}
       </small>

@@ -1,9 +1,9 @@
-// Saves pictures under names that sort by their time.
+// Saves pictures and voice notes under names that sort by their time.
 import type { Conversation, MessageEntry } from '@catbird/client'
 import { explainFiles } from '../text/fileerrors.js'
 import { t } from '../text/translate.js'
 import { confirm, toast } from '../ui/index.js'
-import { save } from './downloads.js'
+import { isVoice, save } from './downloads.js'
 import { slidesOf, type Slide } from './gallery.js'
 
 /** Chromium drops downloads beyond ten in a second. */
@@ -14,9 +14,23 @@ export function datedName({ entry, file, index }: Slide): string {
   const at = new Date(entry.at)
   const local = new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString()
   const time = local.slice(0, 19).replace('T', '-').replaceAll(':', '')
-  const stem = file.name.replace(/\.[a-z]{3,4}$/i, '') || 'picture'
-  const extension = file.type.replace('image/', '').replace('jpeg', 'jpg')
+  const stem = file.name.replace(/\.[a-z][a-z\d]{2,3}$/i, '') || 'picture'
+  const extension = isVoice(file)
+    ? file.name.slice(stem.length + 1)
+    : file.type.replace('image/', '').replace('jpeg', 'jpg')
   return `${stem}-${time}${index > 0 ? `-${String(index + 1)}` : ''}.${extension}`
+}
+
+/** A voice note's player has no room for a button that saves it. */
+export async function saveVoice(chat: Conversation, entry: MessageEntry): Promise<void> {
+  for (const [index, file] of entry.files.entries()) {
+    if (!isVoice(file)) continue
+    try {
+      save(await chat.download(file), datedName({ entry, file, index }))
+    } catch (error) {
+      toast(explainFiles(error, [{ name: t('Voice note'), size: file.size }]))
+    }
+  }
 }
 
 /** Saves the pictures of a message, and names those that it cannot get. */

@@ -2,6 +2,8 @@ import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbir
 import { draftOf } from '../drafts/draft.js'
 import { EmojiPicker } from '../emoji/EmojiPicker.js'
 import { NewcomersItem } from '../join/Newcomers.js'
+import { isVoice } from '../media/downloads.js'
+import { saveVoice } from '../media/saving.js'
 import { Who } from '../people/Person.js'
 import { canWrite, isMember } from '../session/rights.js'
 import { useSession } from '../session/session.js'
@@ -97,6 +99,11 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           }}
         >
           {t('Forward')}
+        </MenuItem>
+      )}
+      {entry.files.some(isVoice) && (
+        <MenuItem icon="download" onClick={() => void saveVoice(chat, entry)}>
+          {t('Save')}
         </MenuItem>
       )}
       {entry.text && (

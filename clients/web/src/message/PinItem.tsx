@@ -12,8 +12,7 @@ export function PinItem({ chat, entry: { id } }: { chat: Conversation; entry: Me
   if (!mayPin(chat.info, me.did)) return null
   const isPinned = pins.includes(id)
   const toggle = async () => {
-    const others = await Promise.all(pins.map(pin => chat.entry(pin)))
-    const isFull = !isPinned && others.filter(other => !other?.deleted).length >= MAX_PINS
+    const isFull = !isPinned && (await chat.activePins()).length >= MAX_PINS
     const text = t('At most {max} messages can be pinned.', { max: MAX_PINS })
     if (isFull && !(await confirm({ title: t('Replace the oldest pin?'), text, action: t('Pin') }))) return
     if (!me.online) toast(t('The pins change when you are back online.'))

@@ -44,10 +44,10 @@ function announce(): void {
 /** Loads and shows a new choice, or else the stored one. Calls take turns, so that the last one wins. */
 function apply(choice?: string): Promise<void> {
   const turn = lastTurn.then(async () => {
-    const { tag, dates } = pickLanguage(choice ?? chosenLanguage(), navigator.languages)
+    const { tag, ...locales } = pickLanguage(choice ?? chosenLanguage(), navigator.languages)
     if (loaded?.tag !== tag) loaded = { tag, catalog: await fetchCatalog(tag) }
     if (choice !== undefined) localStorage.setItem(KEY, choice)
-    setLanguage({ ...loaded, dates })
+    setLanguage({ ...loaded, ...locales })
     document.documentElement.lang = tag
     announce()
   })

@@ -1,5 +1,5 @@
 // Starts the service worker, and follows its versions.
-import { navigate } from './route.js'
+import { bringToFront } from './route.js'
 import { trust } from './trust.js'
 
 const CHECK_MS = 3_600_000
@@ -22,7 +22,7 @@ export function registerWorker(url = 'sw.js'): void {
     dispatchEvent(new Event(OUTDATED))
   })
   workers.addEventListener('message', ({ data }: MessageEvent<{ route: string }>) => {
-    navigate(data.route)
+    bringToFront(data.route)
   })
   const check = async () => {
     if (document.hidden && hasWorker) return

@@ -10,6 +10,7 @@ const layers: (() => void)[] = []
 let shown = LIST
 let depth = 0
 let isGoingToList = false
+let untouched: AbortController | undefined
 
 const urlOf = (route: string) => location.pathname + location.search + route
 
@@ -57,7 +58,10 @@ function onTraversal(): void {
   const isBack = typeof state === 'number' && state < depth && !isGoingToList
   const close = layers.at(-1)
   isGoingToList = false
+  untouched?.abort()
   arrive()
+  // Safari opens a notification as a link.
+  if (typeof state !== 'number') closeDialogs()
   if (!isBack) return
   if (depth > 0) history.replaceState(depth, '', urlOf((shown = before)))
   if (close) close()
@@ -77,17 +81,35 @@ export function followHistory(): void {
   addEventListener('popstate', event => {
     if (event.isTrusted) onTraversal()
   })
-  if (depth === 0 || !closesDialogs() || !CloseWatcher) return
-  // Until the first tap, Android's Back skips the entries that a page has added.
-  const untouched = new AbortController()
-  new CloseWatcher({ signal: untouched.signal }).addEventListener('close', () => {
+  catchBack()
+}
+
+/** Until the next tap, Android's Back skips the entries that a page has added by itself. */
+function catchBack(): void {
+  untouched?.abort()
+  if (location.hash === LIST || !closesDialogs() || !CloseWatcher) return
+  const controller = (untouched = new AbortController())
+  const { signal } = controller
+  new CloseWatcher({ signal }).addEventListener('close', () => {
     history.back()
   })
   addEventListener(
     'click',
     () => {
-      untouched.abort()
+      controller.abort()
     },
-    { capture: true, once: true },
+    { capture: true, signal },
   )
+}
+
+function closeDialogs(): void {
+  for (const dialog of [...document.querySelectorAll('dialog[open]')].reverse())
+    dialog.dispatchEvent(new Event('cancel'))
+}
+
+/** Shows the route of a notification in front of whatever is open. */
+export function bringToFront(route: string): void {
+  closeDialogs()
+  navigate(route)
+  catchBack()
 }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
@@ -17,7 +18,9 @@ export function Blocked() {
   const { value: dids, error, reload } = useLoaded(() => me.blocks(), [me])
   const action = useAction()
   async function block() {
-    await me.block(await me.resolve(handle))
+    const did = await resolveTyped(me, handle)
+    if (did === me.did) throw new Error(t('You cannot block yourself.'))
+    await me.block(did)
     setHandle('')
     reload()
   }

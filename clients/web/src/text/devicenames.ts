@@ -1,5 +1,5 @@
 // The names of the account's devices. Events and transfers identify a device only by its id.
-import type { DeviceInfo } from '@catbird/client'
+import { readBrowserName, type DeviceInfo } from '@catbird/client'
 import { isolate } from './text.js'
 import { dateLocale, t } from './translate.js'
 
@@ -8,9 +8,14 @@ let listed: DeviceInfo[] = []
 /** Records the latest list of devices, and returns it. */
 export const noteDevices = (devices: DeviceInfo[]): DeviceInfo[] => (listed = devices)
 
+function translated(name: string): string {
+  const parts = readBrowserName(name)
+  return parts ? t('{browser} on {system}', { browser: parts.browser, system: parts.system }) : isolate(name)
+}
+
 /** Returns the name of a device, or else `nameOfId`. Two with the same name also say when they were added. */
 export function listedName(deviceId: string, nameOfId: (deviceId: string) => string): string {
-  const nameOf = (device: DeviceInfo) => (device.name ? isolate(device.name) : nameOfId(device.deviceId))
+  const nameOf = (device: DeviceInfo) => (device.name ? translated(device.name) : nameOfId(device.deviceId))
   const device = listed.find(other => other.deviceId === deviceId) ?? { deviceId }
   const twins = listed.filter(other => other !== device && nameOf(other) === nameOf(device))
   if (twins.length === 0 || !device.registeredAt) return nameOf(device)

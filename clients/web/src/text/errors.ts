@@ -32,6 +32,7 @@ const texts = (): Partial<Record<string, string>> => ({
   QueueFull: t('Too many messages are waiting. Try again when they have been sent.'),
   UntrustedDevice: t('A device of this account could not be verified. Ask them to open Catbird, and try again.'),
   UnconfirmedMembers: t('First answer the question about the new members of this conversation.'),
+  TooManyBlocks: t('You cannot block more accounts. Unblock one first.'),
   TooManyTransfers: t('This device has sent its history too often today. Try again tomorrow, or use a backup.'),
   TransferTampered: t('Something has interfered with the transfer, so it was stopped. Try again, or use a backup.'),
   ArchiveTooNew: t('A newer version of Catbird has made this backup. Reload the page, and try again.'),
@@ -81,7 +82,7 @@ export function describe(error: unknown): string {
   const code = codeOf(error) ?? ''
   const known = texts()[code] ?? (currentLanguage() === ENGLISH ? undefined : generalTexts()[code])
   if (known) return known
-  const text = message.replace(/did:plc:\w+(#[\w-]*)?/g, 'this account')
+  const text = message.replace(/did:plc:\w{24}(#[\w-]*)?/g, 'this account')
   return text.charAt(0).toUpperCase() + text.slice(1) + (/\p{Sentence_Terminal}$/u.test(text) ? '' : '.')
 }
 

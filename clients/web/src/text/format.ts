@@ -1,7 +1,7 @@
 // Times, sizes and lists in the current language.
 import { listedName } from './devicenames.js'
 import { isolate } from './text.js'
-import { currentLanguage, dateLocale, t } from './translate.js'
+import { currentLanguage, dateLocale, digitsLocale, t } from './translate.js'
 
 const DAY_MS = 86_400_000
 const STYLES = {
@@ -27,11 +27,13 @@ export function checkTimeZone(): void {
 }
 
 /** Changes whenever the same text or time would be worded differently. */
-export const wordingKey = (): string => [currentLanguage(), dateLocale(), zone, dayOf(new Date())].join()
+export const wordingKey = (): string =>
+  [currentLanguage(), dateLocale(), digitsLocale(), zone, dayOf(new Date())].join()
 
 export function formatDate(at: string | number, style: keyof typeof STYLES): string {
-  const key = [dateLocale(), style].join()
-  const formatter = formatters.get(key) ?? new Intl.DateTimeFormat(dateLocale(), STYLES[style])
+  const locale = style === 'short' ? digitsLocale() : dateLocale()
+  const key = [locale, style].join()
+  const formatter = formatters.get(key) ?? new Intl.DateTimeFormat(locale, STYLES[style])
   formatters.set(key, formatter)
   return formatter.format(new Date(at))
 }

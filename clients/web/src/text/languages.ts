@@ -24,16 +24,33 @@ export const emojiFile = (tag: string): string => (tag === ENGLISH ? 'emoji.json
 
 const isAlike = (a: string, b: string) => a.split('-')[0] === b.split('-')[0]
 
-/**
- * Returns the language that the user has `chosen`, or else the first of the browser's that the app has. `dates` is the
- * locale of dates and times, with the browser's region. Where English only stands in, they stay as the browser has them.
- */
-export function pickLanguage(chosen: string, preferred: readonly string[]): { tag: string; dates?: string } {
+export interface Locales {
+  tag: string
+  /** The locale of times, and of dates with words. By default, it is the browser's. */
+  dates?: string
+  /** The locale of dates that have only digits. By default, it is the browser's. */
+  digits?: string
+}
+
+function firstKnown(wanted: readonly string[]): string | undefined {
   const tags = LANGUAGES.map(({ tag }) => tag)
-  const [tag = ENGLISH] = [chosen, ...preferred].flatMap(wanted =>
-    tags.includes(wanted) ? wanted : tags.filter(tag => isAlike(tag, wanted)),
-  )
-  if (tag === ENGLISH && chosen !== ENGLISH) return { tag }
-  // Some systems report tags that Intl refuses, such as en-US@posix.
-  return { tag, dates: preferred.find(other => isAlike(other, tag) && /^[a-z]+-([A-Z]{2}|\d{3})$/.test(other)) ?? tag }
+  return wanted.flatMap(one => (tags.includes(one) ? one : tags.filter(tag => isAlike(tag, one))))[0]
+}
+
+/** Some systems report tags that Intl refuses, such as en-US@posix. */
+const withRegion = (tag: string, preferred: readonly string[]) =>
+  preferred.find(other => isAlike(other, tag) && /^[a-z]+-([A-Z]{2}|\d{3})$/.test(other)) ?? tag
+
+/**
+ * Returns the language that the user has `chosen`, or else the first of the browser's that the app has. A choice
+ * changes only words: the clock keeps its 12 or 24 hours, and a date in digits keeps its order.
+ */
+export function pickLanguage(chosen: string, preferred: readonly string[]): Locales {
+  const own = firstKnown(preferred) ?? ENGLISH
+  // English may only stand in for the browser's language.
+  const digits = own === ENGLISH ? undefined : withRegion(own, preferred)
+  const tag = firstKnown([chosen])
+  if (!tag) return { tag: own, dates: digits, digits }
+  const { hourCycle } = new Intl.DateTimeFormat(digits, { hour: 'numeric' }).resolvedOptions()
+  return { tag, dates: new Intl.Locale(withRegion(tag, preferred), { hourCycle }).toString(), digits }
 }

@@ -17,13 +17,20 @@ const FILE_NAME = /^[\w.-]+\.(md|py|sh|rs|ps|so|cc|mk|ml|tf|gp)$/
 
 /** What ends a link, although the library takes it for a letter. */
 const BOUNDARIES = [
-  /[\p{C}\p{Extended_Pictographic}]/gu,
+  /[\p{C}\p{Extended_Pictographic}`]/gu,
+  // The end of a bold link, where no space follows.
+  /\*(?=\*?[^\0-\x7f])/gu,
   // Some scripts have no spaces between words.
   /[^\0-\x7f](?=https?:\/\/|www\.)/giu,
   /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}](?<=(\/\/|www\.)[a-z\d.-]{1,200}\.[a-z]{2,20}.)/gu,
   // Japanese and Korean attach their particles to the address. Titles, tags and searches mix the scripts themselves.
   /[\p{sc=Hira}\p{sc=Hang}](?<=(\/\/|www\.)[!-~]{1,500}[a-zA-Z\d].)(?<!(\/(wiki|w|tags?|hashtag|search)\/|[?&](q|query)=)[!-%'-~]{1,200}.)/gu,
 ]
+
+/** An address between two marks. Otherwise, a mark at its end belongs to it, because ids often end in `_`. */
+const STYLED =
+  /(?<![^\s(\x80-\u{10ffff}])([*_~]{0,2}([_~])\*{0,2})((?:https?:\/\/|www\.)\S{1,500}?)(\*{0,2}\2[*_~]{0,2})(?=[.,!?:;)]{0,3}(?:\s|$)|[、。，！？])/giu
+const blank = (text: string) => ' '.repeat(text.length)
 
 class Patterns extends REBuilder {
   /** Titles in encyclopedias have this punctuation inside their words. */
@@ -51,7 +58,11 @@ function toLink(typed: string, schema: string): Span | undefined {
 /** Splits a text into web links, and the text between them. */
 export function toSpans(message: string): Span[] {
   const text = plain(message)
-  const spaced = BOUNDARIES.reduce((all, pattern) => all.replace(pattern, found => ' '.repeat(found.length)), text)
+  const bare = text.replace(
+    STYLED,
+    (_, start: string, _mark, url: string, end: string) => blank(start) + url + blank(end),
+  )
+  const spaced = BOUNDARIES.reduce((all, pattern) => all.replace(pattern, blank), bare)
   const spans: Span[] = []
   let end = 0
   for (const { raw, schema, index } of linkify.match(spaced) ?? []) {

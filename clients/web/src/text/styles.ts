@@ -1,4 +1,5 @@
 // Finds *bold*, _italic_, ~struck~ and `code`. Each pattern stops at its next mark, so the time is linear.
+import { toSpans } from './links.js'
 
 /** A range of a text. With a `style`, its `parts` lie between the marks. */
 export interface Styled {
@@ -9,10 +10,14 @@ export interface Styled {
 }
 
 const STYLES: Record<string, Styled['style']> = { '*': 'strong', _: 'em', '~': 's', '`': 'code' }
+/** The scripts that have no spaces between words, or that attach particles to them. */
+const UNSPACED = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}]`
 /** A mark after other signs belongs to a formula, a path or a face. */
-const BEFORE = String.raw`(?<=^|[\s\p{Ps}\p{Pi}\p{Pf}"'*_~¿¡–—、。：！？\p{Extended_Pictographic}]|\ufe0f)`
+const BOUNDARY = String.raw`(?<=^|[\s\p{Ps}\p{Pi}\p{Pf}"'*_~¿¡–—、。，；：！？）\p{Extended_Pictographic}]|\ufe0f)`
+/** Amid such a script, `_` joins the words of a file's name, and `~` is a range or a tone of voice. */
+const BEFORE = String.raw`(?:${BOUNDARY}|(?=[*\x60])(?:(?<=${UNSPACED})|(?<=[\p{L}\p{N}])(?=[*\x60]{1,3}${UNSPACED})))`
 const between = (mark: string, most: number) =>
-  String.raw`(?<![${mark}])[${mark}]{1,${String(most)}}(?=\S)[^${mark}\n]+(?<=\S)[${mark}]{1,${String(most)}}(?![\p{L}\p{N}${mark}])`
+  String.raw`(?<![${mark}])[${mark}]{1,${String(most)}}(?=\S)[^${mark}\n]+(?<=\S)[${mark}]{1,${String(most)}}(?:(?![\p{L}\p{N}${mark}])|(?=${UNSPACED}))`
 const CODE = new RegExp(BEFORE + between('`', 3), 'gu')
 const ANY = new RegExp(
   `${BEFORE}(?:${[between('`', 3), between('*', 2), between('_', 1), between('~', 2)].join('|')})`,
@@ -43,8 +48,10 @@ export const findStyles = (text: string): Styled[] =>
   )
 
 /** Returns a text without its marks, for the places that cannot show styles. What is struck must not read as valid. */
-export function unstyled(text: string, parts = findStyles(text)): string {
-  return parts
-    .map(part => (part.parts && part.style !== 's' ? unstyled(text, part.parts) : text.slice(part.start, part.end)))
-    .join('')
+export function unstyled(message: string): string {
+  const spans = toSpans(message)
+  const text = spans.map(span => span.text).join('')
+  const join = (parts: Styled[]): string =>
+    parts.map(part => (part.parts && part.style !== 's' ? join(part.parts) : text.slice(part.start, part.end))).join('')
+  return join(findStyles(spans.map(span => (span.href ? 'x'.repeat(span.text.length) : span.text)).join('')))
 }

@@ -1,17 +1,18 @@
 // Looks up texts in the catalog of the current language. A text is a whole English sentence in ICU's message syntax,
 // and is also its own key.
 import { IntlMessageFormat, type FormatXMLElementFn } from 'intl-messageformat'
-import { ENGLISH } from './languages.js'
+import { ENGLISH, type Locales } from './languages.js'
 
 export type Catalog = Partial<Record<string, string>>
 export type Values<Part = never> = Record<string, string | number | Part | FormatXMLElementFn<Part>>
 
-let current: { tag: string; catalog: Catalog; dates?: string } = { tag: ENGLISH, catalog: {} }
+let current: Locales & { catalog: Catalog } = { tag: ENGLISH, catalog: {} }
 /** Its keys are the texts in the source, which bounds it. */
 const parsed = new Map<string, IntlMessageFormat>()
 
 export const currentLanguage = (): string => current.tag
 export const dateLocale = (): string | undefined => current.dates
+export const digitsLocale = (): string | undefined => current.digits
 
 export function setLanguage(language: typeof current): void {
   current = language

@@ -31,6 +31,10 @@ export function Dialog({ title, onClose, focusField = true, actions, children }:
       if (opener instanceof HTMLElement) opener.focus()
     }
   }, [])
+  // With large text, the focus has scrolled the question out of sight. A new title starts a new step.
+  useLayoutEffect(() => {
+    ref.current?.scrollTo(0, 0)
+  }, [title])
   return (
     <dialog
       ref={ref}

@@ -1,10 +1,15 @@
 import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Action } from './hooks.js'
 
-/** Shows an error, if there is one. */
-export function Problem({ text }: { text?: string }) {
+/** Shows an error, if there is one. It scrolls into view, unless it is `unasked`: no answer to what the user has done. */
+export function Problem({ text, unasked }: { text?: string; unasked?: boolean }) {
+  const ref = useRef<HTMLParagraphElement>(null)
+  useLayoutEffect(() => {
+    if (!unasked) ref.current?.scrollIntoView({ block: 'nearest' })
+  }, [text])
   return text ? (
-    <p class="problem" role="alert">
+    <p ref={ref} class="problem" role="alert">
       {text}
     </p>
   ) : null

@@ -1,0 +1,23 @@
+// Whom the text before the cursor may be about to mention.
+import { findMatches, type Person } from '@catbird/client'
+import { search } from '../text/words.js'
+
+/** A part of a handle, or up to five words of a name. */
+const TYPED = /(?<![a-zA-Z\d/@])[@＠]([^\s@＠]{0,64}|[^\s@＠]{1,32}(?:\p{Zs}[^\s@＠]{1,32}){1,4})$/u
+
+/** Returns what follows the last @, if it can be a name. */
+export const typedName = (before: string): string | undefined => TYPED.exec(before)?.[1]
+
+/** A script without capitals may have no spaces either, so its words can start anywhere. */
+const startsWordIn = (name: string, word: string) =>
+  findMatches(name, word).some(({ start }) => !/\p{LC}/u.test(name.charAt(start - 1)))
+
+/** Several words must each start a word of the name. Otherwise they are the sentence that follows a mention. */
+export function suggest(people: Person[], typed: string): Person[] {
+  const words = typed.split(/\s/)
+  if (words.length > 1)
+    return people.filter(({ displayName = '' }) => words.every(word => startsWordIn(displayName, word)))
+  return search(people, ({ handle = '', displayName = '' }) => `${displayName} ${handle}`, typed).sort(
+    (a, b) => Number(b.handle === typed) - Number(a.handle === typed),
+  )
+}
