@@ -17,6 +17,7 @@ import {
   type Draft,
 } from '../content/compose.js'
 import { checkCustom } from '../content/custom.js'
+import { checkMentions } from '../content/mentions.js'
 import { closingText } from '../content/poll.js'
 import type { Backend } from '../device/operations.js'
 import {
@@ -183,12 +184,17 @@ export class Conversation {
     return to.post(await copyOf(await this.entry(id), read, { index, keepMetadata }), options)
   }
 
-  /** Replaces the text of one of your messages. Its files stay, and so does its custom content unless you pass one. */
-  async edit(id: string, text: string, options: WriteOptions & { custom?: Custom } = {}): Promise<void> {
+  /** Replaces the text of one of your messages. Its files stay, and so do `custom` and `mentions` unless you pass them. */
+  async edit(
+    id: string,
+    text: string,
+    options: WriteOptions & { custom?: Custom; mentions?: string[] } = {},
+  ): Promise<void> {
     const custom = options.custom && checkCustom(options.custom)
+    const mentions = options.mentions && checkMentions(options.mentions)
     for (const error of this.#owner.unknownFields.errorsFor('editOptions', options)) this.#owner.report(error, this)
     const [action, changeId] = [
-      { kind: 'edit', target: checkMessageId(id), text: checkText(text), custom } as const,
+      { kind: 'edit', target: checkMessageId(id), text: checkText(text), custom, mentions } as const,
       randomId(),
     ]
     await this.#write(`${changeId}/0`, options, () => this.#act(action, changeId))
@@ -619,9 +625,13 @@ export class Conversation {
     return this.#owner.call('safetyNumber', this.id, await this.#owner.handles.toDid(did))
   }
 
-  /** Marks the messages up to `seq` as read, by default all that this device has received. */
-  async markRead(seq?: number): Promise<void> {
-    await this.#owner.call('markRead', this.id, seq === undefined ? seq : checkCount('seq', seq))
+  /**
+   * Marks the messages up to `seq` as read, by default all that this device has received. With `seenMentions`, only
+   * these ids leave `info.unreadMentions` on this device.
+   */
+  async markRead(seq?: number, { seenMentions }: { seenMentions?: string[] } = {}): Promise<void> {
+    const seen = seenMentions && checkMessageIds(seenMentions)
+    await this.#owner.call('markRead', this.id, seq === undefined ? seq : checkCount('seq', seq), seen)
   }
 
   /** Shows others that the user is typing. Call it on every keystroke: it sends at most every two seconds. */

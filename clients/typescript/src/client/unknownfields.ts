@@ -13,8 +13,8 @@ const ARGUMENTS = {
     explain: (name: string) => `post() ignores the option ${name}: the fields of a message go into its first argument`,
   },
   editOptions: {
-    known: ['custom', 'onStored'],
-    explain: (name: string) => `edit() ignores the option ${name}: it changes only the text and custom`,
+    known: ['custom', 'mentions', 'onStored'],
+    explain: (name: string) => `edit() ignores the option ${name}: it changes only the text, custom and mentions`,
   },
 }
 

@@ -128,7 +128,7 @@ function ofConversations({ context, actors, directs, listing, people, timelines 
       for (const id of timelines.withPredecessors(convoId)) await actors.get(id).skipSendAgain()
     },
     inviter: convoId => actors.get(convoId).inviter(),
-    markRead: (convoId, seq = actors.get(convoId).state.stored.seq) => timelines.markRead(convoId, seq),
+    markRead: (convoId, seq, seen) => timelines.markRead(convoId, seq, seen),
     typing(convoId) {
       const { state, mayEncrypt } = actors.get(convoId)
       return sendTyping(context, state.current, mayEncrypt)

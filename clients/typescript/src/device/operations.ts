@@ -35,7 +35,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   sendDeletions(): Promise<void>
   /** Returns the account that has added this one, according to the server. */
   inviter(convoId: string): Promise<string | undefined>
-  markRead(convoId: string, seq?: number): Promise<void>
+  markRead(convoId: string, seq?: number, seen?: string[]): Promise<void>
   typing(convoId: string): Promise<void>
   createUpload(input: Input<'createUpload'>): Promise<Output<'createUpload'>>
   getDownload(input: Input<'getDownload'>): Promise<Output<'getDownload'>>

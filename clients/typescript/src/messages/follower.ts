@@ -11,10 +11,11 @@ import { BATCH, History } from './history.js'
 import { lacksIn } from './audience.js'
 import { countToSendAgain } from './lacked.js'
 import { isOwnErased } from './indexer.js'
+import { openMentionsIn } from './mentions.js'
 import type { MessagesView } from './messages.js'
 import { Index } from './queries.js'
 import { Cache } from './rows.js'
-import { unreadMentionsIn } from './unread.js'
+import { countUnread } from './unread.js'
 
 /** Their last pages must fit into the cache. */
 const LOADED_TOGETHER = 100
@@ -222,7 +223,7 @@ export class Follower {
     const lastMessage = await this.lastMessageOf(history)
     const mayLack = lacksIn(history.state.current).map(({ did }) => did)
     const mentions: string[] = []
-    for (const owner of history.chain()) mentions.unshift(...(await unreadMentionsIn(owner.rows)))
+    for (const owner of history.chain()) mentions.unshift(...(await openMentionsIn(owner)).map(({ row }) => row.id))
     const unsent = history.chain().reduce((sum, owner) => sum + countUnsent(owner.snapshot), 0)
     history.state.summarize({
       lastMessage,
@@ -230,7 +231,7 @@ export class Follower {
       unreadMentions: mentions.length > 0 ? mentions : undefined,
       mayLack: mayLack.length > 0 ? mayLack : undefined,
       toSendAgain: await countToSendAgain(history),
-      unread: history.chain().reduce((sum, owner) => sum + owner.rows.progress.reading.count, 0),
+      unread: history.chain().reduce((sum, owner) => sum + countUnread(owner.rows.progress.reading), 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
     })
     this.context.emit({ kind: 'timeline', convoId: history.id })

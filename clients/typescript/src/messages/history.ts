@@ -11,6 +11,8 @@ import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import type { Write } from '../store/store.js'
 import { Contents, type Erasure } from './contents.js'
+import { coversUnread } from './coverage.js'
+import { countImported } from './importedunread.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, summaryOf, type Fact } from './indexer.js'
 import type { Location, MessagesView } from './messages.js'
@@ -18,7 +20,7 @@ import { allRows, repair, type Unchecked } from './repair.js'
 import { Rows, type Cache } from './rows.js'
 import { placeStored, rangesOf, type Range, type Run } from './runs.js'
 import { Texts } from './texts.js'
-import { adopt, type Reading } from './unread.js'
+import { adopt, countUnread, type Counted, type Reading } from './unread.js'
 
 /** The number of messages that one step handles. */
 export const BATCH = 256
@@ -80,7 +82,10 @@ export class History {
   /** Whether something has changed that timelines or the inbox may show. */
   changed = true
   /** What the server has last counted as unread. It applies once the device has read that far. */
-  counted?: { lastSeq: number; count: number }
+  counted?: Counted
+  /** The count that was applied last. An archive can bring its messages later. */
+  #adopted?: Counted
+  #hasUncountedImports = false
   /** When the device last stored a message, by performance.now(). */
   arrivedAt = -Infinity
   #latest: Snapshot
@@ -214,7 +219,8 @@ export class History {
       (info.direct && predecessorOf(snapshot) !== undefined && snapshot.group?.epoch !== before.group?.epoch) ||
       (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews
-    return isNews || this.counted !== undefined
+    this.#hasUncountedImports ||= snapshot.imported !== before.imported
+    return isNews || this.counted !== undefined || this.#hasUncountedImports
   }
 
   /** Records a change of the index. With `urgent`, the next save() stores it. */
@@ -248,6 +254,7 @@ export class History {
       this.changed ||= hasOtherUnsent
       this.snapshot = snapshot
       await this.#adoptCount()
+      await this.#countImported()
       return true
     }
     return false
@@ -313,7 +320,7 @@ export class History {
     progress.imports = { first: pages, next: pages, end: pages, messages: 0 }
     progress.runs = []
     progress.unchecked = {}
-    progress.reading = { ...progress.reading, count: 0, marker: 0 }
+    progress.reading = { ...progress.reading, count: 0, marker: 0, unseen: undefined, imported: undefined }
     this.#facts.clear()
     this.#preview = undefined
     this.contents.forget()
@@ -386,9 +393,17 @@ export class History {
     const { counted } = this
     if (!counted || this.snapshot.seq < counted.lastSeq) return
     this.counted = undefined
-    const before = this.rows.progress.reading.count
+    this.#adopted = counted
+    this.#hasUncountedImports = true
+    const before = countUnread(this.rows.progress.reading)
     await adopt(this.rows, counted)
-    if (this.rows.progress.reading.count !== before) this.touch()
+    if (countUnread(this.rows.progress.reading) !== before) this.touch()
+  }
+
+  async #countImported(): Promise<void> {
+    if (!this.#hasUncountedImports || this.snapshot !== this.#latest || coversUnread(this.snapshot)) return
+    this.#hasUncountedImports = false
+    if (this.#adopted && !this.counted && (await countImported(this, this.#adopted))) this.touch()
   }
 
   #remember(position: number, fact: Fact): void {

@@ -23,9 +23,10 @@ import { isForEarlierMembers } from './earlier.js'
 import { holdFiles } from './files.js'
 import { compareSettings, timerIn } from './timers.js'
 import type { History } from './history.js'
+import { followEdit, noteMention } from './mentions.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'
-import { arrive, leave, noteMention } from './unread.js'
+import { arrive, leave } from './unread.js'
 
 /** A receipt counts for this many messages. */
 export const MAX_RECEIPT = 100
@@ -285,8 +286,11 @@ export async function applyAwaited(history: History, id: string, own?: Found): P
 
 async function apply(history: History, found: Found, reference: Reference): Promise<void> {
   const { row } = found
-  if (row.kind === 'message') store(history, found, fold(row, reference), row.erased ?? 'deleted')
-  else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
+  if (row.kind === 'message') {
+    const folded = fold(row, reference)
+    if (reference.kind === 'edit') await followEdit(history, found, folded.row)
+    store(history, found, folded, row.erased ?? 'deleted')
+  } else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
     if (mayDelete(reference, row.sender)) await retract(history, { ...found, row }, 'deleted')
   }
 }

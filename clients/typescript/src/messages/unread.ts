@@ -3,6 +3,7 @@ import type { MessageRow } from '../content/fold.js'
 import { MAIN, type Found, type Row, type Rows } from './rows.js'
 
 export interface Reading {
+  /** The unread messages in the main list. */
   count: number
   /** The index in the main list before which everything is read. */
   marker: number
@@ -14,13 +15,26 @@ export interface Reading {
   unsent?: boolean
   /** The latest messages that have mentioned the account. Finding them anew would read every unread message. */
   mentions?: string[]
+  /** The mentions that are before the marker, and that the user has not seen. The server has only the position. */
+  unseen?: string[]
+  /** The seqs of the unread imported messages, oldest first. They follow from a count that only the server has. */
+  imported?: number[]
 }
 
-const MAX_MENTIONS = 20
+/** The server counts `count` unread messages up to `lastSeq`. */
+export interface Counted {
+  lastSeq: number
+  count: number
+}
 
 type Index = Rows<{ reading: Reading }>
 
 const counts = (row: Row): row is MessageRow => row.kind === 'message' && row.unread === true && !row.erased
+
+export const countUnread = ({ count, imported = [] }: Reading) => count + imported.length
+
+export const isUnread = ({ marker, imported }: Reading, { list, index, row }: Found): boolean =>
+  list === MAIN ? index >= marker && counts(row) : row.kind === 'message' && imported?.includes(row.source.seq) === true
 
 /** Counts a new message of the log, and reports whether it is unread. */
 export function arrive(reading: Reading, { seq, late, own }: { seq: number; late?: boolean; own: boolean }): boolean {
@@ -35,23 +49,12 @@ export function arrive(reading: Reading, { seq, late, own }: { seq: number; late
   return unread
 }
 
-export function noteMention(reading: Reading, id: string): void {
-  reading.mentions = [...(reading.mentions ?? []), id].slice(-MAX_MENTIONS)
-}
-
-export async function unreadMentionsIn(rows: Index): Promise<string[]> {
-  const { mentions = [], marker } = rows.progress.reading
-  const ids: string[] = []
-  for (const id of mentions) {
-    const found = await rows.find(id)
-    if (found && found.index >= marker && counts(found.row)) ids.push(id)
-  }
-  return ids
-}
-
 /** Must be called before a message is deleted or expires. */
-export function leave(reading: Reading, { list, index, row }: Found): void {
-  if (list === MAIN && index >= reading.marker && counts(row)) reading.count--
+export function leave(reading: Reading, found: Found): void {
+  const { list, row } = found
+  if (row.kind !== 'message' || !isUnread(reading, found)) return
+  if (list === MAIN) reading.count--
+  else reading.imported = reading.imported?.filter(seq => seq !== row.source.seq)
 }
 
 /** Marks the messages up to `seq` as read. Returns the ids of the newest `wanted` of those that were unread. */
@@ -69,12 +72,13 @@ export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<st
     else break
   }
   Object.assign(reading, { marker, count })
-  if (count === 0) delete reading.mentions
+  reading.imported &&= reading.imported.filter(other => other > seq)
+  if (countUnread(reading) === 0) reading.mentions = reading.imported = undefined
   return ids
 }
 
-/** Catches up with what other devices have read: the server counts `count` unread messages up to `lastSeq`. */
-export async function adopt(rows: Index, { lastSeq, count }: { lastSeq: number; count: number }): Promise<void> {
+/** Catches up with what other devices have read. */
+export async function adopt(rows: Index, { lastSeq, count }: Counted): Promise<void> {
   const { reading } = rows.progress
   // This also covers messages that are still held.
   if (count === 0) await readUpTo(rows, lastSeq)

@@ -359,7 +359,7 @@ export interface ConversationInfo extends Profile {
   lastMessage?: LastMessage
   /** The number of messages from other accounts that no device of this account has read, without edits and reactions. */
   unread: number
-  /** The ids of the last 20 unread messages that mention this account, oldest first. */
+  /** The ids of the last 20 messages that mention this account and have yet to be seen, oldest first. */
   unreadMentions?: string[]
   /** When the newest message was sent, or the account has joined. */
   activeAt: string

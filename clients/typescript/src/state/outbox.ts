@@ -170,14 +170,15 @@ export class Outbox {
   }
 
   /** Replaces the content of a message that still waits for its files. Returns undefined if it is too late for that. */
-  revise({ key }: Outgoing, data: Uint8Array): Promise<Ticket | undefined> {
+  revise({ key }: Outgoing, { data, typed }: Pick<Outgoing, 'data' | 'typed'>): Promise<Ticket | undefined> {
     const revised = this.state.mailbox.request(async () => {
       const { current, self } = this.state
       const change = this.find(key)
       if (change?.kind !== 'send' || !hasUnsentFiles(change)) return undefined
       const renamer = new Renamer(current, self)
+      const renotified = { ...change, typed: { ...change.typed, notify: typed?.notify } }
       const outbox = current.outbox.map(other =>
-        other === change ? renamer.replace(change, decodeContent(data)) : other,
+        other === change ? renamer.replace(renotified, decodeContent(data)) : other,
       )
       await this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(change)))
       return { outcome: this.#outcomeOf(change.id) }

@@ -74,15 +74,16 @@ export async function plan(
     case 'edit': {
       if (!isOwn) throw notAllowed('only the author can edit a message')
       const before = pickContent(await view.contentOf(message))
-      const { text, custom = before.custom } = action
-      if (text === before.text && JSON.stringify(custom) === JSON.stringify(before.custom)) return []
+      const { text, custom = before.custom, mentions = before.mentions ?? [] } = action
+      const isSame = JSON.stringify([custom, mentions]) === JSON.stringify([before.custom, before.mentions ?? []])
+      if (text === before.text && isSame) return []
       // The device's own clock, because the server must have no say in the order.
       const edit = {
         replaces: row.id,
         order: nextOrder(row, Date.now()),
         sent: change ? undefined : Date.parse(row.source.at),
       }
-      return [composeMessage(author, { ...before, text, custom, replyTo: row.replyTo, expiresIn }, edit)]
+      return [composeMessage(author, { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn }, edit)]
     }
     case 'delete': {
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
@@ -122,7 +123,7 @@ export async function carryOver(
   history: History,
   view: View,
   message: Message,
-  edit?: Pick<Draft, 'text' | 'custom'>,
+  edit?: Pick<Draft, 'text' | 'custom' | 'mentions'>,
 ): Promise<Composed> {
   const content = await view.contentOf(message)
   const files: Attachment[] = []
@@ -131,6 +132,7 @@ export async function carryOver(
   const draft = {
     ...pickContent(content),
     ...(edit && { text: edit.text ?? content.text, custom: edit.custom ?? content.custom, forwarded: false }),
+    mentions: edit?.mentions ?? content.mentions,
     files,
     replyTo: row.replyTo,
     expiresIn: change?.typed?.expiresIn,

@@ -3,6 +3,7 @@ import type { ConvoView } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, ignore } from '../base/errors.js'
 import { compose, composeTimer, type Composed } from '../content/compose.js'
+import type { MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
 import { joinedSinceLastCopy } from '../messages/unserved.js'
@@ -41,7 +42,9 @@ import type {
   ScanStep,
   Slice,
 } from './types.js'
-import { readUpTo } from '../messages/unread.js'
+import { unreadImportedUpTo } from '../messages/importedunread.js'
+import { keepUnseen, openMentionsIn } from '../messages/mentions.js'
+import { countUnread, readUpTo } from '../messages/unread.js'
 import { lastMessageOf, View } from './view.js'
 import { hasAllSince } from './votes.js'
 
@@ -257,12 +260,18 @@ export class Timelines {
   }
 
   /** The count on this device drops at once. If the server cannot be reached, it gets the position later. */
-  async markRead(convoId: string, seq: number): Promise<void> {
+  async markRead(convoId: string, upTo?: number, seen?: string[]): Promise<void> {
     const history = this.#history(convoId)
-    const isBehind = ({ state, rows }: History) => state.current.seq > rows.progress.reading.seq
+    const seq = upTo ?? history.state.stored.seq
+    const isSeenUpTo =
+      (last = Infinity) =>
+      (row: MessageRow) =>
+        seen?.includes(row.id) ?? row.source.seq <= last
+    const isBehind = ({ state, rows: { progress } }: History) =>
+      state.current.seq > progress.reading.seq || progress.reading.unseen !== undefined
     const predecessors = history.chain().slice(1).filter(isBehind)
-    for (const earlier of predecessors) await this.#read(earlier, earlier.state.current.seq, true)
-    const ids = await this.#read(history, Math.min(seq, history.state.stored.seq), true)
+    for (const earlier of predecessors) await this.#read(earlier, earlier.state.current.seq, isSeenUpTo())
+    const ids = await this.#read(history, Math.min(seq, history.state.stored.seq), isSeenUpTo(upTo))
     await this.#marksOf(history).mark(seq, ids)
     for (const earlier of predecessors)
       await this.#marksOf(earlier).mark(earlier.rows.progress.reading.seq).catch(ignore('NotMember', 'ConvoNotFound'))
@@ -275,7 +284,7 @@ export class Timelines {
 
   /** Another device of the account, or this one, has read up to `seq`. */
   noteRead(convoId: string, seq: number): void {
-    this.#inBackground(convoId, this.#read(this.#history(convoId), seq, false))
+    this.#inBackground(convoId, this.#read(this.#history(convoId), seq))
   }
 
   noteDevice({ did, deviceId }: NewDevice): void {
@@ -342,7 +351,7 @@ export class Timelines {
     let isDeletion = false
     // A separate edit would be lost if the upload failed, because the message then gets another id.
     if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
-      const revised = await outbox.revise(change, (await carryOver(owner, view, message, action)).data)
+      const revised = await outbox.revise(change, await carryOver(owner, view, message, action))
       if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
       if (revised) return { message, tickets: [revised], isDeletion }
     }
@@ -380,14 +389,18 @@ export class Timelines {
       )
   }
 
-  /** Returns the ids for a receipt. */
-  #read(history: History, seq: number, here: boolean): Promise<string[]> {
+  /** With `isSeen`, this device has read, and keeps the other mentions. Returns the ids for a receipt. */
+  #read(history: History, seq: number, isSeen?: (row: MessageRow) => boolean): Promise<string[]> {
     const work = async () => {
       const { reading } = history.rows.progress
       const before = { ...reading }
-      const ids = await readUpTo(history.rows, seq, here && this.readReceipts ? MAX_RECEIPT : 0)
-      if (here && reading.seq > before.seq) reading.unsent = true
-      if (reading.count !== before.count) history.touch()
+      const wanted = isSeen && this.readReceipts ? MAX_RECEIPT : 0
+      const unseen = isSeen && (await openMentionsIn(history)).filter(({ row }) => !isSeen(row))
+      const ids = [...(await unreadImportedUpTo(history, seq, wanted)), ...(await readUpTo(history.rows, seq, wanted))]
+      if (unseen) keepUnseen(reading, unseen)
+      if (isSeen && reading.seq > before.seq) reading.unsent = true
+      if (countUnread(reading) !== countUnread(before) || reading.unseen?.join() !== before.unseen?.join())
+        history.touch()
       else if (reading.seq !== before.seq) history.touch(false)
       return ids
     }

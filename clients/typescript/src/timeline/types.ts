@@ -181,7 +181,7 @@ export interface ScanStep {
 }
 
 export type Action = { target: string } & (
-  | { kind: 'edit'; text: string; custom?: Custom }
+  | { kind: 'edit'; text: string; custom?: Custom; mentions?: string[] }
   | { kind: 'react' | 'unreact'; emoji: string }
   | { kind: 'vote'; option: number; chosen: boolean }
   | { kind: 'delete' | 'retry' | 'discard' }
