@@ -44,7 +44,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const { timer } = chat.info
   const hint = timer && !editing ? t('Kept for {duration}', { duration: formatTimer(timer) }) : t('Write a message')
   const note = noteOn(draft)
-  const mentions = editing ? [] : mentionsIn(text, chat, session)
+  const mentions = mentionsIn(text, chat, session, editing?.entry.mentions)
   const isBlank = draft.isEmpty && !editing
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
@@ -56,7 +56,8 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
     const isCatchingUp = replyTo !== undefined && viewport.away && chat.info.unread > 0
     if (draft.submit(mentions) && !editing && !isCatchingUp) {
       viewport.toNewest()
-      if (chat.info.unread > 0) chat.markRead().catch(() => undefined) // The client repeats it when it reconnects.
+      // The client repeats it when it reconnects.
+      if (chat.info.unread > 0) chat.markRead(undefined, { seenMentions: [] }).catch(() => undefined)
     }
     input.current?.focus()
   }
@@ -112,7 +113,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           {plain(excerpt(draft.sending, 4))}
         </small>
       )}
-      {tools && !editing && <tools.MentionPicker chat={chat} field={input} />}
+      {tools && <tools.MentionPicker chat={chat} field={input} />}
       {tools && isRecording && (
         <tools.Recorder
           draft={draft}

@@ -6,8 +6,12 @@ export function mentionable({ info }: Conversation, { me, personOf }: Session): 
   return info.members.map(did => personOf(did)).filter(({ did, handle }) => handle !== undefined && did !== me.did)
 }
 
-/** The text alone decides, so a typed or pasted handle counts like a picked one. */
-export const mentionsIn = (text: string, chat: Conversation, session: Session): string[] =>
-  /(?<![a-zA-Z\d/])[@＠]/.test(text)
-    ? [...new Set(findMentions(text, mentionable(chat, session)).map(({ did }) => did))]
-    : []
+/**
+ * The text alone decides, so a typed or pasted handle counts like a picked one. An edit keeps those of its `earlier`
+ * mentions whose handles are unknown, as they can be offline.
+ */
+export function mentionsIn(text: string, chat: Conversation, session: Session, earlier: string[] = []): string[] {
+  if (!/(?<![a-zA-Z\d/])[@＠]/.test(text)) return []
+  const found = findMentions(text, mentionable(chat, session)).map(({ did }) => did)
+  return [...new Set([...found, ...earlier.filter(did => session.personOf(did).handle === undefined)])]
+}

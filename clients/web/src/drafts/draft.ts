@@ -321,7 +321,7 @@ export class Draft {
     if (this.isEmpty || this.fileProblem) return false
     const problem = this.#problem(mentions)
     if (problem) toast(problem)
-    else if (this.editing) void this.#submitEdit(this.editing)
+    else if (this.editing) void this.#submitEdit(this.editing, mentions)
     else this.#post(mentions)
     return !problem
   }
@@ -335,7 +335,7 @@ export class Draft {
     return undefined
   }
 
-  async #submitEdit(editing: Edit): Promise<void> {
+  async #submitEdit(editing: Edit, mentions: string[]): Promise<void> {
     if (!(await mayEdit(this.chat, editing)) || this.editing !== editing) return
     const settle = () => {
       if (this.#sentEdit === editing) this.#sentEdit = undefined
@@ -344,7 +344,8 @@ export class Draft {
     this.#sentEdit = editing
     this.cancel()
     try {
-      await this.chat.edit(editing.entry.id, tidy(editing.text), { onStored: settle })
+      const { entry, text } = editing
+      await this.chat.edit(entry.id, tidy(text), { ...(text !== entry.text && { mentions }), onStored: settle })
     } catch (error) {
       toast(error)
       this.#resume(editing)

@@ -66,9 +66,8 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
     viewport.toNewest()
   }
 
-  const { timeline, failure, firstUnread, away } = viewport
+  const { timeline, failure, firstUnread, away, mention } = viewport
   const entries = timeline?.entries ?? []
-  const mention = info.unreadMentions?.[0]
   const lines = linesOf(entries)
   const chosen = menu && entries.find(entry => entry.key === menu.key)
   const shared = {
@@ -125,9 +124,9 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
           )}
         </div>
       </div>
-      {away && mention && (
+      {mention && (
         <button
-          class="to-newest to-mention"
+          class={away ? 'to-newest to-mention above' : 'to-newest to-mention'}
           aria-label={t('Go to where you are mentioned')}
           onClick={() => {
             actions.jumpTo(mention)

@@ -107,6 +107,13 @@ export class Scroller {
     )
   }
 
+  /** Reports whether at least `least` pixels of a row show, or all of it. */
+  shows(row: HTMLElement, least: number): boolean {
+    const { scrollTop, clientHeight } = this.view
+    const shown = Math.min(bottomOf(row), scrollTop + clientHeight) - Math.max(row.offsetTop, scrollTop)
+    return shown >= Math.min(least, row.offsetHeight - 2, clientHeight - 2)
+  }
+
   get #below(): number {
     return this.view.scrollHeight - this.view.scrollTop - this.view.clientHeight
   }

@@ -25,6 +25,8 @@ export class Viewport {
   found?: { key: string; query: string }
   /** Whether the newest entry is out of view. */
   away = false
+  /** The mentions that were out of view when the user last read. */
+  #skipped: string[] = []
   #scroller?: Scroller
   #view?: HTMLElement
   #render = (): void => undefined
@@ -54,6 +56,11 @@ export class Viewport {
   /** The key of the message below the line “New messages”. */
   get firstUnread(): string | undefined {
     return this.#sought ?? this.#line
+  }
+
+  /** The id of the first mention that the user has to go to. At the end, one that has just arrived is in view. */
+  get mention(): string | undefined {
+    return this.chat.info.unreadMentions?.find(id => this.away || this.#skipped.includes(id))
   }
 
   /** Starts to show the conversation in a scrolling element. It returns a function that stops. */
@@ -231,14 +238,14 @@ export class Viewport {
       this.away = away
       this.#render()
     }
-    const { unread } = this.chat.info
+    const { unread, unreadMentions } = this.chat.info
     // Nobody reads messages while they pour in.
     if (unread > this.#lastCount) {
       clearTimeout(this.#readTimer)
       this.#readTimer = undefined
     }
     this.#lastCount = unread
-    if (unread === 0) return
+    if (unread === 0 && !unreadMentions) return
     this.#readTimer ??= window.setTimeout(() => {
       this.#readTimer = undefined
       this.#markRead().catch(() => undefined) // The client repeats it when it reconnects.
@@ -248,9 +255,30 @@ export class Viewport {
   async #markRead(): Promise<void> {
     const { chat, timeline } = this
     const isSeen = isAttended() && this.#view?.clientHeight && !document.querySelector(':modal')
-    if (!timeline || !isSeen || !chat.info.accepted || chat.info.unread === 0) return
+    if (!timeline || !isSeen || !chat.info.accepted) return
+    const seenMentions = this.#reviewMentions()
+    const seq = chat.info.unread > 0 ? this.#readPosition(timeline) : 0
+    if (seq !== 0 || seenMentions.length > 0) await chat.markRead(seq, { seenMentions })
+  }
+
+  /** Returns the mentions that are on the screen, and notes the others. */
+  #reviewMentions(): string[] {
+    const { unreadMentions = [] } = this.chat.info
+    const seen = unreadMentions.filter(id => {
+      const row = this.#rowOf(this.#rendered.find(entry => entry.kind === 'message' && entry.id === id)?.key)
+      return row && this.#scroller?.shows(row, LEGIBLE_PIXELS)
+    })
+    const before = this.mention
+    this.#skipped = unreadMentions.filter(id => !seen.includes(id))
+    if (this.mention !== before) this.#render()
+    return seen
+  }
+
+  /** Returns the seq up to which the user has read: 0 for nothing, and undefined for everything. */
+  #readPosition(timeline: Timeline): number | undefined {
+    const { chat } = this
     const unread = unreadIn(timeline.entries, chat.info)
-    if (!this.away && !this.#rowOf(unread?.at(-1)?.key)) return // The next render tries again.
+    if (!this.away && !this.#rowOf(unread?.at(-1)?.key)) return 0 // The next render tries again.
     const visible = new Set(this.#scroller?.visibleRows(LEGIBLE_PIXELS).map(row => row.dataset.key))
     const sought = this.#sought
     // At the end, more of a backlog may be about to appear.
@@ -262,8 +290,7 @@ export class Viewport {
     const seen = this.away ? messages.slice(0, messages.findLastIndex(({ key }) => visible.has(key)) + 1) : messages
     // Without a seq, the client would also mark what it has stored and the page has yet to show.
     const seqs = seen.flatMap(({ convoId, seq }) => (convoId === chat.id ? (seq ?? []) : []))
-    if (seqs.length > 0) await chat.markRead(Math.max(...seqs))
-    else if (!this.away) await chat.markRead()
+    return seqs.length > 0 || this.away ? Math.max(0, ...seqs) : undefined
   }
 }
 

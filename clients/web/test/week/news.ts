@@ -21,7 +21,8 @@ function mostUnread(chat: Chat, { truth, device }: Viewer): number {
   const read = truth.in(chat, 'read').findLast(fact => fact.device === device)?.start ?? 0
   return truth
     .in(chat, 'said')
-    .filter(said => said.by !== device.person && said.end > read && truth.witnessed(device, chat, said))
+    .filter(said => said.by !== device.person && said.end > read)
+    .filter(said => truth.witnessed(device, chat, said) || truth.hasReached(device, said))
     .filter(said => truth.currentVersions(device, said).length > 0).length
 }
 
