@@ -135,6 +135,9 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     banner: { js: `import'./${libraries.file}';` },
     plugins: [libraries.plugin, oneSharedFile, client(false)],
   })
+  // Only now are the names of the parts known. src/platform/parts.ts needs them to try again.
+  for (const path of Object.keys(metafile.outputs).filter(path => path.endsWith('.js')))
+    await writeFile(path, (await readFile(path, 'utf8')).replace(/\bimport\((?="\.\/)/g, 'catbirdImport('))
   const atStart = metafile.outputs[`${outdir}/main.js`].imports
     .filter(({ kind }) => kind === 'import-statement')
     .map(({ path }) => basename(path))

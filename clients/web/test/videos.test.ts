@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { mediaKindOf, prepareVideo } from '@catbird/client'
 import type { Locator } from 'playwright-core'
-import { row as listed } from './actions.js'
+import { problem, row as listed } from './actions.js'
 import { box, button, choose, createGroup, dialog, message } from './chat-support.js'
 import { boxOf, clip, cutOpenGop, examine, leaksOf, tagged } from './clips.js'
 import { SECRET, type Sample } from './samples.js'
@@ -272,7 +272,23 @@ test('videos in the app', async t => {
 
   await t.test('a large one is scaled to fit, with its sound, upright and bare', async () => {
     assert.ok(large.buffer.length > 1_000_000)
+    // The host is unreachable, then has another version, and at last has the code.
+    await alice.route('**/shrink-*.js', route => route.abort())
+    await alice.reload()
+    await box(alice).waitFor()
     await attach(large)
+    await problem(alice, /yet to be scaled down.*Check your connection/)
+    await screenshots(alice, 'videos-waiting')
+    await alice.route('**/shrink-*.js', route => route.fulfill({ status: 404 }))
+    await alice.evaluate(() => dispatchEvent(new Event('online')))
+    await problem(alice, 'There is a new version')
+    await screenshots(alice, 'videos-outdated')
+    await alice.route('**/shrink-*.js', route => route.fulfill({ status: 503 }))
+    await Promise.all([alice.waitForEvent('load'), button(alice, 'Update').click()])
+    await problem(alice, 'The server has a problem')
+    await alice.unroute('**/shrink-*.js')
+    await alice.evaluate(() => dispatchEvent(new Event('online')))
+    await alice.getByText('Scaling down…').waitFor()
     await asFile(large.name).check()
     await alice
       .getByRole('alert')

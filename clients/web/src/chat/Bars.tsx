@@ -2,6 +2,7 @@
 import type { Conversation } from '@catbird/client'
 import { useLayoutEffect } from 'preact/hooks'
 import { draftOf, joinLines } from '../drafts/draft.js'
+import { wordPoll } from '../drafts/poll.js'
 import { Name } from '../people/Name.js'
 import { useRefresh } from '../platform/refresh.js'
 import { navigate, routeOf } from '../platform/route.js'
@@ -86,12 +87,13 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
   const draft = draftOf(chat, useSession().me)
   const refresh = useRefresh()
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
-  if (draft.text.trim() === '' && draft.files.length === 0) return null
+  const poll = wordPoll(draft.poll) ? [draft.poll?.question ?? '', ...(draft.poll?.options ?? [])] : []
+  if (draft.text.trim() === '' && draft.files.length + poll.length === 0) return null
   const text = (
     <>
       <small>{t('Not sent')}</small>
       <p class="unsent" dir="auto">
-        {joinLines(draft.text, ...draft.files.map(({ file }) => file.name))}
+        {joinLines(draft.text, ...poll, ...draft.files.map(({ file }) => file.name))}
       </p>
     </>
   )

@@ -16,8 +16,8 @@ import { useJumps } from '../timeline/jumps.js'
 import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
 import { Bar } from '../ui/Bar.js'
-import { useLoaded } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
+import { usePart } from '../ui/Part.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
@@ -47,7 +47,7 @@ export function ChatView({ chat, onBack }: Props) {
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
-  useLoaded(loadShared, []) // That keeps it for use without a connection.
+  usePart(loadShared)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const posts = writable && mayPost(info, session.me.did)

@@ -8,7 +8,9 @@ import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
 
-function statusOf({ file, kind, size, progress, asFile, isUnreadable, isTooLarge, isSending }: Attached): string {
+function statusOf(attached: Attached): string {
+  const { file, kind, size, progress, asFile, isUnreadable, isTooLarge, isSending } = attached
+  if (attached.obstacle) return t('Preparing…')
   if (progress !== undefined) return t('Scaling down… {progress, number, percent}', { progress })
   if (isSending) return t('Sending…')
   if (size === undefined) return kind === 'other' ? formatSize(file.size) : t('Preparing…')

@@ -1,6 +1,7 @@
 import { readPoll, summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { draftOf, type Draft } from '../drafts/draft.js'
+import { wordPoll } from '../drafts/poll.js'
 import { EmojiButton } from '../emoji/EmojiButton.js'
 import { Summary } from '../message/Summary.js'
 import { Name } from '../people/Name.js'
@@ -12,8 +13,9 @@ import { countFiles } from '../text/summary.js'
 import { excerpt, plain } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import type { Viewport } from '../timeline/viewport.js'
-import { isTouch, useLoaded } from '../ui/hooks.js'
+import { isTouch } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
+import { PartDialog, PartProblem, usePart } from '../ui/Part.js'
 import { rich } from '../ui/rich.js'
 import { AttachedFile } from './AttachedFile.js'
 import { isComposing } from './keys.js'
@@ -32,8 +34,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const session = useSession()
   const { show, hide } = useShell()
   const draft = draftOf(chat, session.me)
-  // Loading them before the first click also keeps them for use without a connection.
-  const tools = useLoaded(loadTools, [session.me.online]).value
+  const { value: tools, error: toolsError } = usePart(loadTools)
   const [isRecording, setRecording] = useState(false)
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
@@ -46,6 +47,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const note = noteOn(draft)
   const mentions = mentionsIn(text, chat, session, editing?.entry.mentions)
   const isBlank = draft.isEmpty && !editing
+  const offersTools = isBlank && (tools ?? toolsError) !== undefined
+  const obstacle = attached.find(file => file.obstacle)?.obstacle
+  // The microphone must not start by itself when its code arrives.
+  const [wantsRecorder, setWantsRecorder] = useState(false)
+  const lacksTools = (wantsRecorder && isBlank) || /(^|\s)[@＠]\S*$/.test(text.slice(-100))
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
   useLayoutEffect(() => {
@@ -60,6 +66,16 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
       if (chat.info.unread > 0) chat.markRead(undefined, { seenMentions: [] }).catch(() => undefined)
     }
     input.current?.focus()
+  }
+  const openPoll = () => {
+    const onSent = () => {
+      viewport.toNewest()
+    }
+    show(
+      <PartDialog load={loadTools} onClose={hide}>
+        {({ PollForm }) => <PollForm chat={chat} onClose={hide} onSent={onSent} />}
+      </PartDialog>,
+    )
   }
   const editLast = () => {
     const last = viewport.timeline?.entries.findLast(
@@ -90,7 +106,10 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
         submit()
       }}
     >
+      {!editing && <BegunPoll draft={draft} onOpen={openPoll} />}
       <Context draft={draft} />
+      {obstacle && <PartProblem text={sentences(t('The video has yet to be scaled down.'), obstacle)} />}
+      {!obstacle && lacksTools && <PartProblem text={toolsError} />}
       {draft.fileProblem && (
         <p class="upload-note danger" role="alert">
           {draft.fileProblem}
@@ -160,29 +179,13 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           />
         </div>
         <EmojiButton field={input} />
-        {tools && isBlank && (
-          <button
-            type="button"
-            class="icon-button"
-            aria-label={t('New poll')}
-            title={t('New poll')}
-            onClick={() => {
-              show(
-                <tools.PollForm
-                  chat={chat}
-                  onClose={hide}
-                  onSent={() => {
-                    viewport.toNewest()
-                  }}
-                />,
-              )
-            }}
-          >
+        {offersTools && (
+          <button type="button" class="icon-button" aria-label={t('New poll')} title={t('New poll')} onClick={openPoll}>
             <Icon name="poll" />
           </button>
         )}
         <TimerButton chat={chat} disabled={editing !== undefined} />
-        {tools && isBlank ? (
+        {offersTools ? (
           <button
             key="record"
             type="button"
@@ -193,7 +196,9 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
               if (isSecondTap(event)) event.preventDefault()
             }}
             onClick={event => {
-              if (!isSecondTap(event)) setRecording(true)
+              if (isSecondTap(event)) return
+              if (tools) setRecording(true)
+              else setWantsRecorder(true)
             }}
           >
             <Icon name="microphone" />
@@ -239,6 +244,32 @@ function useQuoteUpdates(draft: Draft): void {
       clearInterval(timer)
     }
   }, [draft, id])
+}
+
+/** Leads back to a poll that is half written. */
+function BegunPoll({ draft, onOpen }: { draft: Draft; onOpen: () => void }) {
+  const summary = wordPoll(draft.poll)
+  if (!summary) return null
+  return (
+    <div class="composer-context">
+      <button type="button" class="quote" onClick={onOpen}>
+        <b class="ellipsis">{t('Draft')}</b>
+        <span class="ellipsis" dir="auto">
+          {plain(summary)}
+        </span>
+      </button>
+      <button
+        type="button"
+        class="icon-button"
+        aria-label={t('Discard the poll')}
+        onClick={() => {
+          draft.writePoll(undefined)
+        }}
+      >
+        <Icon name="close" />
+      </button>
+    </div>
+  )
 }
 
 /** The message that is being answered or edited. */

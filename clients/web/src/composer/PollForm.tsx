@@ -1,5 +1,9 @@
 import { newPoll, type Conversation } from '@catbird/client'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
+import { draftOf } from '../drafts/draft.js'
+import { EMPTY_POLL } from '../drafts/poll.js'
+import { useRefresh } from '../platform/refresh.js'
+import { useSession } from '../session/session.js'
 import { dateLocale, t } from '../text/translate.js'
 import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
@@ -8,10 +12,6 @@ import { isComposing } from './keys.js'
 
 const MAX_OPTIONS = 10
 const MAX_LENGTH = 300
-const EMPTY = { question: '', options: ['', ''], several: false, day: '', time: '' }
-
-/** Closing the form by accident loses nothing. */
-const unsent = new WeakMap<Conversation, typeof EMPTY>()
 
 /** It names no time zone, and so means the same on every screen. */
 const wordDate = (day: string, time: string) =>
@@ -21,14 +21,16 @@ const wordDate = (day: string, time: string) =>
   }).format(new Date(`${day}T${time || '00:00'}Z`))
 
 export function PollForm({ chat, onSent, onClose }: { chat: Conversation; onSent: () => void; onClose: () => void }) {
-  const [form, setForm] = useState(unsent.get(chat) ?? EMPTY)
+  const draft = draftOf(chat, useSession().me)
+  const refresh = useRefresh()
+  useLayoutEffect(() => draft.subscribe(refresh), [draft])
+  const form = draft.poll ?? EMPTY_POLL
   const action = useAction()
   const { question, options, several, day, time } = form
   const set = (change: Partial<typeof form>) => {
     const next = { ...form, ...change }
     if (next.options.length < MAX_OPTIONS && next.options.at(-1)) next.options = [...next.options, '']
-    unsent.set(chat, next)
-    setForm(next)
+    draft.writePoll(next)
   }
   const free = options.findIndex(option => !option.trim())
   const addDate = () => {
@@ -47,7 +49,7 @@ export function PollForm({ chat, onSent, onClose }: { chat: Conversation; onSent
     await new Promise<void>((onStored, reject) => {
       chat.post(toDraft(), { onStored }).catch(reject)
     })
-    unsent.delete(chat)
+    draft.writePoll(undefined)
     onClose()
     onSent()
   }

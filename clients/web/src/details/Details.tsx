@@ -8,12 +8,12 @@ import { showResult } from '../session/jump.js'
 import { isDeserted, isInvitation, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
-import { cannotLoad } from '../text/errors.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
-import { useAction, useLoaded } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
+import { PartDialog } from '../ui/Part.js'
 import { Announcements } from './Announcements.js'
 import { LeaveDialog } from './LeaveDialog.js'
 import { Members } from './Members.js'
@@ -129,7 +129,6 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
 
 function SharedButton({ chat, onClose }: { chat: Conversation; onClose: () => void }) {
   const [isOpen, setOpen] = useState(false)
-  const { value: shared, error } = useLoaded(loadShared, [isOpen])
   const close = () => {
     setOpen(false)
   }
@@ -146,8 +145,11 @@ function SharedButton({ chat, onClose }: { chat: Conversation; onClose: () => vo
       >
         {t('Media, files and links')}
       </button>
-      {isOpen && error && <Problem text={cannotLoad()} />}
-      {isOpen && shared && <shared.SharedDialog chat={chat} onShow={showInChat} onClose={close} />}
+      {isOpen && (
+        <PartDialog load={loadShared} onClose={close}>
+          {({ SharedDialog }) => <SharedDialog chat={chat} onShow={showInChat} onClose={close} />}
+        </PartDialog>
+      )}
     </>
   )
 }

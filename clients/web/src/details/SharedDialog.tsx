@@ -14,8 +14,9 @@ import { useEntries } from '../session/entries.js'
 import { shortTime } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
-import { useAction, useLoaded } from '../ui/hooks.js'
+import { useAction } from '../ui/hooks.js'
 import { Dialog, Icon } from '../ui/index.js'
+import { PartDialog } from '../ui/Part.js'
 import { filesIn, findShared, linksIn, type Tab } from './shared.js'
 
 const STEP = 24
@@ -92,7 +93,9 @@ function useShared(chat: Conversation, tab: Tab) {
 function List({ chat, tab, onShow }: Props & { tab: Tab }) {
   const { entries, busy, error, isDone, isEmpty, more } = useShared(chat, tab)
   const [slide, setSlide] = useState<Slide>()
-  const viewer = useLoaded(loadViewer, [slide])
+  const closeViewer = () => {
+    setSlide(undefined)
+  }
   const item = (entry: MessageEntry, file: Attachment) =>
     isPicture(file) ? (
       <Thumbnail
@@ -139,21 +142,17 @@ function List({ chat, tab, onShow }: Props & { tab: Tab }) {
           </small>
         </article>
       ))}
-      <Problem text={error || (slide && viewer.error)} />
+      <Problem text={error} />
       <small role="status">{busy ? t('Loading…') : isEmpty && t('This device has none from this conversation.')}</small>
       {!isDone && entries.length > 0 && (
         <button aria-disabled={busy} onClick={more}>
           {t('Show more')}
         </button>
       )}
-      {slide && viewer.value && (
-        <viewer.value.Viewer
-          chat={chat}
-          start={slide}
-          onClose={() => {
-            setSlide(undefined)
-          }}
-        />
+      {slide && (
+        <PartDialog load={loadViewer} onClose={closeViewer}>
+          {({ Viewer }) => <Viewer chat={chat} start={slide} onClose={closeViewer} />}
+        </PartDialog>
       )}
     </>
   )

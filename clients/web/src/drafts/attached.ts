@@ -1,6 +1,8 @@
 // A file that waits in the composer.
 import { mediaKindOf, preparePicture, prepareVideo, type MediaKind, type PreparedFile } from '@catbird/client'
 import { isVoice } from '../media/downloads.js'
+import { watchRetries } from '../platform/parts.js'
+import { describe } from '../text/errors.js'
 import { explainUnreadable } from '../text/fileerrors.js'
 import { isolate } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
@@ -65,6 +67,8 @@ export class Attached {
   prepared?: PreparedFile
   /** From 0 to 1, while a video is scaled down or waits for that. */
   progress?: number
+  /** Why the code that scales it is missing, while a video waits for that. */
+  obstacle?: string
   #asFile = false
   #failed = false
   #isGone = false
@@ -126,7 +130,7 @@ export class Attached {
   /** Stops scaling a video. */
   cancel(): void {
     this.#preparing.abort()
-    this.progress = undefined
+    this.progress = this.obstacle = undefined
   }
 
   async toSend(): Promise<PreparedFile> {
@@ -161,6 +165,29 @@ export class Attached {
     this.onChange()
   }
 
+  /** A video that is too large waits for the code. One that fits goes out as it is. */
+  async #loadScaler(signal: AbortSignal) {
+    for (;;) {
+      try {
+        const scaler = await import('./shrink.js')
+        this.obstacle = undefined
+        this.onChange()
+        return scaler
+      } catch (error) {
+        if (signal.aborted || this.file.size <= maxFileBytes) throw error
+        this.obstacle = describe(error)
+        this.onChange()
+      }
+      await new Promise<void>(resolve => {
+        const stop = watchRetries(() => {
+          stop()
+          resolve()
+        })
+      })
+      signal.throwIfAborted()
+    }
+  }
+
   /** Returns the file itself if it is small, or cannot be scaled here. It returns at once when it is canceled. */
   async #shrink(signal: AbortSignal): Promise<File> {
     const { file } = this
@@ -176,7 +203,7 @@ export class Attached {
       signal.addEventListener('abort', () => {
         resolve(undefined)
       })
-      import('./shrink.js')
+      this.#loadScaler(signal)
         .then(({ shrink }) => shrink(file, { maxBytes: maxFileBytes, signal, onProgress }))
         .then(resolve, reject)
     }).catch(console.warn)

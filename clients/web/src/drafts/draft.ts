@@ -10,6 +10,7 @@ import { Attachments, FILES_CHANNEL } from './attachments.js'
 import { explainTooLarge, maxFileBytes } from './filelimit.js'
 import { deleteFilesUnder, draftsWithFiles } from './filestore.js'
 import { mayEdit } from './newcomers.js'
+import { toPollDraft, wordPoll, type PollDraft } from './poll.js'
 import { dropSent, keepSent, SENT, sentFrom, type Sent } from './sent.js'
 
 const MAX_ATTACHED = 10 * MAX_FILES
@@ -56,8 +57,8 @@ export async function listDrafts(did: string): Promise<Map<string, string>> {
   const texts = Object.keys(localStorage).filter(key => key.startsWith(prefix))
   const drafts = new Map<string, string>()
   for (const key of new Set([...texts, ...files])) {
-    const { text, editedText } = load(key)
-    const written = [editedText, ...sentFrom(key).map(sent => sent.text), text].find(
+    const { text, editedText, poll } = load(key)
+    const written = [editedText, ...sentFrom(key).map(sent => sent.text), text, wordPoll(toPollDraft(poll))].find(
       (one): one is string => typeof one === 'string' && one.trim() !== '',
     )
     const count = files.filter(other => other === key).length
@@ -104,6 +105,7 @@ interface Edit {
 export class Draft {
   #text = ''
   #replyId?: string
+  #poll?: PollDraft
   /** The message with that id, once it has been read. */
   #quoted?: MessageEntry
   /** While a message is edited, the text of the new message waits. */
@@ -140,7 +142,8 @@ export class Draft {
 
   /** Takes what is stored in the browser. */
   reload(): void {
-    const { text, replyTo } = load(this.#key)
+    const { text, replyTo, poll } = load(this.#key)
+    this.#poll = toPollDraft(poll)
     this.#text = typeof text === 'string' ? text : ''
     this.#replyId = typeof replyTo === 'string' ? replyTo : undefined
     this.updateQuote().catch(() => undefined)
@@ -167,7 +170,8 @@ export class Draft {
     void this.#files.inherit(earlier.#files)
     const unsent = earlier.#text
     const { editing } = earlier
-    if (unsent === '' && !editing && !earlier.#replyId) return
+    if (unsent === '' && !editing && !earlier.#replyId && !earlier.#poll) return
+    this.#poll ??= earlier.#poll
     this.#text = joinLines(unsent, this.#text)
     this.#replyId ??= earlier.#replyId
     this.updateQuote().catch(() => undefined)
@@ -177,7 +181,7 @@ export class Draft {
       earlier.editing = undefined
     }
     earlier.#text = ''
-    earlier.#replyId = undefined
+    earlier.#replyId = earlier.#poll = undefined
     earlier.#save()
     this.#save()
   }
@@ -188,6 +192,11 @@ export class Draft {
 
   get text(): string {
     return this.editing?.text ?? this.#text
+  }
+
+  /** A poll waits beside the text, and is sent by itself. */
+  get poll(): PollDraft | undefined {
+    return this.#poll
   }
 
   /** The texts of the messages that the client is about to store. */
@@ -231,6 +240,11 @@ export class Draft {
   write(text: string): void {
     if (this.editing) this.editing = { entry: this.editing.entry, text }
     else this.#text = text
+    this.#save()
+  }
+
+  writePoll(poll: PollDraft | undefined): void {
+    this.#poll = toPollDraft(poll)
     this.#save()
   }
 
@@ -293,6 +307,7 @@ export class Draft {
 
   discard(): void {
     for (const file of this.files) this.detach(file)
+    this.#poll = undefined
     this.write('')
   }
 
@@ -413,10 +428,10 @@ export class Draft {
     const edit = [this.editing, this.#sentEdit].find(one => one && one.text !== one.entry.text)
     const own = { editedId: edit?.entry.id, editedText: edit?.text }
     const { editedId, editedText } = (edit ?? this.#hasSavedEdit) ? own : load(this.#key)
-    const saved = { text: this.#text, replyTo: this.#replyId, editedId, editedText }
+    const saved = { text: this.#text, replyTo: this.#replyId, poll: this.#poll, editedId, editedText }
     this.#hasSavedEdit = edit !== undefined
     try {
-      if (saved.text || saved.replyTo || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
+      if (saved.text || saved.replyTo || saved.poll || editedId) localStorage.setItem(this.#key, JSON.stringify(saved))
       else localStorage.removeItem(this.#key)
       this.#isUnsaved = false
     } catch {

@@ -3,8 +3,8 @@ import { setPreference, usePreference } from '../session/preferences.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
-import { useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
+import { usePart } from '../ui/Part.js'
 import { findEmoji, loadEmoji, type Emoji } from './data.js'
 
 const COLUMNS = 8
@@ -24,7 +24,7 @@ const STEPS: Partial<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1, A
 /** A dialog with all emoji, by category or by search. */
 export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => void; onClose: () => void }) {
   const { account } = useShell()
-  const { value: categories = [], error, reload } = useLoaded(loadEmoji, [])
+  const { value: categories = [], error, reload } = usePart(loadEmoji)
   const [query, setQuery] = useState('')
   const [chosen, setChosen] = useState<string>()
   const tone = Number(usePreference(account, 'skinTone'))

@@ -6,6 +6,7 @@ import { sentences, t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
+import { PartProblem, usePart } from '../ui/Part.js'
 
 export const linkIsFull = () =>
   t(
@@ -33,7 +34,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
   const isShared = chat.info.admins.length > 1 && chat.info.admins.includes(account.did)
   const action = useAction()
   const { value: link, error } = useLoaded(() => chat.link(location.origin + location.pathname), [chat])
-  const { value: qr } = useLoaded(() => import('../ui/Qr.js'), [])
+  const { value: qr, error: qrError } = usePart(() => import('../ui/Qr.js'))
   const canShare = 'share' in navigator
   const turnOff = async () => {
     const text = sentences(
@@ -76,6 +77,7 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
           </div>
           <NotifyOfRequests />
           {qr && <qr.Qr text={link.url} />}
+          <PartProblem text={qrError && sentences(t('The QR code is missing.'), qrError)} />
           <input
             readOnly
             aria-label={t('Link')}

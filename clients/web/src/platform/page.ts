@@ -1,6 +1,7 @@
 // What the page does by itself, with any account or none.
 import { ownRoute } from '../text/ownlinks.js'
 import { followLocale } from './locale.js'
+import { importPart } from './parts.js'
 import { navigate } from './route.js'
 import { repairWebCrypto } from './webkitgtk.js'
 
@@ -8,6 +9,8 @@ declare global {
   interface Window {
     /** Set by check.js, which has explained a refusal to the user. */
     browserIsSupported?: boolean | Promise<boolean>
+    /** The build calls it in the place of import(). */
+    catbirdImport?: typeof importPart
   }
 }
 
@@ -40,6 +43,7 @@ function openOwnLinkInPlace(event: MouseEvent): void {
 /** Resolves to whether the app can run in this browser. */
 export async function preparePage(): Promise<boolean> {
   if ((await window.browserIsSupported) === false) return false
+  window.catbirdImport = importPart
   if (isSecureContext) repairWebCrypto(crypto.subtle)
   if (visualViewport) followKeyboard(visualViewport)
   document.body.addEventListener('click', openOwnLinkInPlace)

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { CreateBackup, RestoreBackup } from '../backup/FileBackup.js'
-import { backUpBeforeSignOut, useBackupComponents } from '../backup/load.js'
+import { backUpBeforeSignOut, useBackupPart } from '../backup/load.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import { FileSpace, ServerSpace } from '../media/FileSpace.js'
 import { NotificationSettings } from '../notifications/Notifications.js'
@@ -11,11 +11,11 @@ import { loadDevices, useDevices } from '../session/devices.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
-import { cannotLoad } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
-import { Icon, toast } from '../ui/index.js'
+import { Icon } from '../ui/index.js'
+import { PartDialog, PartProblem } from '../ui/Part.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
 import { LanguageChoice } from './LanguageChoice.js'
@@ -24,18 +24,15 @@ import { confirmSignOut } from './signout.js'
 /** The page for devices, history, privacy and the account. */
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
-  const { account, show, perform } = useShell()
+  const { account, show, hide, perform } = useShell()
   const { value: devices, error } = useDevices()
-  const backup = useBackupComponents()
+  const { value: backup, error: backupError } = useBackupPart()
   const { profile } = account
   const editProfile = (load: OwnProfileStore['get']) => () => {
-    import('./OwnProfile.js').then(
-      ({ OwnProfile }) => {
-        show(<OwnProfile load={load} />)
-      },
-      () => {
-        toast(cannotLoad())
-      },
+    show(
+      <PartDialog load={() => import('./OwnProfile.js')} onClose={hide}>
+        {({ OwnProfile }) => <OwnProfile load={load} />}
+      </PartDialog>,
     )
   }
   const opens = (dialog: VNode) => () => {
@@ -83,6 +80,14 @@ export function Settings({ onBack }: { onBack: () => void }) {
         <h3>{t('Message history')}</h3>
         <ul class="card">
           {backup && <backup.BackupItem />}
+          {backupError && (
+            <li>
+              <div>
+                <strong>{t('Automatic backup')}</strong>
+                <PartProblem text={backupError} />
+              </div>
+            </li>
+          )}
           {backup && devices && devices.others.length > 0 && (
             <Item
               label={t('Transfer')}

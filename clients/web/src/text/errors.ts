@@ -85,5 +85,3 @@ export function describe(error: unknown): string {
   const text = message.replace(/did:plc:\w{24}(#[\w-]*)?/g, 'this account')
   return text.charAt(0).toUpperCase() + text.slice(1) + (/\p{Sentence_Terminal}$/u.test(text) ? '' : '.')
 }
-
-export const cannotLoad = () => t('This cannot be loaded. Check your connection, and reload the page.')

@@ -13,8 +13,8 @@ import { useShell } from '../session/shell.js'
 import { describe } from '../text/errors.js'
 import { countUnread, dayOf, formatDay, wordingKey } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { useLoaded } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
+import { PartDialog, usePart } from '../ui/Part.js'
 import { linesOf, type Line } from './lines.js'
 import { Notice } from './Notice.js'
 import { Preview } from './Preview.js'
@@ -33,11 +33,10 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
   const [menu, setMenu] = useState<{ key: string; anchor: Element }>()
   const [reported, setReported] = useState<MessageEntry>()
   const [enlarged, setEnlarged] = useState<Slide>()
-  // Loading it before the first click also keeps it for use without a connection.
-  const { value: viewer, error: viewerError } = useLoaded(loadViewer, [enlarged])
-  useLayoutEffect(() => {
-    if (enlarged && viewerError) toast(t('The viewer cannot be loaded. Check your connection, and reload the page.'))
-  }, [enlarged, viewerError])
+  const closeViewer = () => {
+    setEnlarged(undefined)
+  }
+  usePart(loadViewer)
   useLayoutEffect(() => (view.current ? viewport.attach(view.current, refresh) : undefined), [viewport])
   useLayoutEffect(() => {
     viewport.rendered()
@@ -162,17 +161,19 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
           }}
         />
       )}
-      {enlarged && viewer && (
-        <viewer.Viewer
-          chat={chat}
-          start={enlarged}
-          onForward={({ entry, index }) => {
-            show(<ForwardDialog from={chat} entry={entry} file={index} />)
-          }}
-          onClose={() => {
-            setEnlarged(undefined)
-          }}
-        />
+      {enlarged && (
+        <PartDialog load={loadViewer} onClose={closeViewer}>
+          {({ Viewer }) => (
+            <Viewer
+              chat={chat}
+              start={enlarged}
+              onForward={({ entry, index }) => {
+                show(<ForwardDialog from={chat} entry={entry} file={index} />)
+              }}
+              onClose={closeViewer}
+            />
+          )}
+        </PartDialog>
       )}
       {reported && (
         <ReportDialog
