@@ -1,11 +1,11 @@
 // The app installs, starts without its host, and updates itself.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { cp, mkdtemp, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { openSettings, press } from './actions.js'
+import { openSettings, press, problem } from './actions.js'
 import { box, button, choose, createGroup, dialog, message, say } from './chat-support.js'
 import { Demo, screenshots, watchedContext } from './support.js'
 import { setWindow } from './worker-support.js'
@@ -139,6 +139,18 @@ test('the installed app', async t => {
     await runs(3)
     assert.equal(await box(page).inputValue(), 'Half a thought')
     assert.equal((await page.evaluate(() => caches.keys())).length, 1)
+  })
+
+  await t.test('offers the update when a part of its own version is gone', async () => {
+    for (const name of await readdir(host)) if (name.startsWith('Qr-')) await rm(join(host, name))
+    await upload('main.js', 4)
+    await upload('sw.js', 4)
+    await press(page, 'Details')
+    await press(page, 'Invite with a link')
+    await problem(page, 'The QR code is missing. There is a new version')
+    await button(dialog(page, 'Invite with a link'), 'Update').click()
+    await runs(4)
+    assert.equal(await box(page).inputValue(), 'Half a thought')
   })
 
   await t.test('explains the Home Screen where Safari on an iPhone would', async () => {

@@ -115,7 +115,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           {draft.fileProblem}
         </p>
       )}
-      {note && !editing && !draft.fileProblem && (
+      {note && !editing && !draft.fileProblem && !obstacle && (
         <p class="upload-note" role="status">
           {note}
         </p>
