@@ -307,7 +307,7 @@ test('what a club does', async t => {
   })
 
   await step('a part that cannot be loaded says why, and opens when it can', async () => {
-    const isPart = ({ pathname }: URL) => /^\/(tools|Viewer|SharedDialog|Qr|backup)-/.test(pathname)
+    const isPart = ({ pathname }: URL) => /^\/(tools|Viewer|Details|Qr|backup)-/.test(pathname)
     await alice.route(isPart, route => route.abort())
     await alice.reload()
     await press(alice, 'Record a voice note')
@@ -321,12 +321,10 @@ test('what a club does', async t => {
     await screenshots(alice, 'part-backup')
     await show(alice, id)
     await press(alice, 'Details')
-    await press(alice, 'Media, files and links')
     await dialog(alice, 'Not available yet').waitFor()
     await alice.unroute(isPart)
     await alice.evaluate(() => dispatchEvent(new Event('online')))
-    await dialog(alice, 'Media, files and links').waitFor()
-    await button(dialog(alice, 'Media, files and links'), 'Close').click()
+    await button(alice, 'Media, files and links').waitFor()
     await alice.keyboard.press('Escape')
   })
 

@@ -56,6 +56,8 @@ async function startTwice(t: TestContext, locale: string, catalogs: string[]) {
   const total = sent.reduce((sum, [, bytes]) => sum + bytes, 0)
   t.diagnostic(`the first start downloads ${String(total)} bytes`)
   assert.ok(total <= MAX_BYTES + catalogs.length * MAX_CATALOG_BYTES, JSON.stringify(sent))
+  const lateShared = [...files.keys()].filter(name => name.startsWith('chunk-') && !sent.some(([one]) => one === name))
+  assert.deepEqual(lateShared, [], 'a part cannot try again if a file that it imports has failed to load')
   const withBackup = [...files].filter(([, file]) => file.includes('blue.catbird.mls.backup')).map(([name]) => name)
   assert.ok(withBackup.length === 1 && !sent.some(([name]) => withBackup.includes(name)), 'the backup loads on demand')
 

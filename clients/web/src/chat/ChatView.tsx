@@ -1,7 +1,6 @@
 import { mayPost, type Conversation, type ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
-import { Details, loadShared } from '../details/Details.js'
 import { NewcomersBar } from '../join/Newcomers.js'
 import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
@@ -17,13 +16,15 @@ import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
 import { Bar } from '../ui/Bar.js'
 import { Icon } from '../ui/index.js'
-import { usePart } from '../ui/Part.js'
+import { PartDialog, usePart } from '../ui/Part.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
 import { DeliveryBar } from './Delivery.js'
 import { Pins } from './Pins.js'
 import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
+
+const loadDetails = () => import('../details/Details.js')
 
 interface Props {
   chat: Conversation
@@ -47,7 +48,7 @@ export function ChatView({ chat, onBack }: Props) {
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
-  usePart(loadShared)
+  usePart(loadDetails)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const posts = writable && mayPost(info, session.me.did)
@@ -65,6 +66,9 @@ export function ChatView({ chat, onBack }: Props) {
   }
   const openDetails = () => {
     setShowsDetails(true)
+  }
+  const closeDetails = () => {
+    setShowsDetails(false)
   }
   return (
     <section class="chat" aria-label={title}>
@@ -122,13 +126,9 @@ export function ChatView({ chat, onBack }: Props) {
         <ClosedBar chat={chat} />
       )}
       {showsDetails && (
-        <Details
-          chat={chat}
-          onLeft={onLeft}
-          onClose={() => {
-            setShowsDetails(false)
-          }}
-        />
+        <PartDialog load={loadDetails} onClose={closeDetails}>
+          {({ Details }) => <Details chat={chat} onLeft={onLeft} onClose={closeDetails} />}
+        </PartDialog>
       )}
     </section>
   )

@@ -12,13 +12,11 @@ import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
-import { PartDialog } from '../ui/Part.js'
 import { Announcements } from './Announcements.js'
 import { LeaveDialog } from './LeaveDialog.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
-
-export const loadShared = () => import('./SharedDialog.js')
+import { SharedDialog } from './SharedDialog.js'
 
 const policies = (): [keyof Policy, string][] => [
   ['add', t('Who can add people')],
@@ -144,11 +142,7 @@ function SharedButton({ chat, onClose }: { chat: Conversation; onClose: () => vo
       >
         {t('Media, files and links')}
       </button>
-      {isOpen && (
-        <PartDialog load={loadShared} onClose={close}>
-          {({ SharedDialog }) => <SharedDialog chat={chat} onShow={showInChat} onClose={close} />}
-        </PartDialog>
-      )}
+      {isOpen && <SharedDialog chat={chat} onShow={showInChat} onClose={close} />}
     </>
   )
 }

@@ -3,7 +3,7 @@ import { useLayoutEffect, useState } from 'preact/hooks'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
 import { Icon } from '../ui/index.js'
-import { EmojiPicker } from './EmojiPicker.js'
+import { EmojiDialog } from './EmojiDialog.js'
 
 /** Inserts an emoji at the cursor of a field. */
 export function EmojiButton({ field }: { field: RefObject<HTMLTextAreaElement | null> }) {
@@ -20,7 +20,7 @@ export function EmojiButton({ field }: { field: RefObject<HTMLTextAreaElement | 
     setPicks(picks + 1)
   }
   const open = () => {
-    show(<EmojiPicker onPick={insert} onClose={hide} />)
+    show(<EmojiDialog onPick={insert} onClose={hide} />)
   }
   return (
     <button type="button" class="icon-button emoji-button" aria-label={t('Emoji')} title={t('Emoji')} onClick={open}>

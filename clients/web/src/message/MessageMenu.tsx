@@ -1,6 +1,6 @@
 import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
-import { EmojiPicker } from '../emoji/EmojiPicker.js'
+import { EmojiDialog } from '../emoji/EmojiDialog.js'
 import { NewcomersItem } from '../join/Newcomers.js'
 import { isVoice } from '../media/downloads.js'
 import { saveVoice } from '../media/saving.js'
@@ -74,7 +74,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
             class="icon-button"
             aria-label={t('More reactions')}
             onClick={() => {
-              show(<EmojiPicker onPick={react} onClose={hide} />)
+              show(<EmojiDialog onPick={react} onClose={hide} />)
             }}
           >
             <Icon name="plus" />

@@ -8,11 +8,15 @@ import { Dialog } from './Dialog.js'
 import { Problem } from './Form.js'
 import { useAction, useLoaded } from './hooks.js'
 
+/** What each function has loaded, so that a dialog opens with the click. */
+const known = new WeakMap<object, unknown>()
+
 /** Loads a part, and keeps trying. Loading it before the first click also keeps it for use without a connection. */
 export function usePart<T>(load: () => Promise<T>) {
   const part = useLoaded(load, [])
   const hasFailed = part.error !== undefined
   useEffect(() => (hasFailed ? watchRetries(part.reload) : undefined), [hasFailed])
+  if (part.value !== undefined) known.set(load, part.value)
   return part
 }
 
@@ -42,7 +46,7 @@ interface Props<T> {
 
 /** Shows a dialog whose code loads on demand. While that fails, another dialog says why. */
 export function PartDialog<T>({ load, onClose, children }: Props<T>) {
-  const { value, error } = usePart(load)
+  const { value = known.get(load) as T | undefined, error } = usePart(load)
   if (value !== undefined) return <>{children(value)}</>
   return error === undefined ? null : (
     <Dialog title={t('Not available yet')} onClose={onClose}>
