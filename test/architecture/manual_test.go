@@ -3,6 +3,7 @@ package architecture
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,24 @@ func TestReleasesAreCalledByName(t *testing.T) {
 			if strings.Contains(text, release[2]) {
 				t.Errorf("%s mentions %s: write \"release %s\"", name, release[2], release[1])
 			}
+		}
+	}
+}
+
+// The README's examples are those of the TypeScript guide, whose bot the client's tests run.
+func TestReadmeShowsTheExamplesOfTheGuide(t *testing.T) {
+	readme, guide := readFile(t, "README.md"), readFile(t, "clients/typescript/README.md")
+	bot := findAll("(?ms)^## A bot\n.*?```ts\n(.*?)```", guide)
+	if got := findAll("(?s)```ts\n(.*?)```", readme); len(bot) != 1 || !slices.Equal(got, bot) {
+		t.Errorf("the README's bot is %q, but the guide's is %q", got, bot)
+	}
+	commands := findAll(`(?m)^    ((?:.* \| )?catbird .*)$`, readme)
+	if len(commands) == 0 {
+		t.Error("the README does not show the command catbird")
+	}
+	for _, command := range commands {
+		if !strings.Contains(guide, "    "+command+"\n") {
+			t.Errorf("the guide lacks the README's command %q", command)
 		}
 	}
 }
