@@ -192,7 +192,7 @@ test('what a club does', async t => {
     await box(alice).pressSequentially('Bo\n\n')
     await marks(carol).waitFor({ state: 'detached' })
     await marks(bob).waitFor()
-    await show(bob, id)
+    await row(bob, 'Rope?').click() // Without input for half a minute, nobody is at the page.
     await message(bob, 'Rope?').locator('.mention.of-me').waitFor()
     await marks(bob).waitFor({ state: 'detached' })
 
