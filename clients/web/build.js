@@ -24,6 +24,16 @@ const client = external => ({
   },
 })
 
+/** The OAuth library takes two symbols from core-js, which would add 4 kB to the first start. */
+const disposeSymbols = {
+  name: 'dispose-symbols',
+  setup(bundler) {
+    bundler.onLoad({ filter: /core-js.es.symbol.(async-)?dispose\.js$/ }, () => ({
+      contents: "for (const name of ['dispose', 'asyncDispose']) Symbol[name] ??= Symbol.for(`Symbol.${name}`)",
+    }))
+  },
+}
+
 const common = {
   bundle: true,
   format: 'esm',
@@ -85,7 +95,7 @@ async function buildLibraries(names, outdir) {
     minify: true,
     metafile: true,
     write: false,
-    plugins: [client(false)],
+    plugins: [client(false), disposeSymbols],
   })
   const { contents } = outputFiles[0]
   const file = `libraries-${createHash('sha256').update(contents).digest('hex').slice(0, 16)}.js`

@@ -15,12 +15,12 @@ import { LIST, navigate, routeOf, SETTINGS, WAITING } from './platform/route.js'
 import { useNamedSession } from './session/names.js'
 import { SessionContext, useSession } from './session/session.js'
 import { ShellContext, type Shell } from './session/shell.js'
-import { Settings } from './settings/Settings.js'
 import { explainIncomplete, isIncomplete } from './text/ownlinks.js'
 import { t } from './text/translate.js'
 import { Centered } from './ui/Centered.js'
 import { useEvents, useRoute } from './ui/hooks.js'
 import { Icon } from './ui/index.js'
+import { PartProblem, usePart } from './ui/Part.js'
 
 interface Props extends Omit<Shell, 'show' | 'hide'> {
   me: Catbird
@@ -60,6 +60,8 @@ export function App({ me, notice, children, ...actions }: Props) {
   )
 }
 
+const loadSettings = () => import('./settings/Settings.js')
+
 function Pane({ route }: { route: string }) {
   const { me } = useSession()
   useEvents(me, 'conversation', 'change', 'forgotten')
@@ -68,6 +70,7 @@ function Pane({ route }: { route: string }) {
   const successor = all.find(({ id }) => id === chat?.info.replacedBy)
   const linked = accountInLink(route)
   const joinLink = readJoinLink(route)
+  const settings = usePart(loadSettings)
   const ref = useRef<HTMLDivElement>(null)
   const onBack = () => {
     navigate(LIST)
@@ -84,8 +87,12 @@ function Pane({ route }: { route: string }) {
       <DropTarget chat={chat} />
       {chat ? (
         <ChatView key={chat.id} chat={chat} onBack={onBack} />
+      ) : route === SETTINGS && settings.value ? (
+        <settings.value.Settings onBack={onBack} />
       ) : route === SETTINGS ? (
-        <Settings onBack={onBack} />
+        <Centered title={t('Settings')} onBack={onBack}>
+          <PartProblem text={settings.error} />
+        </Centered>
       ) : joinLink ? (
         <Join key={route} link={joinLink} onBack={onBack} />
       ) : route === WAITING ? (
