@@ -25,7 +25,8 @@ func (a *API) newRoutes() http.Handler {
 	engine.Use(a.reportErrors)
 	// Status of the node.
 	a.route(engine, "GET /node", a.getNode)
-	// What `catbirdctl status` needs: `did`, the public `url`, the largest `upload`, the `disk`, and the recently used
+	// What `catbirdctl status` needs: `did`, the public `url`, the largest `upload`, the `disk`, when a lack of space
+	// last deleted old data (`evictedAt`), and the recently used
 	// `push` services with their `failures`.
 	a.route(engine, "GET /service", a.getService)
 	// All nodes as the queried node sees them. `activeActors`, `ringVersion` and `checks` are `null` if a node does not

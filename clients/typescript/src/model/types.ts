@@ -359,7 +359,10 @@ export interface ConversationInfo extends Profile {
   lastMessage?: LastMessage
   /** The number of messages from other accounts that no device of this account has read, without edits and reactions. */
   unread: number
-  /** The ids of the last 20 messages that mention this account and have yet to be seen, oldest first. */
+  /**
+   * The ids of the last 20 messages that mention this account and have yet to be seen, oldest first. An edit can add a
+   * message that was read.
+   */
   unreadMentions?: string[]
   /** When the newest message was sent, or the account has joined. */
   activeAt: string
