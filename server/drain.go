@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"catbird/cluster/membership"
 	"catbird/conversation"
 	"catbird/router/admin"
 )
@@ -41,13 +40,29 @@ func (s *Server) requestDrain(ctx context.Context, force bool) error {
 	if !force && s.State() == Ready {
 		s.drain.checking.Add(1)
 		defer s.drain.checking.Add(-1)
-		if !slices.ContainsFunc(s.peerStatuses(ctx, func(membership.Member) bool { return true }), servesClients) {
-			return conversation.NewError(conversation.InvalidRequest,
-				"%s is the last ready node that responds, so clients would have no server: make another one ready first, or use --force", s.cfg.Cluster.NodeName)
+		if err := s.checkOthersServe(ctx); err != nil {
+			return err
 		}
 	}
 	s.Drain()
 	return nil
+}
+
+// checkOthersServe returns why no other node could serve this one's clients, or nil.
+func (s *Server) checkOthersServe(ctx context.Context) error {
+	others := s.peerStatuses(ctx, anyMember)
+	if !slices.ContainsFunc(others, servesClients) {
+		others = append(others, s.absentStatuses(ctx)...) // this node may be the isolated one
+	}
+	switch {
+	case slices.ContainsFunc(others, servesClients):
+		return nil
+	case slices.ContainsFunc(others, func(other admin.Status) bool { return other.State == Ready.String() }):
+		return conversation.NewError(conversation.InvalidRequest,
+			"no other ready node can reach the database, so none could take over from %s: see catbirdctl status, or use --force", s.cfg.Cluster.NodeName)
+	}
+	return conversation.NewError(conversation.InvalidRequest,
+		"%s is the last ready node that responds, so clients would have no server: make another one ready first, or use --force", s.cfg.Cluster.NodeName)
 }
 
 func servesClients(s admin.Status) bool {

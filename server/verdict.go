@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"catbird/cluster/verdict"
@@ -35,7 +37,29 @@ func (n adminNode) Check(ctx context.Context) (v admin.Verdict) {
 		}
 		v.Absent = append(v.Absent, m)
 	}
+	v.Variants = variants(nodes)
 	return v
+}
+
+// variants returns [admin.Verdict.Variants]. It passes on no digest, with which a guessed value could be checked.
+func variants(nodes []verdict.Node) map[string]map[string]int {
+	digests, numbers := map[string][]string{}, map[string]map[string]int{}
+	for _, n := range nodes {
+		for name, value := range n.Settings {
+			if n.Ended || !strings.HasPrefix(value, verdict.Hidden) {
+				continue
+			}
+			if numbers[name] == nil {
+				numbers[name] = map[string]int{}
+			}
+			if !slices.Contains(digests[name], value) {
+				digests[name] = append(digests[name], value)
+			}
+			numbers[name][n.Node] = slices.Index(digests[name], value) + 1
+		}
+	}
+	maps.DeleteFunc(numbers, func(name string, _ map[string]int) bool { return len(digests[name]) == 1 })
+	return numbers
 }
 
 // Forget implements [admin.Verdicts].

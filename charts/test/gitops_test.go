@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -77,6 +78,16 @@ func TestGitOpsExample(t *testing.T) {
 	}
 	if asJSON(t, renders[0].Objects) != asJSON(t, renders[1].Objects) {
 		t.Error("two renders differ, so the release would never be in sync")
+	}
+	var text strings.Builder
+	for _, o := range renders[0].Objects {
+		text.WriteString(string(o.Text))
+	}
+	if !strings.Contains(text.String(), "S3_BUCKET") || !strings.Contains(text.String(), "S3_SECRET_ACCESS_KEY") {
+		t.Error("the example has no bucket, so users cannot send files")
+	}
+	if !strings.Contains(asJSON(t, find[autoscalingv2.HorizontalPodAutoscaler](t, renders[0].Objects, "catbird").Spec.Metrics), "subscri") {
+		t.Error("the example does not scale by subscriptions")
 	}
 	secret := database.Metadata.Name + "-app" // as CloudNativePG names it
 	if job, nodes := databaseSources(t, renders[0]); job != secret+"/uri" || nodes != job || database.Metadata.Namespace != release.Metadata.Namespace {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +13,37 @@ import (
 	"catbird/router/admin"
 )
 
-// memberClient returns a client that connects only to member m. entry is the client that fetched v.
+// cluster returns the cluster as the first node that responds sees it, and a client of that node.
+func (t *tool) cluster(ctx context.Context, timeout time.Duration) (v admin.ClusterView, entry *admin.Client, err error) {
+	if entry, err = t.connect(ctx, timeout); err == nil {
+		v, err = entry.Cluster(ctx)
+	}
+	return v, entry, err
+}
+
+// findNode returns a node that catbirdctl nodes lists, unless it has died.
+func findNode(v admin.ClusterView, name string) (admin.Member, error) {
+	var names []string
+	for _, m := range v.Nodes() {
+		switch {
+		case m.Name != name:
+			names = append(names, m.Name)
+		case hasDied(m):
+			return m, fmt.Errorf("node %s has died: see catbirdctl status", name)
+		default:
+			return m, nil
+		}
+	}
+	return admin.Member{}, fmt.Errorf("there is no node %q; the nodes are %s", name, strings.Join(names, ", "))
+}
+
+func hasDied(m admin.Member) bool { return m.State == "gone" }
+
+func isMember(v admin.ClusterView, name string) bool {
+	return slices.ContainsFunc(v.Members, func(m admin.Member) bool { return m.Name == name })
+}
+
+// memberClient returns a client that connects only to node m. entry is the client that fetched v.
 func memberClient(m admin.Member, v admin.ClusterView, entry *admin.Client) (*admin.Client, error) {
 	if m.Name == v.Node { // its advertised address may be unreachable, for example behind a tunnel
 		m.Address = strings.TrimPrefix(entry.BaseURL(), "https://")
@@ -37,15 +68,11 @@ func completeNode(ctx context.Context, parser *kong.Kong, c *cli, t *tool) compl
 		t.target = findTarget(c, command)
 		ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 		defer cancel()
-		node, err := t.connect(ctx, completionTimeout)
+		v, _, err := t.cluster(ctx, completionTimeout)
 		if err != nil {
 			return nil
 		}
-		v, err := node.Cluster(ctx)
-		if err != nil {
-			return nil
-		}
-		for _, m := range v.Members {
+		for _, m := range v.Nodes() {
 			names = append(names, m.Name)
 		}
 		return names

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"catbird/router/admin"
 )
@@ -30,7 +29,7 @@ func (c *drainCmd) Run(ctx context.Context, t *tool) error {
 		if err != nil {
 			return out, err
 		}
-		m, err := findMember(v, c.Name)
+		m, err := findNode(v, c.Name)
 		if err != nil {
 			return out, err
 		}
@@ -61,15 +60,4 @@ func (c *drainCmd) send(ctx context.Context, node *admin.Client) (admin.DrainRes
 		err = fmt.Errorf("the release of %s cannot undo a drain: restart the node", c.Name)
 	}
 	return d, err
-}
-
-func findMember(v admin.ClusterView, name string) (admin.Member, error) {
-	names := make([]string, len(v.Members))
-	for i, m := range v.Members {
-		if m.Name == name {
-			return m, nil
-		}
-		names[i] = m.Name
-	}
-	return admin.Member{}, fmt.Errorf("there is no node %q; the nodes are %s", name, strings.Join(names, ", "))
 }

@@ -80,7 +80,7 @@ func TestDrainDoesNotCountANodeWithoutItsDatabase(t *testing.T) {
 	runAt(t, a, "nodes --expect=2", exitOK)
 	proxy.Cut()
 	harness.Await(t, "b to notice the outage", func() bool { return statusOf(t, b).Checks.Database == "unhealthy" })
-	runAt(t, a, "drain a", exitFailure, "a is the last ready node")
+	runAt(t, a, "drain a", exitFailure, "no other ready node can reach the database")
 	runAt(t, a, "drain b", exitOK)
 }
 
@@ -117,4 +117,15 @@ func TestUndoingTheDrainOfAStartingNode(t *testing.T) {
 	runAt(t, n, "drain --undo test", exitOK)
 	expectReadiness(t, n, http.StatusOK)
 	runAt(t, n, "ring", exitOK, "100.0%")
+}
+
+func TestAnIsolatedNodeIsNotTheLastReadyOne(t *testing.T) {
+	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
+	a := harness.Start(t, database, harness.InCluster("a", redis))
+	runAt(t, a, "drain a --force", exitOK) // so that b does not wait for it
+	b := harness.Start(t, database, harness.InCluster("b", redis))
+	runAt(t, a, "drain a --undo", exitOK)
+	runAt(t, a, "drain b", exitOK, "b is leaving")
+	expectReadiness(t, b, http.StatusServiceUnavailable)
+	runAt(t, a, "drain a", exitFailure, "a is the last ready node")
 }

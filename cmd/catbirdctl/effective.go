@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,17 +15,27 @@ type settingsCmd struct{ nodeChoice }
 
 // Run shows the settings that apply on the nodes.
 func (c *settingsCmd) Run(ctx context.Context, t *tool) error {
-	results, err := onNodes(ctx, t, c.nodeChoice, t.timeoutOr(requestTimeout), func(_ admin.Member, node *admin.Client) (map[string]string, error) {
-		return node.Settings(ctx)
+	v, entry, err := t.cluster(ctx, t.timeoutOr(requestTimeout))
+	if err != nil {
+		return err
+	}
+	results, err := callNodes(v, entry, c.nodeChoice, func(m admin.Member, node *admin.Client) (map[string]string, error) {
+		settings, err := node.Settings(ctx)
+		for name := range settings {
+			if number, differs := v.Variants[name][m.Name]; differs {
+				settings[name] += fmt.Sprintf(" (variant %d)", number)
+			}
+		}
+		return settings, err
 	})
 	if err != nil {
 		return err
 	}
-	return writeResults(t, results, settingRows)
+	return writeResults(t, results, func(out table, answered []nodeResult[map[string]string]) { settingRows(out, answered, len(results)) })
 }
 
-// settingRows writes one row for each value of each setting.
-func settingRows(t table, results []nodeResult[map[string]string]) {
+// settingRows writes one row for each value of each setting. total also counts the nodes without a result.
+func settingRows(t table, results []nodeResult[map[string]string], total int) {
 	nodes := map[string]map[string][]string{} // by setting and value
 	for _, r := range results {
 		for name, value := range r.Value {
@@ -38,7 +49,7 @@ func settingRows(t table, results []nodeResult[map[string]string]) {
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		for _, value := range slices.Sorted(maps.Keys(nodes[name])) {
 			where := strings.Join(nodes[name][value], ",")
-			if len(results) > 1 && len(nodes[name][value]) == len(results) {
+			if total > 1 && len(nodes[name][value]) == total {
 				where = "all"
 			}
 			t.row(name, where, cmp.Or(value, "-"))

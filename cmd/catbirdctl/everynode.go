@@ -23,7 +23,7 @@ type nodeResult[T any] struct {
 	// Problem is a sentence that begins with the node's name.
 	Problem string `json:"problem,omitempty"`
 
-	err error // nil if the node has responded, or is only too old
+	err error // nil if the node has responded, is too old or has died
 }
 
 // onNodes calls the chosen nodes at the same time, and returns their results in the order of their names. timeout bounds
@@ -31,17 +31,18 @@ type nodeResult[T any] struct {
 func onNodes[T any](ctx context.Context, t *tool, choice nodeChoice, timeout time.Duration,
 	call func(admin.Member, *admin.Client) (T, error),
 ) ([]nodeResult[T], error) {
-	entry, err := t.connect(ctx, timeout)
+	v, entry, err := t.cluster(ctx, timeout)
 	if err != nil {
 		return nil, err
 	}
-	v, err := entry.Cluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	members := v.Members
+	return callNodes(v, entry, choice, call)
+}
+
+// callNodes is onNodes for the nodes of v, which entry has fetched.
+func callNodes[T any](v admin.ClusterView, entry *admin.Client, choice nodeChoice, call func(admin.Member, *admin.Client) (T, error)) ([]nodeResult[T], error) {
+	members := v.Nodes()
 	if choice.Only != "" {
-		m, err := findMember(v, choice.Only)
+		m, err := findNode(v, choice.Only)
 		if err != nil {
 			return nil, err
 		}
@@ -53,6 +54,10 @@ func onNodes[T any](ctx context.Context, t *tool, choice nodeChoice, timeout tim
 		calls.Go(func() {
 			r := &results[i]
 			r.Node = m.Name
+			if hasDied(m) {
+				r.Problem = m.Name + " has died, and is left out."
+				return
+			}
 			node, err := memberClient(m, v, entry)
 			if err == nil {
 				var value T
@@ -82,7 +87,7 @@ func tooOld(m admin.Member) string {
 	return fmt.Sprintf("%s runs version %s, and needs 0.7 for this.", m.Name, m.Version)
 }
 
-// failures returns the errors of the nodes. A node that is too old has none.
+// failures returns the errors of the nodes. A node that is too old or has died has none.
 func failures[T any](results []nodeResult[T]) (err error) {
 	for _, r := range results {
 		err = errors.Join(err, r.err)

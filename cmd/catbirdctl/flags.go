@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
 	"time"
 
 	"catbird/router/admin"
@@ -42,43 +44,74 @@ func (c *setFlagsCmd) Run(ctx context.Context, t *tool) error {
 	}, writeFlags)
 }
 
-// setAll changes the flags of all nodes. If one fails, it still shows the nodes that were
-// changed.
+// setAll changes the flags of all live nodes. If one fails, it still shows the nodes that were changed.
 func (c *setFlagsCmd) setAll(ctx context.Context, t *tool) error {
-	entry, err := t.connect(ctx, t.timeoutOr(requestTimeout))
+	v, entry, err := t.cluster(ctx, t.timeoutOr(requestTimeout))
 	if err != nil {
 		return err
 	}
-	v, err := entry.Cluster(ctx)
-	if err != nil {
-		return err
+	var members, absent []admin.Member
+	var warnings []string
+	for _, m := range v.Nodes() {
+		switch {
+		case hasDied(m):
+			warnings = append(warnings, m.Name+" has died, and is left out")
+		case isMember(v, m.Name):
+			members = append(members, m)
+		default:
+			absent = append(absent, m)
+		}
 	}
 	change := admin.FlagChange{ActorSystem: (*bool)(c.ActorSystem), RolloutPercent: c.Rollout, All: time.Now()}
-	if c.ActorSystem != nil && !*c.ActorSystem {
-		return rollBack(ctx, t, change, v, entry)
+	// The nodes of a step are changed at once. No slow node may hold up a rollback, and no absent one the members.
+	isRollback := c.ActorSystem != nil && !bool(*c.ActorSystem)
+	steps := append(slices.Collect(slices.Chunk(members, 1)), absent)
+	if isRollback {
+		steps = [][]admin.Member{slices.Concat(members, absent)}
 	}
 	done := []nodeFlags{}
 	var failure error
-	for i, m := range v.Members {
-		f, err := setFlagsOn(ctx, change, m, v, entry)
-		if err != nil {
-			failure = fmt.Errorf("flags changed on %d of %d nodes: node %s: %w", i, len(v.Members), m.Name, err)
+	for _, step := range steps {
+		changed, err := setFlagsOn(ctx, change, step, v, entry)
+		if done = append(done, changed...); err != nil {
+			failure = fmt.Errorf("flags changed on %d of %d nodes: %w", len(done), len(members)+len(absent), err)
 			break
 		}
-		done = append(done, nodeFlags{Node: m.Name, Flags: f})
 	}
-	if len(done) > 0 || failure == nil {
-		failure = errors.Join(failure, write(t, done, writeNodeFlags))
+	if len(done) == 0 && failure != nil {
+		return failure
 	}
-	return failure
+	if isRollback {
+		warnings = append(warnings, rollbackWarnings(done)...)
+	}
+	return errors.Join(failure, write(t, done, writeNodeFlags), t.warn(warnings))
 }
 
-func setFlagsOn(ctx context.Context, change admin.FlagChange, m admin.Member, v admin.ClusterView, entry *admin.Client) (admin.Flags, error) {
-	node, err := memberClient(m, v, entry)
-	if err != nil {
-		return admin.Flags{}, err
+// setFlagsOn sends a change to some nodes of v at the same time. It returns those that have made it, and why the others have not.
+func setFlagsOn(ctx context.Context, change admin.FlagChange, nodes []admin.Member, v admin.ClusterView, entry *admin.Client) (done []nodeFlags, failure error) {
+	flags, errs := make([]admin.Flags, len(nodes)), make([]error, len(nodes))
+	var requests sync.WaitGroup
+	for i, m := range nodes {
+		requests.Go(func() {
+			node, err := memberClient(m, v, entry)
+			if err == nil {
+				flags[i], err = node.ChangeFlags(ctx, change)
+			}
+			errs[i] = err
+		})
 	}
-	return node.ChangeFlags(ctx, change)
+	requests.Wait()
+	for i, m := range nodes {
+		switch {
+		case errs[i] == nil:
+			done = append(done, nodeFlags{Node: m.Name, Flags: flags[i]})
+		case isMember(v, m.Name):
+			failure = errors.Join(failure, fmt.Errorf("node %s: %w", m.Name, errs[i]))
+		default:
+			failure = errors.Join(failure, fmt.Errorf("node %s, which is not a member: %w; see catbirdctl status, and repeat this command once it has joined", m.Name, errs[i]))
+		}
+	}
+	return done, failure
 }
 
 // nodeFlags holds the flags of one node.

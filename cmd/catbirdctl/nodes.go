@@ -33,7 +33,12 @@ func (c nodesCmd) Run(ctx context.Context, t *tool) error {
 		}
 		problem := c.unmet(v)
 		if problem == "" {
-			return write(t, v, writeNodes)
+			err := write(t, v, writeNodes)
+			unhealthy := slices.ContainsFunc(v.Nodes(), func(m admin.Member) bool { return health(m) != healthy })
+			if !t.json && (unhealthy || len(v.Findings) > 0) {
+				err = errors.Join(err, printLine(t.err, "For all checks, and an exit code that shows problems, run: catbirdctl status"))
+			}
+			return err
 		}
 		if time.Now().After(deadline) {
 			return errors.Join(write(t, v, writeNodes), printLine(t.err, "%s", problem), errCheckFailed)
@@ -91,7 +96,7 @@ func healthIn(v admin.ClusterView, m admin.Member) string {
 	if own != healthy && own != noResponse && own != degraded {
 		return own
 	}
-	if own == noResponse && !slices.ContainsFunc(v.Members, func(member admin.Member) bool { return member.Name == m.Name }) {
+	if own == noResponse && !isMember(v, m.Name) {
 		own = "not a member"
 	}
 	return cmp.Or(v.ProblemOf(m.Name), own)

@@ -1,42 +1,13 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
 
 	"catbird/router/admin"
 )
-
-// rollBack sends a change that turns actors off to all nodes at once, so that no slow or dead node holds up the others.
-func rollBack(ctx context.Context, t *tool, change admin.FlagChange, v admin.ClusterView, entry *admin.Client) error {
-	flags, errs := make([]admin.Flags, len(v.Members)), make([]error, len(v.Members))
-	var requests sync.WaitGroup
-	for i, m := range v.Members {
-		requests.Go(func() { flags[i], errs[i] = setFlagsOn(ctx, change, m, v, entry) })
-	}
-	requests.Wait()
-	done := []nodeFlags{}
-	var failure error
-	for i, m := range v.Members {
-		if errs[i] != nil {
-			failure = errors.Join(failure, fmt.Errorf("node %s: %w", m.Name, errs[i]))
-		} else {
-			done = append(done, nodeFlags{Node: m.Name, Flags: flags[i]})
-		}
-	}
-	if failure != nil {
-		failure = fmt.Errorf("flags changed on %d of %d nodes: %w", len(done), len(v.Members), failure)
-	}
-	if len(done) == 0 {
-		return failure
-	}
-	return errors.Join(failure, write(t, done, writeNodeFlags), t.warn(rollbackWarnings(done)))
-}
 
 // rollbackWarnings says in which cases a restart would still undo a rollback.
 func rollbackWarnings(done []nodeFlags) (warnings []string) {

@@ -33,7 +33,8 @@ func (a *API) newRoutes() http.Handler {
 	// respond within a second. `private` is `true` for a node that applies the list of allowed accounts.
 	// `checks.problems` has the problems of its `/health`, one on each line. `findings` has the cluster's verdict, each
 	// with its `kind`, `node`, `text` and `advice`, and whether it is a `problem`. `absent` has the nodes that use the
-	// same database but are not members, and those that have died.
+	// same database but are not members, and those that have died. `variants` numbers the values of each hidden setting
+	// that must agree but differs, by node.
 	a.route(engine, "GET /cluster", a.getCluster)
 	// Removes the finding that this node has died.
 	a.route(engine, "DELETE /cluster/nodes/{name}", a.deleteNode)

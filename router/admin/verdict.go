@@ -15,6 +15,9 @@ type Verdict struct {
 	Findings []Finding `json:"findings,omitzero"`
 	// Absent has the nodes of the same database that are not members, and those that have died.
 	Absent []Member `json:"absent,omitempty"`
+	// Variants has the hidden settings that must agree but differ, by setting and node. Nodes with the same value have
+	// the same number, which says nothing else about the value.
+	Variants map[string]map[string]int `json:"variants,omitempty"`
 }
 
 // Finding is a problem of one node, or a note about the cluster.

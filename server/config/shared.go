@@ -12,8 +12,8 @@ import (
 const maxShown = 100
 
 // Shared returns the effective values of the settings that must be the same on all nodes of a cluster, by name. Other
-// settings describe a node's own machine, or may differ for a canary. A secret, or a value that may contain one, is
-// replaced by "#" and a digest. Nodes of different releases compare these texts, so their form must not change.
+// settings describe a node's own machine, or may differ for a canary. A value that [Config.Shown] hides, even in part,
+// is replaced by "#" and a digest. Nodes of different releases compare these texts, so their form must not change.
 func (c *Config) Shared() map[string]string {
 	private := ""
 	if c.Moderation.Private != nil {
@@ -32,7 +32,7 @@ func (c *Config) Shared() map[string]string {
 		"SERVICE_DID": c.Auth.ServiceDID, "SERVICE_DOMAIN": c.Site.Domain, "PUBLIC_URL": c.Server.PublicURL, "CORS_ORIGINS": c.Server.CORSOrigins,
 		"APP_HANDLE_RESOLVER": c.Site.HandleResolver, "APP_SIGN_UP_URL": c.Site.SignUp,
 
-		"PLC_URL": Secret(c.Auth.PLCURL), "DEV_TOKENS": c.Auth.DevTokens, "JWT_SECRET": c.Auth.JWTSecret, "ALLOW_PRIVATE_PDS": c.Auth.AllowPrivatePDS,
+		"PLC_URL": c.Auth.PLCURL, "DEV_TOKENS": c.Auth.DevTokens, "JWT_SECRET": c.Auth.JWTSecret, "ALLOW_PRIVATE_PDS": c.Auth.AllowPrivatePDS,
 		"ENFORCE_LXM": c.Auth.EnforceLXM, "ENFORCE_JTI": c.Auth.EnforceJTI, "JTI_TTL_SECONDS": c.Auth.JTITTL,
 
 		"WEB_PUSH": c.Push.Web, "WEB_PUSH_ALLOW_HOSTS": c.Push.AllowHosts, "PUSH_WEBHOOK_URL": c.Push.URL, "PUSH_WEBHOOK_SECRET": c.Push.Secret,
@@ -47,24 +47,24 @@ func (c *Config) Shared() map[string]string {
 		"CONVERSATION_QUOTA": c.Moderation.MaxConvos, "MESSAGE_QUOTA_BYTES": c.Moderation.MaxBytes,
 		"REPORT_WEBHOOK_URL": c.Moderation.WebhookURL, "REPORT_WEBHOOK_SECRET": c.Moderation.WebhookSecret,
 	}
-	shared := make(map[string]string, len(values))
+	shared, shown := make(map[string]string, len(values)), c.Shown()
 	for name, value := range values {
-		shared[name] = sharedText(name, value)
+		shared[name] = sharedText(name, value, isHidden(shown[name]))
 	}
 	return shared
 }
 
-func sharedText(name string, value any) string {
-	text, secret := fmt.Sprint(value), false
+func sharedText(name string, value any, hidden bool) string {
+	text := fmt.Sprint(value)
 	switch v := value.(type) {
 	case Secret:
-		text, secret = v.Reveal(), v != ""
+		text = v.Reveal()
 	case Switch:
 		text = fmt.Sprint(bool(v))
 	case []string:
 		text = strings.Join(slices.Sorted(slices.Values(v)), ",")
 	}
-	if !secret && len(text) <= maxShown && !strings.ContainsAny(text, "@?#") {
+	if text == "" || !hidden && len(text) <= maxShown {
 		return text
 	}
 	sum := sha256.Sum256([]byte(name + "=" + text))

@@ -45,3 +45,15 @@ func TestEquivalentSettingsAgree(t *testing.T) {
 		t.Errorf("%v differs from\n%v", a.Shared(), b.Shared())
 	}
 }
+
+func TestSharedSettingsHideWhatShownHides(t *testing.T) {
+	for name, value := range map[string]string{
+		"ALLOWED_ACCOUNTS": "did:web:hunter2.test", "OPERATOR_CONTACT": "hunter2.test",
+		"APP_SIGN_UP_URL": "https://pds.test/invite/hunter2", "PLC_URL": "https://plc.test/hunter2",
+	} {
+		c, err := FromVars(map[string]string{name: value})
+		if shown, shared := c.Shown()[name], c.Shared()[name]; err != nil || strings.Contains(shown, "hunter2") || !strings.HasPrefix(shared, "#") {
+			t.Errorf("%s is shown as %q and shared as %q (%v)", name, shown, shared, err)
+		}
+	}
+}

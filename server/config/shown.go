@@ -9,7 +9,7 @@ import (
 )
 
 // Shown returns all settings by the names of their variables, in a form that can go into a bug report. A secret, the id
-// of an access key and the list of allowed accounts appear only as "[set]". A URL has only its scheme and its host.
+// of an access key and the settings that name accounts appear only as "[set]". A URL has only its scheme and its host.
 func (c *Config) Shown() map[string]string {
 	shown := map[string]string{}
 	for _, group := range reflect.ValueOf(c).Elem().Fields() {
@@ -21,6 +21,9 @@ func (c *Config) Shown() map[string]string {
 	}
 	return shown
 }
+
+// isHidden reports whether a value of [Config.Shown] lacks a part of the setting.
+func isHidden(shown string) bool { return shown == "[set]" || strings.Contains(shown, "[hidden]") }
 
 func show(name string, value reflect.Value) string {
 	if value = reflect.Indirect(value); !value.IsValid() {
@@ -36,7 +39,7 @@ func show(name string, value reflect.Value) string {
 		return strings.Join(v, ",")
 	case string:
 		switch {
-		case strings.HasSuffix(name, "_ACCESS_KEY_ID"), name == "ALLOWED_ACCOUNTS":
+		case strings.HasSuffix(name, "_ACCESS_KEY_ID"), name == "ALLOWED_ACCOUNTS", name == "OPERATOR_CONTACT":
 			return Secret(v).String()
 		case strings.HasSuffix(name, "_ENDPOINT"), strings.Contains(v, "://"):
 			return showOrigin(v)
