@@ -11,7 +11,8 @@ type Nodes interface {
 	// SaveNodeReport replaces the report of a session, unless that has ended. [Sessions.EndSession] deletes the report,
 	// and [Sessions.EndStalledSession] keeps it.
 	SaveNodeReport(ctx context.Context, session, report string) error
-	// NodeRecords returns the latest session of each node that has an address, the oldest first.
+	// NodeRecords returns the latest session of each node that has an address, and up to ten earlier ones that were
+	// live in the last hour. The oldest is first.
 	NodeRecords(ctx context.Context) ([]NodeRecord, error)
 	// ForgetNode deletes the reports of a node's ended sessions.
 	ForgetNode(ctx context.Context, node string) error

@@ -71,6 +71,18 @@ func (n adminNode) Forget(ctx context.Context, node string) error {
 	return n.store.ForgetNode(ctx, node)
 }
 
+// acceptedSecrets returns [verdict.Report.Accepts].
+func acceptedSecrets(c config.Cluster) map[string][]string {
+	accepted := map[string][]string{}
+	for name, values := range map[string]config.Secret{"CLUSTER_SECRET": c.Secret, "GOSSIP_KEY": c.GossipKey} {
+		for _, value := range strings.Fields(strings.ReplaceAll(values.Reveal(), ",", " ")) {
+			alone := config.Config{Cluster: config.Cluster{Secret: config.Secret(value), GossipKey: config.Secret(value)}}
+			accepted[name] = append(accepted[name], alone.Shared()[name])
+		}
+	}
+	return accepted
+}
+
 // askSettings returns those of [config.Config.Shared] that a node of release 0.6 shows.
 func (s *Server) askSettings(ctx context.Context, node, address string) (map[string]string, error) {
 	c, err := admin.NewClient(admin.ClientConfig{Credentials: s.credentials, Timeout: statusTimeout}, node, "https://"+address)

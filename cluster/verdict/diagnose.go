@@ -28,6 +28,9 @@ const (
 
 var problemKinds = []string{Died, Expired, Isolated, Paused, Settings}
 
+// maxDeaths in an hour are a problem, even while the node runs.
+const maxDeaths = 3
+
 // Finding is a problem of one node, or a note about the cluster.
 type Finding struct {
 	Kind string
@@ -48,13 +51,16 @@ func Diagnose(nodes []Node) (found []Finding) {
 	main := mainGroup(live)
 	var serving []Node
 	for _, n := range live {
+		if n.Deaths >= maxDeaths {
+			found = append(found, crashLoop(n))
+		}
 		switch {
 		case n.is(membership.Leaving):
 			continue
 		case n.PausedPercent > 0: // gossip also loses such a node
 			found = append(found, pauses(n))
 		case isIsolated(n, main):
-			found = append(found, isolation(n, main))
+			found = append(found, isolation(n, main, live))
 			continue
 		}
 		if n.is(membership.Ready) {
@@ -76,9 +82,19 @@ func expiry(n Node) Finding {
 	}
 	return Finding{
 		Kind: Died, Node: n.Node,
-		Text: fmt.Sprintf("Node %s has died: it stopped responding %v ago, without a shutdown.", n.Node, (n.EndedAgo + n.TTL).Round(time.Second)),
+		Text: fmt.Sprintf("Node %s has died, or was stopped while it could not reach the database. It last renewed its session %v ago.",
+			n.Node, (n.EndedAgo + n.TTL).Round(time.Second)),
 		Advice: fmt.Sprintf("Start it. See why it stopped with systemctl status catbird-server on its machine, or with kubectl logs --previous %[1]s. "+
 			"If it is gone for good, run: catbirdctl forget %[1]s", n.Node),
+	}
+}
+
+func crashLoop(n Node) Finding {
+	return Finding{
+		Kind: Died, Node: n.Node,
+		Text: fmt.Sprintf("Node %s keeps dying: it has started at least %d times in the last hour without a shutdown.", n.Node, n.Deaths),
+		Advice: fmt.Sprintf("It may lack memory. See why it stopped with journalctl -u catbird-server on its machine, or with kubectl logs --previous %[1]s. "+
+			"When that is fixed, run: catbirdctl forget %[1]s", n.Node),
 	}
 }
 

@@ -2,12 +2,14 @@ package verdict
 
 import (
 	"log/slog"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"catbird/cluster/membership"
 	"catbird/persistence"
 )
 
@@ -36,6 +38,15 @@ func silent(n *Node)     { n.Reports, n.Report = false, Report{} }
 func shortLived(n *Node) { n.Settings["MESSAGE_RETENTION"] = "2 hours" }
 func otherKey(n *Node)   { n.Settings["CLUSTER_SECRET"] = "#2" }
 
+func died(times int) func(*Node) { return func(n *Node) { n.Deaths = times } }
+
+// secrets gives a node several values of CLUSTER_SECRET.
+func secrets(digests ...string) func(*Node) {
+	return func(n *Node) {
+		n.Settings["CLUSTER_SECRET"], n.Accepts = strings.Join(digests, ""), map[string][]string{"CLUSTER_SECRET": digests}
+	}
+}
+
 func misses(names ...string) func(*Node) {
 	return func(n *Node) {
 		for _, name := range names {
@@ -56,6 +67,18 @@ func TestDiagnose(t *testing.T) {
 		"drained and killed": {nodes: []Node{a, node("b", leaving, ended)}},
 		"without database":   {[]Node{a, node("b", ended, func(n *Node) { n.Member = true })}, "expired b", "is running"},
 
+		"stopped without database":            {[]Node{a, node("b", ended)}, "died b", "or was stopped while it could not reach the database"},
+		"died twice":                          {nodes: []Node{a, node("b", died(2))}},
+		"a crash loop":                        {[]Node{a, node("b", died(3))}, "died b", "keeps dying"},
+		"a start after a death is no rollout": {[]Node{a, b, node("x", shortLived, restarting, died(1))}, "settings x", ""},
+
+		"unreachable":             {[]Node{node("a", misses("x")), node("b", misses("x")), node("x")}, "isolated x", "they cannot reach its gossip port"},
+		"of two, the unreachable": {[]Node{node("x"), node("a", misses("x"))}, "isolated x", "GOSSIP_ADVERTISE"},
+		"not yet seen":            {nodes: []Node{node("a", func(n *Node) { n.Unseen["b"] = false }), b}},
+		"two secrets in a tie":    {[]Node{node("x", otherKey, misses("a")), node("a", joining, misses("x"))}, "isolated a", "either side may be wrong"},
+		"a rotation":              {[]Node{node("a", secrets("#1", "#2")), node("b", secrets("#2", "#1"), restarting)}, "rollout", "one value on a; another value on b"},
+		"a skipped step":          {[]Node{node("a", secrets("#1")), node("b", secrets("#2", "#1"), restarting)}, "settings b", "Either side may be wrong"},
+
 		"starting or crashing": {nodes: []Node{node("a", func(n *Node) { n.Unseen["b"] = false }), node("b", func(n *Node) { n.Unseen["a"] = false })}},
 		"the oldest is wrong": {
 			[]Node{node("x", otherKey, misses("a", "b")), node("a", misses("x")), node("b", misses("x"))}, "isolated x", "serves apart from a, b: it has another CLUSTER_SECRET",
@@ -68,7 +91,7 @@ func TestDiagnose(t *testing.T) {
 
 		"the oldest has other settings": {[]Node{node("x", shortLived), a, b}, "settings x", `"2 hours", but "30 days" on a, b`},
 		"another secret":                {[]Node{a, node("x", otherKey)}, "settings x", "CLUSTER_SECRET is not the same as on a."},
-		"a rollout":                     {[]Node{a, b, node("x", shortLived, restarting)}, "rollout", "MESSAGE_RETENTION"},
+		"a rollout":                     {[]Node{a, b, node("x", shortLived, restarting)}, "rollout", `MESSAGE_RETENTION ("30 days" on a, b; "2 hours" on x)`},
 		"a rollout between two nodes":   {[]Node{a, node("b", stopped), node("x", shortLived)}, "rollout", ""},
 		"a restart that is no rollout":  {[]Node{a, node("x", shortLived), node("b", restarting)}, "settings x", ""},
 		"a node that cannot join is no rollout": {
@@ -90,6 +113,43 @@ func TestDiagnose(t *testing.T) {
 		}
 		if strings.Join(got, ", ") != test.want || !strings.Contains(text, test.text) || strings.Contains(text, Hidden) {
 			t.Errorf("%s: got %q with %q, want %q with %q", name, got, text, test.want, test.text)
+		}
+	}
+}
+
+func TestDeaths(t *testing.T) {
+	process := func(id string) func(*Node) { return func(n *Node) { n.Process = id } }
+	first, second, third := process("1"), process("2"), process("3")
+	for name, test := range map[string]struct {
+		sessions []Node
+		want     int
+	}{
+		"killed twice":       {[]Node{node("a", first, ended), node("a", second), node("a", third)}, 2},
+		"a shutdown since":   {[]Node{node("a", first, ended), node("a", second, stopped), node("a", third)}, 0},
+		"drained and killed": {[]Node{node("a", first, leaving, ended), node("a", second)}, 0},
+		"a lost session":     {[]Node{node("a", first, ended), node("a", second, ended), node("a", second)}, 1},
+		"release 0.6":        {[]Node{node("a", silent, ended), node("a", first)}, 0},
+	} {
+		for i := range test.sessions {
+			test.sessions[i].ID = strconv.Itoa(i)
+		}
+		if got := latestSessions(test.sessions); len(got) != 1 || got[0].Deaths != test.want {
+			t.Errorf("%s: got %+v, want %d deaths", name, got, test.want)
+		}
+	}
+}
+
+func TestUnseenOutlastsABriefReturn(t *testing.T) {
+	now := time.Now()
+	m := &Monitor{records: []Node{node("x")}, cfg: Config{Renewed: func(_ string, since time.Time) bool { return now.After(since) }}}
+	without, with := membership.NewView("a", nil), membership.NewView("a", []membership.Member{{Name: "x"}})
+	for i, step := range []struct {
+		view *membership.View
+		want bool
+	}{{without, false}, {with, false}, {without, false}, {without, true}, {with, true}, {without, true}, {with, true}, {with, true}, {with, false}} {
+		now = now.Add(3 * time.Second)
+		if got := m.unseenLocked(step.view, now)["x"]; got != step.want {
+			t.Errorf("step %d: got %t", i, got)
 		}
 	}
 }

@@ -15,9 +15,16 @@ func (n Node) sees(other Node) bool {
 	return n.Reports && !unseen
 }
 
-// mainGroup returns the live nodes that count as the cluster: the largest group that one node sees. Of equal groups,
-// it is the one with more nodes that have joined, and then that of the oldest node.
+// meets reports whether n and another node see each other, as far as they report it.
+func (n Node) meets(other Node) bool { return n.sees(other) && (other.sees(n) || !other.Reports) }
+
+// mainGroup returns the live nodes that count as the cluster: the largest group that one node meets. Of equal groups,
+// it is the one that more other nodes can reach, then the one with more nodes that have joined, and then that of the
+// oldest node.
 func mainGroup(live []Node) (main []Node) {
+	reachedBy := func(group []Node) int {
+		return len(filter(live, func(n Node) bool { return !contains(group, n.Node) && slices.ContainsFunc(group, n.sees) }))
+	}
 	joined := func(group []Node) int {
 		return len(filter(group, func(n Node) bool { return !n.is(membership.Joining) }))
 	}
@@ -26,14 +33,14 @@ func mainGroup(live []Node) (main []Node) {
 		return !n.Reports && !slices.ContainsFunc(live, func(other Node) bool { return other.sees(n) })
 	})
 	for _, n := range live {
-		group := filter(live, n.sees)
+		group := filter(live, n.meets)
 		if contains(silent, n.Node) {
 			group = silent
 		}
 		if len(group) == len(live) {
 			return group
 		}
-		if cmp.Or(len(group)-len(main), joined(group)-joined(main)) > 0 {
+		if len(group) > len(main) || len(group) == len(main) && cmp.Or(reachedBy(group)-reachedBy(main), joined(group)-joined(main)) > 0 {
 			main = group
 		}
 	}
@@ -48,7 +55,7 @@ func isIsolated(n Node, main []Node) bool {
 // gossipSettings are the settings without whose agreement nodes do not meet.
 var gossipSettings = []string{"CLUSTER_SECRET", "GOSSIP_KEY", "CLUSTER_LABEL"}
 
-func isolation(n Node, main []Node) Finding {
+func isolation(n Node, main, live []Node) Finding {
 	f := Finding{Kind: Isolated, Node: n.Node, Text: fmt.Sprintf("Node %s serves apart from %s", n.Node, names(main))}
 	if n.is(membership.Joining) {
 		f.Text = fmt.Sprintf("Node %s is not ready, because it cannot join %s", n.Node, names(main))
@@ -64,9 +71,16 @@ func isolation(n Node, main []Node) Finding {
 	const network = "Open TCP and UDP on GOSSIP_PORT between the nodes, and check GOSSIP_JOIN and GOSSIP_ADVERTISE. "
 	ownView := "See its side with: catbirdctl nodes --node https://" + n.Address
 	switch {
+	case len(wrong) > 0 && len(filter(live, func(other Node) bool { return other.Settings[wrong[0]] == n.Settings[wrong[0]] })) >= len(main):
+		f.Text += ": they differ in " + strings.Join(wrong, " and ") + ", and either side may be wrong."
+		f.Advice = fmt.Sprintf("Compare the settings of %s and of %s with the value that the cluster should have. "+
+			"Correct and restart the side that is wrong, and the nodes join by themselves.", n.Node, names(main))
 	case len(wrong) > 0:
 		f.Text += ": it has another " + strings.Join(wrong, " and ") + "."
 		f.Advice = "Give it the value of the other nodes. " + restartAdvice(n)
+	case slices.ContainsFunc(main, n.sees):
+		f.Text += ": they cannot reach its gossip port."
+		f.Advice = "Open TCP and UDP on its GOSSIP_PORT, and check that its GOSSIP_ADVERTISE leads to the address in its GOSSIP_HOST. " + ownView
 	case comparable:
 		f.Text += ": it cannot reach their gossip port."
 		f.Advice = network + ownView

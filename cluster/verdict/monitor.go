@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ const (
 	storeTimeout    = 3 * time.Second
 	// joinTime is how long a node with a session may take to appear in gossip.
 	joinTime = 8 * time.Second
+	// rejoinTime is how long a node must stay in gossip to count as seen again. One that can connect to the others,
+	// but cannot be reached, returns for a moment each time it connects.
+	rejoinTime = 6 * time.Second
 )
 
 // Members is the part of [membership.Gossip] that a Monitor uses.
@@ -41,6 +45,8 @@ type Config struct {
 	Renewed func(session string, since time.Time) bool
 	// Settings is this node's [Report.Settings].
 	Settings map[string]string
+	// Accepts is this node's [Report.Accepts].
+	Accepts map[string][]string
 	// AskSettings requests the settings that a member without a report provides.
 	AskSettings func(ctx context.Context, node, address string) (map[string]string, error)
 	Logger      *slog.Logger
@@ -49,26 +55,34 @@ type Config struct {
 
 // Monitor saves this node's report, and reads those of all nodes. Its methods are safe for concurrent use.
 type Monitor struct {
-	cfg    Config
-	log    *slog.Logger
-	pauses pauseMeter
+	cfg     Config
+	log     *slog.Logger
+	pauses  pauseMeter
+	process string // see Report.Process
 
-	mu          sync.Mutex
-	records     []persistence.NodeRecord     // nil before the first read
-	asked       map[string]map[string]string // the results of AskSettings, by session
-	unseenSince map[string]time.Time         // by session
-	state       membership.State
-	stateSince  time.Time
-	met         bool   // another node has been in the gossip
-	yielded     bool   // see Report.Yielded
-	awaited     string // the nodes that AwaitOthers waits for
+	mu         sync.Mutex
+	records    []Node                       // nil before the first read
+	asked      map[string]map[string]string // the results of AskSettings, by session
+	absences   map[string]absence           // by session
+	state      membership.State
+	stateSince time.Time
+	met        bool   // another node has been in the gossip
+	yielded    bool   // see Report.Yielded
+	awaited    string // the nodes that AwaitOthers waits for
 
 	savedSession, savedReport string // used only by Run
 }
 
+// absence is a time in which a node with a live session is missing from this node's gossip.
+type absence struct {
+	since    time.Time
+	returned time.Time // zero while the node is missing
+	lasting  bool      // the value in Report.Unseen
+}
+
 // New returns a Monitor that does nothing until Run is called.
 func New(cfg Config) (*Monitor, error) {
-	m := &Monitor{cfg: cfg, log: cfg.Logger.With("component", "cluster")}
+	m := &Monitor{cfg: cfg, log: cfg.Logger.With("component", "cluster"), process: rand.Text()}
 	m.pauses.total = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "cluster_node_paused_seconds_total", Help: "Time in which this node did not run, in pauses of at least 0.25 s.",
 	})
@@ -128,9 +142,13 @@ func (m *Monitor) read(ctx context.Context) ([]Node, error) {
 		m.log.Debug("could not read the reports of the nodes", "error", err)
 		return m.latest(), fmt.Errorf("reading the reports of the nodes: %w", err)
 	}
+	sessions := make([]Node, len(records))
+	for i, r := range records {
+		sessions[i] = newNode(r)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.records = records
+	m.records = latestSessions(sessions)
 	return m.nodesLocked(), nil
 }
 
@@ -141,16 +159,21 @@ func (m *Monitor) latest() []Node {
 	return m.nodesLocked()
 }
 
+// nodesLocked combines the records with gossip, which is more recent.
 func (m *Monitor) nodesLocked() []Node {
 	view := m.cfg.Members.View()
 	nodes := make([]Node, 0, len(m.records))
-	for _, r := range m.records {
-		if member, ok := view.Member(r.Node); ok && member.Database.ID != view.Self().Database.ID {
+	for _, n := range m.records {
+		member, ok := view.Member(n.Node)
+		if ok && member.Database.ID != view.Self().Database.ID {
 			continue // in a copy of the cluster's database, healthy nodes would seem to have lost their sessions
 		}
-		n := newNode(r, view)
+		if ok && member.InternalAddress == n.Address {
+			n.Member = true
+			n.setMember(member)
+		}
 		if !n.Reports {
-			n.Settings = m.asked[r.ID]
+			n.Settings = m.asked[n.ID]
 		}
 		nodes = append(nodes, n)
 	}
@@ -209,22 +232,38 @@ func (m *Monitor) report(now time.Time) (r Report, ok bool) {
 	if state := view.Self().State; state != m.state {
 		m.state, m.stateSince = state, now
 	}
-	r = Report{Settings: m.cfg.Settings, Yielded: m.yielded && !m.met, PausedPercent: m.pauses.percent(now), Unseen: map[string]bool{}}
+	r = Report{
+		Settings: m.cfg.Settings, Accepts: m.cfg.Accepts, Process: m.process,
+		Yielded: m.yielded && !m.met, PausedPercent: m.pauses.percent(now), Unseen: m.unseenLocked(view, now),
+	}
 	r.setMember(view.Self())
 	r.Restarting = now.Sub(m.stateSince) < rolloutGap || m.state != membership.Ready && now.Sub(m.stateSince) < restartTime
-
-	unseenSince := map[string]time.Time{}
-	for _, other := range m.records {
-		if _, seen := view.Member(other.Node); seen || other.Ended {
-			continue
-		}
-		since, known := m.unseenSince[other.ID]
-		if !known {
-			since = now
-		}
-		// A node that has crashed also leaves the gossip before its session ends, but does not renew that.
-		unseenSince[other.ID], r.Unseen[other.Node] = since, m.cfg.Renewed(other.ID, since.Add(joinTime))
-	}
-	m.unseenSince = unseenSince
 	return r, m.records != nil
+}
+
+// unseenLocked returns [Report.Unseen].
+func (m *Monitor) unseenLocked(view *membership.View, now time.Time) map[string]bool {
+	unseen, absences := map[string]bool{}, map[string]absence{}
+	for _, other := range m.records {
+		a, known := m.absences[other.ID]
+		known = known && (a.returned.IsZero() || now.Sub(a.returned) < rejoinTime)
+		_, seen := view.Member(other.Node)
+		switch {
+		case other.Ended, seen && !known:
+			continue
+		case !known:
+			a = absence{since: now}
+		case !seen:
+			// A node that has crashed also leaves the gossip before its session ends, but does not renew that.
+			a.returned, a.lasting = time.Time{}, m.cfg.Renewed(other.ID, a.since.Add(joinTime))
+		case a.returned.IsZero():
+			a.returned = now
+		}
+		absences[other.ID] = a
+		if !seen || a.lasting {
+			unseen[other.Node] = a.lasting
+		}
+	}
+	m.absences = absences
+	return unseen
 }

@@ -18,6 +18,10 @@ type Report struct {
 	RolloutPercent int    `json:"rolloutPercent"`
 	// Settings has the values of the settings that must agree. One that begins with [Hidden] is a digest.
 	Settings map[string]string `json:"settings"`
+	// Accepts has the digests of the values of each secret that can be rotated. The node uses the first.
+	Accepts map[string][]string `json:"accepts,omitempty"`
+	// Process distinguishes a node that has started again from one that has only replaced its session.
+	Process string `json:"process,omitempty"`
 	// Restarting is true shortly after the node's state has changed.
 	Restarting bool `json:"restarting,omitempty"`
 	// Yielded is true if the node has had to wait for an older one, and has still met no other node.
@@ -40,17 +44,38 @@ type Node struct {
 	Reports bool
 	// Member is true if the node is in the gossip of this one.
 	Member bool
+	// Deaths is how often the node has died and started again, in the last hour and since its last shutdown.
+	Deaths int
 }
 
-// newNode combines a record with gossip, which is more recent.
-func newNode(r persistence.NodeRecord, view *membership.View) Node {
+func newNode(r persistence.NodeRecord) Node {
 	n := Node{NodeRecord: r}
 	n.Reports = json.Unmarshal([]byte(r.Report), &n.Report) == nil && n.State != ""
-	if m, ok := view.Member(r.Node); ok && m.InternalAddress == r.Address {
-		n.Member = true
-		n.setMember(m)
-	}
 	return n
+}
+
+// follow counts the deaths of n, given the node as it was in its previous session.
+func (n *Node) follow(previous Node) {
+	if previous.Ended && !previous.Expired() || previous.is(membership.Leaving) {
+		return
+	}
+	n.Deaths = previous.Deaths
+	if previous.Process != "" && previous.Process != n.Process {
+		n.Deaths++
+	}
+}
+
+// latestSessions returns each node in its latest session. sessions is ordered by their start.
+func latestSessions(sessions []Node) []Node {
+	latest := map[string]Node{}
+	for i := range sessions {
+		n := &sessions[i]
+		if previous, found := latest[n.Node]; found {
+			n.follow(previous)
+		}
+		latest[n.Node] = *n
+	}
+	return filter(sessions, func(n Node) bool { return latest[n.Node].ID == n.ID })
 }
 
 func (r *Report) setMember(m membership.Member) {

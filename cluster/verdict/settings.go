@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -19,7 +20,21 @@ func isRestarting(n Node) bool {
 	if n.Ended {
 		return !n.Expired() && n.EndedAgo < rolloutGap
 	}
-	return n.Restarting
+	return n.Restarting && n.Deaths == 0
+}
+
+// canTalk reports whether nodes work together although they differ in a setting. With one of gossipSettings, they do
+// only in a rotation, in which each accepts the value that the others use.
+func canTalk(name string, groups [][]Node) bool {
+	for _, user := range groups {
+		for _, other := range groups {
+			used := user[0].Accepts[name]
+			if len(used) == 0 || !slices.Contains(other[0].Accepts[name], used[0]) {
+				return !slices.Contains(gossipSettings, name)
+			}
+		}
+	}
+	return true
 }
 
 // compareSettings returns a problem for each node whose settings differ from those of most nodes, or else of the oldest.
@@ -38,12 +53,19 @@ func compareSettings(nodes []Node, restarting bool) (found []Finding) {
 		if len(groups) == 1 {
 			continue
 		}
-		if runs := slices.CompactFunc(having, func(a, b Node) bool { return value(a) == value(b) }); restarting && len(runs) == len(groups) {
-			changing = append(changing, name)
+		runs := slices.CompactFunc(having, func(a, b Node) bool { return value(a) == value(b) })
+		if restarting && len(runs) == len(groups) && canTalk(name, groups) {
+			changing = append(changing, describeChange(name, groups))
 			continue
 		}
-		for _, n := range slices.Concat(groups[1:]...) {
-			wrong[n.Node] = append(wrong[n.Node], describeSetting(name, value(n), value(groups[0][0]), names(groups[0])))
+		for _, group := range groups[1:] {
+			text := describeSetting(name, value(group[0]), value(groups[0][0]), names(groups[0]))
+			if len(group) == len(groups[0]) {
+				text += " Either side may be wrong."
+			}
+			for _, n := range group {
+				wrong[n.Node] = append(wrong[n.Node], text)
+			}
 		}
 	}
 	for _, n := range nodes {
@@ -61,6 +83,24 @@ func compareSettings(nodes []Node, restarting bool) (found []Finding) {
 		})
 	}
 	return found
+}
+
+// describeChange says which nodes have which value of a setting.
+func describeChange(name string, groups [][]Node) string {
+	var parts []string
+	for _, group := range groups {
+		value := group[0].Settings[name]
+		switch {
+		case !strings.HasPrefix(value, Hidden):
+			value = strconv.Quote(value)
+		case parts == nil:
+			value = "one value"
+		default:
+			value = "another value"
+		}
+		parts = append(parts, value+" on "+names(group))
+	}
+	return fmt.Sprintf("%s (%s)", name, strings.Join(parts, "; "))
 }
 
 func describeSetting(name, own, usual, others string) string {

@@ -158,9 +158,14 @@ func TestStatusFindsEachFault(t *testing.T) {
 		t.Error("different flags are a problem in the metrics")
 	}
 
+	t.Log("a rollback")
+	p.run(a, "flags", "set", "--all", "--actor-system=false")
+	p.expect(time.Now(), both, exitOK, "^note: Actors are off on all nodes because of the rollback .*flags set --all --actor-system$")
+	p.run(a, "flags", "set", "--all", "--actor-system")
+
 	t.Log("a node is drained and then killed, and another is scaled away")
 	p.run(a, "drain", "c")
-	p.expect(time.Now(), []*harness.Node{a, c}, exitOK)
+	p.expect(time.Now(), []*harness.Node{a, c}, exitOK, "^note: Node c is drained.*catbirdctl drain --undo c$")
 	p.start("d")
 	p.stop("d")
 	p.must(p.Kill("c"))
@@ -179,6 +184,17 @@ func TestStatusFindsEachFault(t *testing.T) {
 		t.Errorf("forgetting a running node: exit code %d: %s", code, out)
 	}
 	p.run(a, "forget", "c")
+	p.expect(time.Now(), both, exitOK)
+
+	t.Log("a node with other settings keeps dying")
+	for range 3 {
+		p.start("c", "MESSAGE_RETENTION=2h")
+		p.must(p.Kill("c"))
+	}
+	p.start("c", "MESSAGE_RETENTION=2h")
+	p.expect(time.Now(), both, exitCheckFailed, "^problem: Node c keeps dying: .* 3 times .*catbirdctl forget c$", "^problem: Node c has settings")
+	p.expectListed(a, "c", "ready", "died")
+	p.stop("c")
 	p.expect(time.Now(), both, exitOK)
 
 	t.Log("a node has another secret, and one cannot reach the gossip port")
@@ -200,10 +216,30 @@ func TestStatusFindsEachFault(t *testing.T) {
 	p.stop("wrong")
 	p.stop("blocked")
 
+	t.Log("a node can connect to the others, but its own gossip port is blocked")
+	dropped, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", firewall.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dropped.Close()
+	_, port, _ := net.SplitHostPort(firewall.Addr().String())
+	began = time.Now()
+	unreachable := p.start("unreachable", "GOSSIP_HOST=127.0.0.2", "GOSSIP_ADVERTISE=127.0.0.1", "GOSSIP_PORT="+port)
+	p.expect(began, []*harness.Node{a, b, unreachable}, exitCheckFailed,
+		"^problem: Node unreachable serves apart from a, b: they cannot reach its gossip port. .*GOSSIP_ADVERTISE")
+	p.expectListed(a, "unreachable", "ready", "isolated")
+	p.stop("unreachable")
+
+	t.Log("a rotation begins")
+	p.start("c", "CLUSTER_SECRET="+harness.ClusterSecret+","+wrongSecret)
+	p.expect(time.Now(), both, exitOK, "^note: A rollout is changing CLUSTER_SECRET")
+	p.stop("c")
+
 	t.Log("a node has other settings")
 	began = time.Now()
 	p.start("c", "MESSAGE_RETENTION=2h", "JWT_SECRET="+strings.Repeat("hunter2", 5))
-	p.expect(began, both, exitOK, "^note: A rollout is changing JWT_SECRET, MESSAGE_RETENTION.")
+	p.expect(began, both, exitOK,
+		`^note: A rollout is changing JWT_SECRET .one value on a, b; another value on c., MESSAGE_RETENTION ."30 days" on a, b; "2 hours" on c`)
 	p.expect(began, both, exitCheckFailed,
 		`^problem: Node c has .* JWT_SECRET is not the same as on a, b. MESSAGE_RETENTION is "2 hours", but "30 days" on a, b. .*systemctl restart`)
 	p.expectListed(a, "c", "ready", "settings")

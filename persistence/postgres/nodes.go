@@ -18,10 +18,11 @@ func (s *Store) SaveNodeReport(ctx context.Context, session, report string) erro
 
 const nodeRecordsSQL = `
 SELECT id, node, address, ttl_ms, counter, ended, coalesce(extract(epoch FROM now() - ended_at) * 1000, 0)::bigint, coalesce(report, '')
-FROM (SELECT DISTINCT ON (node) * FROM catbird_sessions ORDER BY node, started_at DESC, id) latest
-WHERE address <> '' ORDER BY started_at, id`
+FROM (SELECT *, row_number() OVER (PARTITION BY node ORDER BY started_at DESC, id DESC) AS position FROM catbird_sessions) numbered
+WHERE address <> '' AND (position = 1 OR position <= 11 AND (NOT ended OR ended_at > now() - interval '1 hour'))
+ORDER BY started_at, id`
 
-// NodeRecords returns the latest session of each node that has an address, the oldest first.
+// NodeRecords returns the latest sessions of each node that has an address, the oldest first.
 func (s *Store) NodeRecords(ctx context.Context) ([]persistence.NodeRecord, error) {
 	var out []persistence.NodeRecord
 	err := s.queryRows(ctx, s.main, "list the nodes", nodeRecordsSQL, nil, func() { out = nil }, func(rows pgx.Rows) error {

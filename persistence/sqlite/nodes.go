@@ -16,10 +16,11 @@ func (s *Store) SaveNodeReport(ctx context.Context, session, report string) erro
 }
 
 const nodeRecords = `SELECT id, node, address, ttl_ms * 1000000, counter, ended, coalesce(?1 - ended_at, 0) * 1000, coalesce(report, '')
-	FROM (SELECT *, row_number() OVER (PARTITION BY node ORDER BY started_at DESC, id) AS position FROM catbird_sessions)
-	WHERE position = 1 AND address <> '' ORDER BY started_at, id`
+	FROM (SELECT *, row_number() OVER (PARTITION BY node ORDER BY started_at DESC, id DESC) AS position FROM catbird_sessions)
+	WHERE address <> '' AND (position = 1 OR position <= 11 AND (ended = 0 OR ended_at > ?1 - 3600000000))
+	ORDER BY started_at, id`
 
-// NodeRecords returns the latest session of each node that has an address, the oldest first.
+// NodeRecords returns the latest sessions of each node that has an address, the oldest first.
 func (s *Store) NodeRecords(ctx context.Context) ([]persistence.NodeRecord, error) {
 	return queryAll(ctx, s, "list the nodes", func(r *persistence.NodeRecord) []any {
 		return []any{&r.ID, &r.Node, &r.Address, &r.TTL, &r.Counter, &r.Ended, &r.EndedAgo, &r.Report}

@@ -39,9 +39,14 @@ func nodeRecords(t *testing.T, f *fixture) {
 	start("restarted", "h:1")
 	f.ok(f.Store.EndSession(f.ctx, stopped), "end")
 	f.ok(f.Store.SaveNodeReport(f.ctx, stopped, "late"), "save a report after the end")
-	want("stopped ended =, died ended =died, restarted=restarted")
+	want("restarted ended =restarted, stopped ended =, died ended =died, restarted=restarted")
 
 	f.ok(f.Store.ForgetNode(f.ctx, "died"), "forget")
 	f.ok(f.Store.ForgetNode(f.ctx, "restarted"), "forget a running node")
-	want("stopped ended =, died ended =, restarted=restarted")
+	want("restarted ended =, stopped ended =, died ended =, restarted=restarted")
+
+	for range 11 {
+		start("restarted", "h:1")
+	}
+	want("stopped ended =, died ended =" + strings.Repeat(", restarted=restarted", 11))
 }

@@ -173,7 +173,8 @@ func isLoopback(host string) bool {
 // minSecretBytes is the minimum length of a cluster secret in bytes.
 const minSecretBytes = 32
 
-var errWeakSecret = fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecretBytes)
+// ErrWeakSecret means that a value of CLUSTER_SECRET is malformed.
+var ErrWeakSecret = fmt.Errorf("CLUSTER_SECRET: must be at least %d random bytes in base64, several separated by commas; catbirdctl secret prints one", minSecretBytes)
 
 // Secrets returns the decoded values of CLUSTER_SECRET, or nil if it is not set. A node
 // authenticates with the first secret and accepts all of them.
@@ -190,12 +191,12 @@ func (c Cluster) Secrets() ([][]byte, error) {
 		}
 		// 32 random bytes practically never have fewer than 16 distinct values.
 		if err != nil || len(secret) < minSecretBytes || len(distinct) < minSecretBytes/2 {
-			return nil, errWeakSecret
+			return nil, ErrWeakSecret
 		}
 		secrets = append(secrets, secret)
 	}
 	if c.Secret != "" && len(secrets) == 0 { // only commas and spaces, which would turn authentication off
-		return nil, errWeakSecret
+		return nil, ErrWeakSecret
 	}
 	return secrets, nil
 }

@@ -42,6 +42,9 @@ func Record(dataDir string, ready <-chan struct{}) (stopped func(onRequest bool)
 	}
 }
 
+// Recorded reports whether a start is recorded, without which Since cannot count.
+func Recorded(dataDir string) bool { return len(readStarts(dataDir)) > 0 }
+
 // Since returns the number of starts after a crash since a time.
 func Since(dataDir string, since time.Time) (n int) {
 	for i, line := range readStarts(dataDir) {

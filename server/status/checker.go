@@ -56,6 +56,9 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 	switch {
 	case errors.As(err, &refusal) && refusal.Status == http.StatusNotFound:
 		r.add(problem("server", "The server runs %s, which is older than this command.", state.Version).advise("Upgrade or restart it."))
+	case errors.Is(err, admin.ErrOtherSecret), errors.Is(err, config.ErrWeakSecret):
+		r.add(problem("server", "This command cannot authenticate to the server: %v.", err).
+			advise("Give it the server's CLUSTER_SECRET, or run it as root on the server's machine, without that variable."))
 	case err != nil:
 		r.add(problem("server", "The server does not respond: %v.", err).
 			advise("See why with: {log}. Then start it with: {restart}"))
@@ -79,12 +82,14 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 	}
 	r.add(cluster...)
 	if c.Machine != nil {
-		r.add(c.Machine.checkCrashes(time.Now()))
+		r.add(c.Machine.checkCrashes(time.Now())...)
 	}
 	switch {
 	case c.Urgent:
 	case c.Machine == nil:
 		r.add(note("backup", "Backups were not checked.").advise("Run this command on the server's machine."))
+	case err != nil && c.Machine.databaseUnknown():
+		r.add(c.Machine.checkSettings()...)
 	default:
 		r.add(c.Machine.check(ctx, c.Platform, service.Embedded || err != nil && c.Machine.Settings.Embedded())...)
 	}

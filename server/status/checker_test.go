@@ -177,6 +177,28 @@ func TestPublicAddress(t *testing.T) {
 	}
 }
 
+func TestWrongSecretInTheShell(t *testing.T) {
+	n, dir := startNode(t), t.TempDir()
+	for _, secret := range []string{config.NewSecret().Reveal(), "malformed"} {
+		c := Checker{
+			Timeout: harness.DefaultTimeout,
+			Machine: &Machine{Settings: config.Config{Database: config.Database{DataDir: dir}, Backups: config.Backups{Dir: dir, Days: 7}}},
+			Node: func(ctx context.Context) (*admin.Client, error) {
+				cfg, err := config.AdminClient(secret, harness.DefaultTimeout)
+				if err != nil {
+					return nil, err
+				}
+				return admin.FirstReachable(ctx, cfg, []string{"https://" + n.InternalAddr()})
+			},
+		}
+		// Nothing is known about backups and crashes.
+		got := c.Run(t.Context()).Findings
+		if len(got) != 2 || !strings.HasPrefix(line(got[0]), "problem server: This command cannot authenticate") || got[1].Check != "settings" {
+			t.Errorf("got %+v", got)
+		}
+	}
+}
+
 func TestFindings(t *testing.T) {
 	now, dir := time.Now(), t.TempDir()
 	check(t, os.WriteFile(backups.Next(dir, now).Name, nil, 0o600))
@@ -189,15 +211,17 @@ func TestFindings(t *testing.T) {
 	}
 	private := &Machine{Settings: config.Config{Moderation: config.Moderation{Private: new(config.Switch(true))}}}
 	for want, got := range map[string]Finding{
-		"ok backup: The last one is 25 hours old":         checkBackups(copied, true, now.Add(25*time.Hour)),
-		"note backup: The last one is 1 minute old":       checkBackups(local, true, now),
-		"problem backup: The last backup is 30 hours old": checkBackups(local, true, now.Add(30*time.Hour)),
-		"problem backup: There is no nightly backup":      checkBackups(&config.Backups{Dir: dir + "/new", Days: 7}, true, now),
-		"note backup: Catbird does not back up Postgre":   checkBackups(local, false, now.Add(30*day)),
-		"note backup: Nightly backups are turned off":     checkBackups(&config.Backups{Dir: dir}, true, now.Add(30*day)),
-		"ok disk: 3.0 GiB of 20 GiB":                      checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 30})[0],
-		"problem disk: Only 1.5 GiB of 20 GiB":            checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
-		"note disk: Messages or files over 30 days old":   checkEvictions(now)[0],
+		"ok backup: The last one is 25 hours old":                                                   checkBackups(copied, true, now.Add(25*time.Hour)),
+		"note backup: The last one is 1 minute old":                                                 checkBackups(local, true, now),
+		"problem backup: The last backup is 30 hours old":                                           checkBackups(local, true, now.Add(30*time.Hour)),
+		"problem backup: There is no nightly backup":                                                checkBackups(&config.Backups{Dir: dir + "/new", Days: 7}, true, now),
+		"note backup: Catbird does not back up Postgre":                                             checkBackups(local, false, now.Add(30*day)),
+		"note backup: Nightly backups are turned off":                                               checkBackups(&config.Backups{Dir: dir}, true, now.Add(30*day)),
+		"ok disk: 3.0 GiB of 20 GiB":                                                                checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 30})[0],
+		"problem disk: Only 1.5 GiB of 20 GiB":                                                      checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
+		"note disk: Messages or files over 30 days old":                                             checkEvictions(now)[0],
+		"problem cluster: Node b does not respond to a on its internal port. It may have just died": checkMember(admin.Member{Name: "b"}, "a")[0],
+
 		"ok push": checkPush([]push.ServiceHealth{{Failures: 2, Widespread: true}}),
 		"note push: Notifications for one account":         checkPush([]push.ServiceHealth{working, failing}),
 		"problem push: The last 3 notifications through b": checkPush([]push.ServiceHealth{failing}),

@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"slices"
+	"time"
 
 	"catbird/router/admin"
 )
@@ -28,27 +29,43 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 		found = append(found, note("cluster", "Release %s cannot find nodes that have died, are isolated or paused, or have other settings.", entry.Version).
 			advise("Upgrade a node, and run this command on it."))
 	}
+	found = append(found, checkRollback(v.Members)...)
 	ready := 0
 	for _, m := range v.Members {
-		if m.State == "ready" {
+		switch m.State {
+		case "ready":
 			ready++
+		case "leaving":
+			found = append(found, note("cluster", "Node %s is drained, or is stopping.", m.Name).
+				advise("To make a drained node serve again, run: {ctl} drain --undo %s", m.Name))
 		}
 		reported := m.Name == entry.Name && entry.State == "ready" // by the check of its health
 		if !reported && m.State != "leaving" && v.ProblemOf(m.Name) == "" {
 			found = append(found, checkMember(m, v.Node)...)
 		}
 	}
-	if !slices.ContainsFunc(found, func(f Finding) bool { return f.State == Problem }) {
+	if ready > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return f.State == Problem }) {
 		found = slices.Insert(found, 0, ok("cluster", "The cluster has %s.", Count(ready, "ready node")))
 	}
 	return found, ready > 0
+}
+
+// checkRollback returns a note if a rollback keeps actors off on all members. Otherwise the verdict compares their flags.
+func checkRollback(members []admin.Member) []Finding {
+	i := slices.IndexFunc(members, func(m admin.Member) bool { return m.Rollback != nil && !m.Rollback.Ended })
+	if i < 0 || slices.ContainsFunc(members, func(m admin.Member) bool { return m.ActorsEnabled }) {
+		return nil
+	}
+	return []Finding{note("cluster", "Actors are off on all nodes because of the rollback of %s.", members[i].Rollback.At.UTC().Format(time.RFC3339)).
+		advise("To end it, run: {ctl} flags set --all --actor-system")}
 }
 
 // checkMember returns the problems in the health of a member, which the node asker has requested.
 func checkMember(m admin.Member, asker string) (found []Finding) {
 	if m.Checks == nil {
 		f := problem("cluster", "Node %s does not respond to %s on its internal port.", m.Name, asker).
-			advise("Open INTERNAL_PORT between the nodes, and compare CLUSTER_SECRET. Try it with: {ctl} nodes --node https://%s", m.Address)
+			advise("It may have just died, so repeat this command in a few seconds. If it runs, open INTERNAL_PORT between the nodes, "+
+				"and compare CLUSTER_SECRET. Try it with: {ctl} nodes --node https://%s", m.Address)
 		f.topic = "no response " + m.Name
 		return []Finding{f}
 	}

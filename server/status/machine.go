@@ -20,11 +20,21 @@ const maxBackupAge = 27 * time.Hour
 // minCrashes in an hour are a problem. A single one may be a power failure.
 const minCrashes = 2
 
-func (m *Machine) checkCrashes(now time.Time) Finding {
-	if n := crashes.Since(m.Settings.Database.DataDir, now.Add(-time.Hour)); n >= minCrashes {
-		return problem("crashes", "The server keeps crashing: %d times in the last hour.", n).advise("It may lack memory. See why with: {long log}")
+func (m *Machine) checkCrashes(now time.Time) []Finding {
+	if !crashes.Recorded(m.Settings.Database.DataDir) {
+		return nil
 	}
-	return ok("crashes", "The server has not crashed repeatedly in the last hour.")
+	if n := crashes.Since(m.Settings.Database.DataDir, now.Add(-time.Hour)); n >= minCrashes {
+		return []Finding{problem("crashes", "The server keeps crashing: %d times in the last hour.", n).advise("It may lack memory. See why with: {long log}")}
+	}
+	return []Finding{ok("crashes", "The server has not crashed repeatedly in the last hour.")}
+}
+
+// databaseUnknown reports whether only the node can show which database it uses. This command may lack the node's
+// DATABASE_URL, so it assumes the embedded database only if there are backups of one.
+func (m *Machine) databaseUnknown() bool {
+	all, _ := backups.List(m.Settings.Backups.Dir, time.Now()) // after an error, there are none
+	return m.Settings.Embedded() && len(all) == 0
 }
 
 func (m *Machine) checkSettings() []Finding {

@@ -263,7 +263,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A Catbird node has died
-      description: 'The session of node {{ $labels.peer }} has expired without a shutdown, and the node has not returned. catbirdctl status has the details.'
+      description: 'The session of node {{ $labels.peer }} has expired without a shutdown, or the node keeps dying. catbirdctl status has the details.'
       runbook_url: docs/runbooks.md#catbirdnodedied
   - alert: CatbirdNodePaused
     expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="paused"}) > 0

@@ -336,7 +336,7 @@ spec:
     - alert: CatbirdNodeDied
       annotations:
         description: The session of node {{ $labels.peer }} has expired without a
-          shutdown, and the node has not returned. catbirdctl status has the details.
+          shutdown, or the node keeps dying. catbirdctl status has the details.
         runbook_url: docs/runbooks.md#catbirdnodedied
         summary: A Catbird node has died
       expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"})
