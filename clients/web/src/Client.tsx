@@ -60,7 +60,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
     await current.current?.me.close()
     const me = await account.open({ readReceipts, acceptSubgroups, renewPush })
     rememberDevice(account, me.deviceId)
-    current.current = { me, unwatch: watch(me, setState) }
+    current.current = { me, unwatch: watch(me, account, setState) }
     onOpen?.(me)
   }
 
@@ -88,7 +88,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
     try {
       await running.me.deleteAccount()
     } catch (error) {
-      running.unwatch = watch(running.me, setState)
+      running.unwatch = watch(running.me, account, setState)
       throw error
     }
     forgetDevice(account, running.me.deviceId)

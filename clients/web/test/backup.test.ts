@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { openSettings, press, problem, row } from './actions.js'
+import { startPushService } from '../../typescript/test/support/pushservice.js'
+import { list, openSettings, press, problem, row } from './actions.js'
 import { button, dialog, log, say, show } from './chat-support.js'
-import { Demo, screenshots } from './support.js'
-import { setWindow } from './worker-support.js'
+import { Demo, screenshots, watchedContext } from './support.js'
+import { setWindow, usePushService, WITH_WORKER } from './worker-support.js'
 
 const banner = (page: Page, text: string) => page.locator('.app-notice:visible', { hasText: text })
 const RISK = 'If you lose this device, you lose the history of 1 chat.'
@@ -223,4 +224,24 @@ test('after a theft', async t => {
     await dialog(phone, 'Invitation links have ended').getByText('Climbing').waitFor()
     await screenshots(phone, 'links-ended')
   })
+})
+
+test('an ignored offer of notifications hides the risk for an hour at most', async t => {
+  const [demo, service] = await Promise.all([Demo.start({ HISTORY_QUOTA_BYTES: '1000000' }), startPushService()])
+  t.after(() => {
+    service.close()
+    return demo.close()
+  })
+  const { url } = demo.cluster
+  const context = await watchedContext(demo.browser, [url], demo.problems, false, WITH_WORKER)
+  await usePushService(context, service.subscribe().subscription)
+  const bob = await context.newPage()
+  await bob.goto(`${url}/?user=bob&plain`)
+  await list(bob).waitFor()
+  await bob.evaluate(async () => (await me.create({ name: 'Notes' })).post('Only here'))
+  await bob.getByText(RISK).waitFor({ state: 'attached' })
+  await banner(bob, 'Get a notification').waitFor()
+  await bob.clock.setFixedTime(Date.now() + 61 * 60_000)
+  await bob.evaluate(() => dispatchEvent(new Event('focus')))
+  await banner(bob, RISK).waitFor()
 })

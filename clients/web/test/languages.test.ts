@@ -49,6 +49,14 @@ test('languages', async t => {
     assert.equal(await alice.getByText(MARK).count(), 0)
   })
 
+  await t.test('a language that the host no longer has offers the update', async () => {
+    await alice.route('**/texts-de.json', route => route.fulfill({ status: 404 }), { times: 2 })
+    await alice.getByLabel('Language').selectOption('Deutsch')
+    await alice.getByText('There is a new version of Catbird.').waitFor()
+    await Promise.all([alice.waitForEvent('load'), press(alice, 'Update')])
+    await heading(alice, 'Settings')
+  })
+
   await t.test('a choice applies at once in all tabs, also to emoji, and is marked', async () => {
     const tab = await alice.context().newPage()
     await tab.goto(alice.url())

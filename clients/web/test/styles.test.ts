@@ -11,6 +11,7 @@ const marked = (text: string, parts = findStyles(text)): string =>
 test('marks at the boundaries of words are styles', () => {
   for (const [text, expected] of Object.entries({
     '*Bring* (_two_) ~old ropes~, `a*b* _c_`!': 'strong[Bring] (em[two]) s[old ropes], code[a*b* _c_]!',
+    'Well…*yes*, or..._no_': 'Well…strong[yes], or...em[no]',
     '*_both_* **twice** ~~gone~~ ```x```': 'strong[em[both]] strong[twice] s[gone] code[x]',
     '*a `b*` c*\n„*Größe*“ 🎉*ja*': 'strong[a code[b*] c]\n„strong[Größe]“ 🎉strong[ja]',
   }))

@@ -106,24 +106,23 @@ function Transfer({ title, instruction, code, transfer, end, choices }: Props) {
   )
 }
 
+const namesOf = (infos: ConversationInfo[], session: Session) =>
+  formatList(infos.map(info => isolate(shortTitleOf(info, session))))
+
 function describeMissing(ids: string[], session: Session): string[] {
   const infos = session.me.conversations().flatMap(({ id, info }) => (ids.includes(id) ? [info] : []))
   const waiting = infos.filter(info => info.acceptedElsewhere)
   const lacking = infos.filter(info => !info.acceptedElsewhere)
-  const namesOf = (some: ConversationInfo[]) => ({
-    names: formatList(some.map(info => isolate(shortTitleOf(info, session)))),
-  })
   return [
     lacking.length > 0 &&
       t(
         'The other device did not send all earlier messages of: {names}. If it asks you to check the members there, do that, and get the history again.',
-        namesOf(lacking),
+        { names: namesOf(lacking, session) },
       ),
     waiting.length > 0 &&
-      t(
-        'These chats show their messages only after you have opened them here and checked the members: {names}.',
-        namesOf(waiting),
-      ),
+      t('These chats show their messages only after you have opened them here and checked the members: {names}.', {
+        names: namesOf(waiting, session),
+      }),
   ].filter(text => text !== false)
 }
 
@@ -178,6 +177,7 @@ export function ReceiveHistory() {
 
 /** The side of the device that has the messages. */
 export function SendHistory({ request }: { request: HistoryRequest }) {
+  const session = useSession()
   const { deviceId, status } = request
   const [files, setFiles] = useState(true)
   return (
@@ -186,8 +186,17 @@ export function SendHistory({ request }: { request: HistoryRequest }) {
       instruction={t('Keep the request open on {device}.', { device: deviceName(deviceId) })}
       code={async signal => (status === 'approved' ? undefined : { code: await request.code({ signal }), deviceId })}
       transfer={async options => {
+        const waiting = session.me.inbox().flatMap(({ info }) => (info.acceptedElsewhere ? [info] : []))
         await request.approve({ ...options, files })
-        return [t('Your history was sent.')]
+        const sent = t('Your history was sent.')
+        if (waiting.length === 0) return [sent]
+        return [
+          sent,
+          t(
+            'These chats were left out: {names}. Open them here and check the members. Then get the history again on the other device.',
+            { names: namesOf(waiting, session) },
+          ),
+        ]
       }}
       end={() => request.reject()}
       choices={<IncludeFiles checked={files} onChange={setFiles} />}

@@ -6,6 +6,7 @@ import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
 import { ChatSearch } from '../search/ChatSearch.js'
+import { useRemoval } from '../session/offline.js'
 import { canWrite, isCatchingUp, isDeserted, isInvitation, isMember, isOpen } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
@@ -43,6 +44,7 @@ function subtitleOf(info: ConversationInfo, hasName: boolean): string {
 export function ChatView({ chat, onBack }: Props) {
   const session = useSession()
   const info = useInfo(chat)
+  const removal = useRemoval()
   const viewport = useMemo(() => new Viewport(chat), [chat])
   const [showsDetails, setShowsDetails] = useState(false)
   const title = shortTitleOf(info, session)
@@ -112,7 +114,7 @@ export function ChatView({ chat, onBack }: Props) {
       {writable && <DeliveryBar chat={chat} />}
       {posts && !unconfirmed && info.pins && <NewcomersBar chat={chat} />}
       {!posts && <UnsentBar chat={chat} />}
-      {session.me.deviceRemoved || isCatchingUp(info) ? null : posts ? (
+      {removal || isCatchingUp(info) ? null : posts ? (
         <Composer chat={chat} viewport={viewport} />
       ) : writable ? (
         <Bar label={t('Announcements')} text={<p>{t('Only admins write here. You can react and vote.')}</p>} />

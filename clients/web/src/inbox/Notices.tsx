@@ -20,7 +20,7 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-const DAY_MS = 86_400_000
+const HOUR_MS = 3_600_000
 
 /** What concerns the whole device, most urgent first. The others wait until the first one has gone. */
 export function Notices({ children }: { children?: ComponentChildren }) {
@@ -34,8 +34,8 @@ export function Notices({ children }: { children?: ComponentChildren }) {
     <OldDevice key="old" devices={devices} />,
     <Eviction key="backup" devices={devices} />,
   ]
-  // An offer that the user ignores must not hide the others for good.
-  const offers = Date.now() - since > DAY_MS ? [...others, notifications] : [notifications, ...others]
+  // An offer that the user ignores must not hide the others for long, above all the warning about a lost phone.
+  const offers = Date.now() - since > HOUR_MS ? [...others, notifications] : [notifications, ...others]
   return (
     <div class="notices" role="status">
       {children}

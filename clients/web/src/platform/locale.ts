@@ -2,7 +2,7 @@
 import { useLayoutEffect } from 'preact/hooks'
 import { checkTimeZone, wordingKey } from '../text/format.js'
 import { catalogFile, ENGLISH, pickLanguage } from '../text/languages.js'
-import { setLanguage, t, type Catalog } from '../text/translate.js'
+import { setLanguage, type Catalog } from '../text/translate.js'
 import { useRefresh } from './refresh.js'
 
 /** It belongs to the browser, not to an account, so that the sign-in page has it too. */
@@ -56,10 +56,7 @@ function apply(choice?: string): Promise<void> {
 }
 
 /** Changes the language of all tabs. If it fails, nothing has changed. */
-export const chooseLanguage = (tag: string): Promise<void> =>
-  apply(tag).catch((cause: unknown) => {
-    throw new Error(t('The language cannot be loaded. Check your connection, and try again.'), { cause })
-  })
+export const chooseLanguage = (tag: string): Promise<void> => apply(tag)
 
 /** Resolves when the language is loaded. If that fails, the page is in English until the network is back. */
 export async function followLocale(): Promise<void> {

@@ -17,7 +17,7 @@ const cannotDownload = () =>
   t('This part of Catbird cannot be downloaded. Check your connection. Catbird keeps trying.')
 
 /** A failed import() does not say why, so this asks the host. */
-async function checkHost(url: URL): Promise<void> {
+export async function checkHost(url: URL): Promise<void> {
   const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => undefined)
   const isBusy = response !== undefined && (response.status >= 500 || response.status === 429)
   // Some hosts answer with their page for any file that they lack.

@@ -1,6 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import { useEvents } from '../ui/hooks.js'
+import { usePreference } from './preferences.js'
 import { useSession } from './session.js'
+import { useShell } from './shell.js'
 
 /** A reconnect or a message that is faster than this needs no notice. */
 const NOTICE_AFTER_MS = 2000
@@ -19,11 +21,15 @@ export function useLasting(holds: boolean): boolean {
   return holds && hasLasted
 }
 
+/** Returns `DeviceRemoved` or `AccountDeleted` if that was the server's last word, and otherwise ''. */
+export const useRemoval = (): string => usePreference(useShell().account, 'removal')
+
 /** Reports whether the device has been offline for long enough to say so. */
 export function useOffline(): boolean {
   const { me } = useSession()
   const [networked, setNetworked] = useState(true) // A local server also works without a network.
-  useEvents(me, 'online', 'deviceRemoved')
+  const removal = useRemoval()
+  useEvents(me, 'online')
   useEffect(() => {
     const controller = new AbortController()
     for (const event of ['online', 'offline'])
@@ -38,5 +44,5 @@ export function useOffline(): boolean {
       controller.abort()
     }
   }, [])
-  return useLasting((!me.online || !networked) && !me.deviceRemoved)
+  return useLasting((!me.online || !networked) && !removal)
 }

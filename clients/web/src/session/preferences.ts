@@ -19,6 +19,7 @@ type Name =
   | 'hideText'
   | 'pushProblem'
   | 'pushTest'
+  | 'removal'
 
 /** Returns a value that the tabs of this device share, or '' if it is not set. */
 export const preference = (account: Account, name: Name): string =>

@@ -8,6 +8,7 @@ import { OwnLink } from '../people/OwnLink.js'
 import { Face, Who } from '../people/Person.js'
 import type { OwnProfileStore } from '../session/account.js'
 import { loadDevices, useDevices } from '../session/devices.js'
+import { useRemoval } from '../session/offline.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -19,15 +20,16 @@ import { PartDialog, PartProblem } from '../ui/Part.js'
 import { Blocked } from './Blocked.js'
 import { DeleteAccount } from './DeleteAccount.js'
 import { LanguageChoice } from './LanguageChoice.js'
-import { confirmSignOut } from './signout.js'
+import { confirmErasing, confirmSignOut } from './signout.js'
 
-/** The page for devices, history, privacy and the account. */
+/** The page for devices, history, privacy and the account. A removed device has only what needs no server. */
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
   const { account, show, hide, perform } = useShell()
   const { value: devices, error } = useDevices()
   const { value: backup, error: backupError } = useBackupPart()
   const { profile } = account
+  const isActive = !useRemoval()
   const editProfile = (load: OwnProfileStore['get']) => () => {
     show(
       <PartDialog load={() => import('./OwnProfile.js')} onClose={hide}>
@@ -55,7 +57,7 @@ export function Settings({ onBack }: { onBack: () => void }) {
             </strong>
           </div>
         </div>
-        {profile && (
+        {isActive && profile && (
           <ul class="card">
             <Item
               label={t('Change')}
@@ -65,22 +67,26 @@ export function Settings({ onBack }: { onBack: () => void }) {
             />
           </ul>
         )}
-        <h3>{t('Share')}</h3>
-        <ul class="card">
-          <OwnLink />
-        </ul>
-        <NotificationSettings />
-        <h3>{t('Devices')}</h3>
-        <DeviceList
-          devices={devices?.all}
-          problem={error}
-          own={me.deviceId}
-          remove={(id, how) => perform('removeDevice', id, how)}
-        />
+        {isActive && (
+          <>
+            <h3>{t('Share')}</h3>
+            <ul class="card">
+              <OwnLink />
+            </ul>
+            <NotificationSettings />
+            <h3>{t('Devices')}</h3>
+            <DeviceList
+              devices={devices?.all}
+              problem={error}
+              own={me.deviceId}
+              remove={(id, how) => perform('removeDevice', id, how)}
+            />
+          </>
+        )}
         <h3>{t('Message history')}</h3>
         <ul class="card">
-          {backup && <backup.BackupItem />}
-          {backupError && (
+          {isActive && backup && <backup.BackupItem />}
+          {isActive && backupError && (
             <li>
               <div>
                 <strong>{t('Automatic backup')}</strong>
@@ -88,7 +94,7 @@ export function Settings({ onBack }: { onBack: () => void }) {
               </div>
             </li>
           )}
-          {backup && devices && devices.others.length > 0 && (
+          {isActive && backup && devices && devices.others.length > 0 && (
             <Item
               label={t('Transfer')}
               title={t('Get history from another device')}
@@ -114,19 +120,23 @@ export function Settings({ onBack }: { onBack: () => void }) {
           <li>
             <FileSpace of={me} />
           </li>
-          <ServerSpace />
+          {isActive && <ServerSpace />}
         </ul>
-        <h3>{t('Privacy')}</h3>
-        <ul class="card">
-          <ReadReceipts />
-          <AskForGroups />
-          <Item
-            label={t('Manage')}
-            title={t('Blocked accounts')}
-            text={t('They cannot invite you.')}
-            onClick={opens(<Blocked />)}
-          />
-        </ul>
+        {isActive && (
+          <>
+            <h3>{t('Privacy')}</h3>
+            <ul class="card">
+              <ReadReceipts />
+              <AskForGroups />
+              <Item
+                label={t('Manage')}
+                title={t('Blocked accounts')}
+                text={t('They cannot invite you.')}
+                onClick={opens(<Blocked />)}
+              />
+            </ul>
+          </>
+        )}
         <h3>{t('Language')}</h3>
         <LanguageChoice />
 
@@ -227,26 +237,33 @@ function AccountItems() {
   const { account, show, hide, signOut, perform } = useShell()
   const { busy, error, run } = useAction()
   const signingOut = useAction()
+  const removal = useRemoval()
   const askToSignOut = async () => {
-    const others = loadDevices(me, account).then(devices => devices.others)
+    const others = async () => (await loadDevices(me, account)).others
     const backUp = () => {
       show(<CreateBackup />)
     }
-    const aboutBackup = await backUpBeforeSignOut(session)
-    if (await confirmSignOut(others, me, backUp, aboutBackup)) signOut()
+    // The server has deleted the backups with the account.
+    const aboutBackup = removal === 'AccountDeleted' ? undefined : await backUpBeforeSignOut(session)
+    const asked = removal
+      ? confirmErasing(t('Sign out and erase'), backUp, aboutBackup)
+      : confirmSignOut(others(), me, backUp, aboutBackup)
+    if (await asked) signOut()
   }
   return (
     <>
       <ul class="card">
-        <Item
-          label={t('Export')}
-          title={t('Export your data')}
-          text={t('Everything that the server holds about you.')}
-          busy={busy}
-          onClick={() => {
-            run(() => perform('exportAccount'))
-          }}
-        />
+        {!removal && (
+          <Item
+            label={t('Export')}
+            title={t('Export your data')}
+            text={t('Everything that the server holds about you.')}
+            busy={busy}
+            onClick={() => {
+              run(() => perform('exportAccount'))
+            }}
+          />
+        )}
         <Item
           label={t('Sign out')}
           title={t('Leave this browser')}
@@ -256,15 +273,17 @@ function AccountItems() {
             signingOut.run(askToSignOut)
           }}
         />
-        <Item
-          label={t('Delete')}
-          title={t('Delete your chat account')}
-          text={t('Erases you from this service.')}
-          danger
-          onClick={() => {
-            show(<DeleteAccount onDelete={() => perform('deleteAccount')} onClose={hide} />)
-          }}
-        />
+        {!removal && (
+          <Item
+            label={t('Delete')}
+            title={t('Delete your chat account')}
+            text={t('Erases you from this service.')}
+            danger
+            onClick={() => {
+              show(<DeleteAccount onDelete={() => perform('deleteAccount')} onClose={hide} />)
+            }}
+          />
+        )}
       </ul>
       <Problem text={error} />
     </>

@@ -1,5 +1,7 @@
 import { CatbirdError, type Catbird } from '@catbird/client'
 import { watchReturns } from '../platform/page.js'
+import type { Account } from '../session/account.js'
+import { preference, setPreference } from '../session/preferences.js'
 import { toast } from '../ui/index.js'
 import { REFUSALS } from './Failure.js'
 
@@ -11,14 +13,18 @@ const DELETED = new CatbirdError('AccountDeleted', 'the account was deleted')
 const SIGNED_OUT = new CatbirdError('SignedOut', 'the session has expired')
 
 /** Reports each state of an open client, until the result is called. */
-export function watch(me: Catbird, report: (state: ClientState) => void): () => void {
+export function watch(me: Catbird, account: Account, report: (state: ClientState) => void): () => void {
   let refusal: CatbirdError | undefined
   /** Background work, such as the repair of this device's record, waits for a sign-in. */
   let isSignInDue = false
   const reportSession = () => {
     const needsSignIn = me.signedOut || isSignInDue
-    const removal = me.accountDeleted ? DELETED : REMOVED
-    report({ me, trouble: me.deviceRemoved ? removal : (refusal ?? (needsSignIn ? SIGNED_OUT : undefined)) })
+    // The server's last word holds until it says otherwise, also after a start without a connection.
+    const known = preference(account, 'removal')
+    const code = me.deviceRemoved ? (me.accountDeleted ? DELETED : REMOVED).code : me.online ? '' : known
+    if (code !== known) setPreference(account, 'removal', code)
+    const removal = [DELETED, REMOVED].find(error => error.code === code)
+    report({ me, trouble: removal ?? refusal ?? (needsSignIn ? SIGNED_OUT : undefined) })
   }
   const stops = [
     watchReturns(() => {

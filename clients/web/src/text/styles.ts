@@ -13,7 +13,7 @@ const STYLES: Record<string, Styled['style']> = { '*': 'strong', _: 'em', '~': '
 /** The scripts that have no spaces between words, or that attach particles to them. */
 const UNSPACED = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}]`
 /** A mark after other signs belongs to a formula, a path or a face. */
-const BOUNDARY = String.raw`(?<=^|[\s\p{Ps}\p{Pi}\p{Pf}"'*_~¿¡–—、。，；：！？）\p{Extended_Pictographic}]|\ufe0f)`
+const BOUNDARY = String.raw`(?<=^|[\s\p{Ps}\p{Pi}\p{Pf}"'*_~¿¡–—…‥、。，；：！？）\p{Extended_Pictographic}]|\ufe0f|\.{3})`
 /** Amid such a script, `_` joins the words of a file's name, and `~` is a range or a tone of voice. */
 const BEFORE = String.raw`(?:${BOUNDARY}|(?=[*\x60])(?:(?<=${UNSPACED})|(?<=[\p{L}\p{N}])(?=[*\x60]{1,3}${UNSPACED})))`
 const between = (mark: string, most: number) =>
