@@ -2,7 +2,7 @@
 // Messages that are not sent yet when the user deletes them, or signs out.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Conversation } from '@catbird/client'
+import { newPoll, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { copyableStore, gapsOf, joined, methodOf, open, pair, texts, until } from './support/clients.js'
 import { Network } from './support/network.js'
@@ -91,7 +91,7 @@ test('a sign-out sends the outbox, also before the client has connected', async 
   await showsMessages(bobChat, 'first', 'last words')
 })
 
-test('the client counts the messages and edits that a sign-out would erase', async t => {
+test('the client counts the messages, edits and reactions that a sign-out would erase', async t => {
   const network = new Network()
   const { alice, aliceChat } = await pair(t, { fetch: network.fetch })
   const first = await aliceChat.post('first')
@@ -99,12 +99,35 @@ test('the client counts the messages and edits that a sign-out would erase', asy
   const calls = [aliceChat.react(first, '👍'), aliceChat.post('second')]
   await new Promise<void>(onStored => calls.push(aliceChat.edit(first, 'edited', { onStored })))
   await unsentId(aliceChat, 'second')
-  assert.equal(await alice.countUnsent(), 2)
-  await until(alice, 'change', () => aliceChat.info.unsent === 2)
+  assert.equal(await alice.countUnsent(), 3)
+  await until(alice, 'change', () => aliceChat.info.unsent === 3)
   network.mend()
   await Promise.all(calls)
   assert.equal(await alice.countUnsent(), 0)
   await until(alice, 'change', () => aliceChat.info.unsent === undefined)
+})
+
+test('an entry names its change until that is sent, and a changed vote counts once', async t => {
+  const network = new Network()
+  const { alice, aliceChat: chat } = await pair(t, { fetch: network.fetch })
+  const [typo, regretted, liked] = [await chat.post('typo'), await chat.post('regretted'), await chat.post('liked')]
+  const poll = await chat.post(newPoll({ question: 'When?', options: ['Today', 'Tomorrow'], single: true }))
+  await chat.post('untouched')
+  await chat.react(liked, '👍')
+  await chat.vote(poll, 0)
+  const timeline = await chat.timeline()
+  const waitsFor = (changes: string) =>
+    when(timeline, () => String(messagesIn(timeline).map(entry => entry.pendingChange ?? '-')) === changes)
+  network.cut()
+  const calls = [chat.edit(typo, 'right'), chat.react(typo, '👍'), chat.delete(regretted)]
+  calls.push(chat.unreact(liked, '👍'), chat.vote(poll, 1))
+  await waitsFor('edit,deletion,reaction,reaction,-')
+  assert.ok(messagesIn(timeline).every(({ status }) => status === 'sent'))
+  await until(alice, 'change', () => chat.info.unsent === 5)
+  assert.equal(await alice.countUnsent(), 5)
+  network.mend()
+  await Promise.all(calls)
+  await waitsFor('-,-,-,-,-')
 })
 
 for (const state of ['sent', 'unsent']) {
@@ -128,6 +151,8 @@ for (const state of ['sent', 'unsent']) {
     network.mend()
     const back = await open(t, bob.options)
     const [, failed] = messagesIn(await showsMessages(back.conversation(hers.id), 'first', 'corrected (failed)'))
+    await until(back, 'change', () => back.conversation(hers.id).info.unsent === undefined)
+    assert.equal(await back.countUnsent(), 1)
     await hers.add(bob.did)
     await (await joined(back, hers.id)).retry(failed!.id)
     await showsMessages(hers, 'first', 'corrected')

@@ -219,10 +219,26 @@ test('notifications', async t => {
   })
 
   await t.test('say that a message is not sent yet when the app is closed, and so does the list', async () => {
+    const ids = await bob.evaluate(
+      id => Promise.all(['Typo', 'Regretted', 'Liked'].map(text => me.conversation(id).post(text))),
+      chat.id,
+    )
     await context.route('**/*.sendMessage', route => route.abort())
     await box(bob).fill('From the tunnel')
     await box(bob).press('Enter')
     await row(bob, 'Not sent yet: 1 message').waitFor()
+    await bob.evaluate(
+      ([id = '', typo = '', regretted = '', liked = '']) => {
+        const own = me.conversation(id)
+        void Promise.allSettled([own.edit(typo, 'Corrected'), own.delete(regretted), own.react(liked, '👍')])
+      },
+      [chat.id, ...ids],
+    )
+    for (const text of ['Corrected', 'This message was deleted.'])
+      await message(bob, text).getByText('Sending…').waitFor()
+    assert.equal(await message(bob, 'Corrected').getByRole('img', { name: 'Sent' }).count(), 0)
+    await message(bob, 'Liked').getByText('Sending your reaction…').waitFor()
+    await row(bob, 'Not sent yet: 4 messages').waitFor()
     await bob.evaluate(() => (location.hash = '#/'))
     await screenshots(bob, 'not-sent-yet')
     await setWindow(bob, 'hidden')
@@ -232,6 +248,8 @@ test('notifications', async t => {
     bob = await openApp(await worker.click())
     await message(bob, 'From the tunnel').getByRole('img', { name: 'Sent' }).waitFor()
     await row(bob, 'You: From the tunnel').waitFor()
+    await message(bob, 'Corrected').getByRole('img', { name: 'Sent' }).waitFor()
+    await bob.getByText('Sending').first().waitFor({ state: 'detached' })
   })
 
   await t.test('can hide the text', async () => {

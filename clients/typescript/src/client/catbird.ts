@@ -478,7 +478,7 @@ export class Catbird {
     await this.#backend.close()
   }
 
-  /** Counts the messages, edits and deletions that are pending or have failed. Warn of them before signOut(). */
+  /** Counts the pending or failed messages, edits, deletions, reactions and votes. Warn of them before signOut(). */
   async countUnsent(): Promise<number> {
     await this.#staging()
     return this.#backend.call('countUnsent')

@@ -5,7 +5,7 @@ import { Serial } from '../base/serial.js'
 import type { LastMessage } from '../model/types.js'
 import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
-import { countUnsent } from '../state/unsent.js'
+import { countPending } from '../state/unsent.js'
 import { headKey, HEADS } from '../store/heads.js'
 import { BATCH, History } from './history.js'
 import { lacksIn } from './audience.js'
@@ -224,7 +224,7 @@ export class Follower {
     const mayLack = lacksIn(history.state.current).map(({ did }) => did)
     const mentions: string[] = []
     for (const owner of history.chain()) mentions.unshift(...(await openMentionsIn(owner)).map(({ row }) => row.id))
-    const unsent = history.chain().reduce((sum, owner) => sum + countUnsent(owner.snapshot), 0)
+    const unsent = history.chain().reduce((sum, owner) => sum + countPending(owner.snapshot), 0)
     history.state.summarize({
       lastMessage,
       unsent: unsent > 0 ? unsent : undefined,

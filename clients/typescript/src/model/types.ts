@@ -353,7 +353,7 @@ export interface ConversationInfo extends Profile {
   loading?: true
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]
-  /** The number of messages, edits and deletions that are pending or have failed. */
+  /** The number of pending messages, edits, deletions, reactions and votes. Failed ones do not count. */
   unsent?: number
   /** The newest message that is neither deleted nor expired. */
   lastMessage?: LastMessage

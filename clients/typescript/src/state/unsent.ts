@@ -7,8 +7,16 @@ function isUnsent(change: Queued): boolean {
   if (change.kind !== 'send' || change.canceled) return false
   if (!change.typed?.silent) return true
   const { kind } = meaningOf({ createdAt: '', data: change.data, typed: true })
-  return kind === 'edit' || kind === 'deletion'
+  return kind === 'edit' || kind === 'deletion' || kind === 'reaction'
 }
 
-export const countUnsent = ({ failed, outbox, redo }: Snapshot): number =>
-  [...failed, ...outbox, ...redo].filter(isUnsent).length
+/** One action, such as a changed vote, can take several silent messages. Their ids differ after the last slash. */
+const actionOf = (change: Queued) =>
+  change.kind === 'send' && change.typed?.silent ? change.id.replace(/\/\d+$/, '') : change
+
+const count = (changes: readonly Queued[]) => new Set(changes.filter(isUnsent).map(actionOf)).size
+
+/** Counts what will still be sent without the user's help. */
+export const countPending = ({ outbox, redo }: Snapshot): number => count([...outbox, ...redo])
+
+export const countUnsent = (snapshot: Snapshot): number => countPending(snapshot) + count(snapshot.failed)

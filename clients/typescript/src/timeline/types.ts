@@ -35,6 +35,8 @@ export interface MessageEntry extends MessageContent {
   own: boolean
   status: 'pending' | 'sent' | 'failed'
   error?: { code: string; message: string }
+  /** A change from this device that the entry already shows, but that is not sent yet. A vote is a reaction. */
+  pendingChange?: 'edit' | 'deletion' | 'reaction'
   /** For a message of this account, the members who did not get it, because they had no device in the group. */
   missedBy?: string[]
   /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */

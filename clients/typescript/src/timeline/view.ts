@@ -24,6 +24,7 @@ export interface Message {
   owner: History
   row: MessageRow
   change?: Outgoing
+  pendingChange?: MessageEntry['pendingChange']
 }
 
 interface Unsent {
@@ -148,7 +149,7 @@ export class View {
   }
 
   async entryOf(message: Message): Promise<MessageEntry> {
-    const { owner, row, change } = message
+    const { owner, row, change, pendingChange } = message
     const item = await this.#latestOf(message)
     const content = contentIn(item)
     const { kind, text, files } = content
@@ -168,6 +169,7 @@ export class View {
       own: row.sender === owner.did,
       status: error ? 'failed' : change ? 'pending' : 'sent',
       ...(error && { error }),
+      ...(pendingChange && { pendingChange }),
       ...sent,
       ...(first?.firstSent !== undefined && { firstSentAt: new Date(sentAt(first)).toISOString() }),
       ...pickContent(content),
@@ -240,6 +242,7 @@ export class View {
       row.copies?.length,
       change?.key,
       change?.error,
+      message.pendingChange,
       row.sender === owner.did && owner.state.current.delivery?.sentAgain,
       row.sender === owner.did && lackingAny(owner.state.current, positionsOf(row)),
       row.id.slice(0, 16),
@@ -273,13 +276,16 @@ export class View {
   }
 
   #withUnsent(message: Message): Message {
-    let { row } = message
+    let { row, pendingChange } = message
     for (const { fact, source } of this.#unsent) {
       const reference = referenceOf({ ...fact, byAdmin: true }, { ...source, at: END_OF_TIME })
       if (!reference || fact.target === undefined) continue
-      row = fact.target === row.id ? fold(row, reference).row : withdraw(row, fact.target, source)
+      const isTarget = fact.target === row.id
+      if (isTarget && (fact.kind === 'edit' || fact.kind === 'deletion')) pendingChange = fact.kind
+      else if (isTarget || row.reactions?.some(({ id }) => id === fact.target)) pendingChange ??= 'reaction'
+      row = isTarget ? fold(row, reference).row : withdraw(row, fact.target, source)
     }
-    return { ...message, row }
+    return { ...message, row, pendingChange }
   }
 
   #walk(start: Place, step: 1 | -1) {

@@ -1,9 +1,10 @@
-import { mayPost, type Conversation, type MessageEntry } from '@catbird/client'
+import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import type { Slide } from '../media/gallery.js'
 import { Name } from '../people/Name.js'
 import { Face, Who } from '../people/Person.js'
 import { PersonDialog } from '../people/PersonDialog.js'
+import { useLasting } from '../session/offline.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { isServerFull } from '../text/errors.js'
@@ -40,6 +41,10 @@ const explainFailure = ({ error, files }: MessageEntry): string =>
 
 const partlyMissed = (names: string[]) =>
   t('Sent, but not to a device of {names} that had yet to join.', { names: formatList(names) })
+
+/** An edit or a deletion that still waits makes its message look pending. */
+const shownStatus = ({ status, pendingChange }: MessageEntry) =>
+  status === 'sent' && pendingChange && pendingChange !== 'reaction' ? 'pending' : status
 
 /** What a message can request of its timeline. */
 export interface MessageActions {
@@ -92,7 +97,9 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
     !(target as Element).closest('a, button, label, dialog, audio, video, .sender') && !getSelection()?.toString()
   return (
     <article
-      class={['message', own && 'own', first && 'first', named && 'named', entry.status].filter(Boolean).join(' ')}
+      class={['message', own && 'own', first && 'first', named && 'named', shownStatus(entry)]
+        .filter(Boolean)
+        .join(' ')}
       data-key={entry.key}
       tabIndex={-1}
       {...swipe}
@@ -215,7 +222,9 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
 
 function Meta({ entry }: { entry: MessageEntry }) {
   const { me, shortNameOf } = useSession()
-  const { at, own, status, expiresAt, missedBy, partlyMissedBy, mayLack, firstSentAt } = entry
+  const { at, own, expiresAt, missedBy, partlyMissedBy, mayLack, firstSentAt } = entry
+  const status = shownStatus(entry)
+  const reactionWaits = useLasting(entry.pendingChange === 'reaction')
   const readers = entry.readBy.filter(did => did !== me.did)
   const mark = (label: string, ...icons: ('clock' | 'check' | 'warning')[]) => (
     <span class="mark" role="img" aria-label={label} title={label}>
@@ -226,6 +235,7 @@ function Meta({ entry }: { entry: MessageEntry }) {
   )
   return (
     <small class="meta">
+      {reactionWaits && <span>{readPoll(entry) ? t('Sending your vote…') : t('Sending your reaction…')} ·</span>}
       {entry.edited && !entry.deleted && <span>{t('edited')} ·</span>}
       {firstSentAt && <span>{t('first sent {date}', { date: shortTime(firstSentAt) })} ·</span>}
       {expiresAt && mark(t('Disappears on {date}', { date: formatMoment(expiresAt) }), 'clock')}
