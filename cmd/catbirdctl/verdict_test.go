@@ -221,7 +221,7 @@ func TestStatusFindsEachFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer dropped.Close()
+	defer func() { _ = dropped.Close() }()
 	_, port, _ := net.SplitHostPort(firewall.Addr().String())
 	began = time.Now()
 	unreachable := p.start("unreachable", "GOSSIP_HOST=127.0.0.2", "GOSSIP_ADVERTISE=127.0.0.1", "GOSSIP_PORT="+port)

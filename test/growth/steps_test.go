@@ -339,6 +339,9 @@ var adminSteps = []step{
 	route("GET /service", 0, "/service", ""),
 	route("GET /cluster", 0, "/cluster", ""),
 	route("GET /cluster/owner", 0, "/cluster/owner?convoId="+live, ""),
+	call("DELETE /cluster/nodes/{name}", 0, func(ctx context.Context, w *world) error {
+		return wantInvalid(errorOf(w.admin.Forget(ctx, "unknown")))
+	}),
 	route("GET /flags", 0, "/flags", ""),
 	route("PUT /flags", 0, "/flags", `{"actorSystem": true}`),
 	route("DELETE /drain", 0, "/drain", ""),
