@@ -10,6 +10,7 @@ import { warn } from './terminal.js'
 
 const TIMEOUT_MS = 60_000
 const MAX_PAUSE_MS = 200
+const UNOPTIMIZED_MS = 3000
 
 type Arguments<N extends keyof Operations> = Operations[N] extends (context: Context, ...args: infer A) => unknown
   ? A
@@ -31,8 +32,8 @@ interface Holding {
 }
 
 export class Link {
-  /** Opens the store in a child process, which goes on working for other commands while a terminal pauses this one. */
-  opensApart = false
+  /** With `apart`, a child process opens the store, and works for other commands while a terminal pauses this one. */
+  mode: 'brief' | 'lasting' | 'apart' = 'brief'
   #holder?: Promise<Holding | undefined>
   #isClosed = false
 
@@ -77,11 +78,21 @@ export class Link {
   async #open(): Promise<boolean> {
     if (this.#isClosed) await new Promise(() => undefined) // The process is about to exit.
     if (await this.#holder) return false
-    // Loading the library takes several times as long as a call to another process.
-    this.#holder ??= this.opensApart ? this.#openApart() : import('./holder.js').then(({ Holder }) => Holder.open())
+    this.#holder ??= this.mode === 'apart' ? this.#openApart() : this.#openHere()
     const holder = await this.#holder
     if (!holder) this.#holder = undefined
     return holder !== undefined
+  }
+
+  /** Only this loads the library, which takes several times as long as a call to another process. */
+  async #openHere(): Promise<Holding | undefined> {
+    if (this.mode === 'brief') {
+      // In a process that ends within seconds, the optimizing compiler only adds a third to the CPU time.
+      const { setFlagsFromString } = await import('node:v8')
+      setFlagsFromString('--no-opt')
+      void sleep(UNOPTIMIZED_MS, '--opt', { ref: false }).then(setFlagsFromString)
+    }
+    return (await import('./holder.js')).Holder.open()
   }
 
   async #openApart(): Promise<Holding | undefined> {

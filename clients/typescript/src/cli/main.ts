@@ -121,7 +121,7 @@ program
   .action(async (chat: string, { last, json }: { last: number; json?: boolean }) => {
     enter()
     exitOnSignals()
-    link.opensApart = true
+    link.mode = 'apart'
     const start: TailStart = { last }
     async function onProgress({ position, message }: Progress) {
       if (position) start.position = position
@@ -137,6 +137,7 @@ program
   .action(async ({ listen }: { listen: string }) => {
     enter()
     exitOnSignals()
+    link.mode = 'lasting'
     await link.call('check', [])
     const address = await (await import('./serve.js')).serve(link, listen)
     await print(`Listening on http://${address}. Run catbird hook CHAT for the secret URL of a chat.`)
