@@ -322,7 +322,7 @@ func TestFilesGiveWayOnlyForNewOnes(t *testing.T) {
 		old := h.oldPhotos(12, mib)
 		h.wantGone("with room", old, 0)
 
-		other := h.occupy(20*mib) // 8 MiB below the margin
+		other := h.occupy(20 * mib) // 8 MiB below the margin
 		h.text(alice, 1000)
 		h.wantGone("after another program has taken space", old, 0)
 		h.photo(alice, mib+mib/8)
@@ -333,13 +333,13 @@ func TestFilesGiveWayOnlyForNewOnes(t *testing.T) {
 		}
 
 		must(0, os.Remove(other))
-		other = h.occupy(10*mib)
+		other = h.occupy(10 * mib)
 		_, err := h.upload(alice, mib)
 		h.wantRefusal(err, "a file far below the reserve")
 		h.wantGone("after that refusal", old, 2)
 
 		must(0, os.Remove(other))
-		h.occupy(16*mib+mib/2)
+		h.occupy(16*mib + mib/2)
 		h.photo(alice, mib+mib/8)
 		h.wantGone("after an upload at the reserve", old, 4)
 
@@ -350,7 +350,7 @@ func TestFilesGiveWayOnlyForNewOnes(t *testing.T) {
 			}
 			return os.Link(path, filepath.Join(dir, "link-"+e.Name()))
 		}))
-		h.occupy(16*mib-mib/2)
+		h.occupy(16*mib - mib/2)
 		for range 5 {
 			_, err = h.upload(alice, mib)
 			h.wantRefusal(err, "a file for which deletions free nothing")
@@ -381,7 +381,7 @@ func TestBackupFindsRoomOnADiskThatMembersFill(t *testing.T) {
 		dir := string(d)
 		h := newHost(t, dir, func(c *config.Config) { c.Attachments.MaxUploadBytes, c.Backups.Days = mib, 7 })
 		h.oldPhotos(16, mib)
-		h.occupy(28*mib)
+		h.occupy(28 * mib)
 		const today = 7
 		for range today {
 			h.photo(alice, mib)
@@ -407,7 +407,7 @@ func TestMessagesGiveWayOnlyForNewOnes(t *testing.T) {
 		// The log is reused from its start, so that it takes no more of the disk.
 		must(h.db.ExecContext(t.Context(), "PRAGMA wal_checkpoint(RESTART)"))
 		h.wantGone("with room", old, 0)
-		h.occupy(mib+mib/2) // the database has half of the room that it wants
+		h.occupy(mib + mib/2) // the database has half of the room that it wants
 		h.wantGone("after another program has taken space", old, 0)
 		recent := h.text(bob, 60_000)
 		h.awaitGone("the oldest message", old[0])
