@@ -2012,7 +2012,7 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getDownload:
     get:
-      description: Returns where to GET a file that you have uploaded, or whose message you can read.
+      description: Returns where to GET a file that you have uploaded, or that a message has. A former member must be able to read that message.
       operationId: getDownload
       parameters:
         - in: query

@@ -26,8 +26,9 @@ type Uploads interface {
 	PendingUploads(ctx context.Context, account string, ids []string) ([]Upload, error)
 	// ConfirmUploads records that the bytes of uploads have arrived. Only then can a message have them.
 	ConfirmUploads(ctx context.Context, account string, ids []string) error
-	// FindUpload returns a live upload if it belongs to the caller's account, or if the caller can read a
-	// message that has it. Otherwise it returns UploadNotFound. convo is "" for a private upload.
+	// FindUpload returns a live upload if it belongs to the caller's account, or if a message has it and the
+	// caller is a member, or a former member who can read that message. A member gets earlier files too, because others
+	// can share the messages that have their keys. Otherwise it returns UploadNotFound. convo is "" for a private upload.
 	FindUpload(ctx context.Context, convo, caller, id string) (Upload, error)
 	// UploadsWithHash returns the newest live uploads of a conversation that have this hash and a message.
 	UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]Upload, error)

@@ -112,14 +112,14 @@ func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string
 	return s.changeUploads(ctx, "confirm uploads", confirmUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
 }
 
-// findUploadSQL takes the reader's periods from the same statements as a page of the log.
+// findUploadSQL takes a former member's periods from the same statements as a page of the log.
 var findUploadSQL = strings.NewReplacer("$1", "@convo", "$2", "@caller").Replace(fill(`
 WITH h AS MATERIALIZED ({head}), periods AS ({periods})
 SELECT u.id, u.size, u.confirmed FROM catbird_uploads u
 WHERE u.id = @id AND u.convo_id = @convo AND NOT u.deleted AND u.expires_at > now() AND (u.account = @account OR EXISTS (
 	SELECT FROM h, periods p, catbird_attachments a
 	WHERE h.known AND NOT h.locked
-		AND a.account = u.account AND a.upload_id = u.id AND a.expires_at > now() AND a.seq BETWEEN p.first AND p.last
+		AND a.account = u.account AND a.upload_id = u.id AND a.expires_at > now() AND (h.left_at IS NULL OR a.seq BETWEEN p.first AND p.last)
 		AND (SELECT true FROM messages g WHERE g.convo_id = a.convo_id AND g.catbird_v IS NOT NULL AND g.seq = a.seq LIMIT 1)))`,
 	"head", fill(headSQL, "current_seq", currentSeq, "unread", "0", "legacy_rows", legacyRows), "periods", periodsSQL))
 

@@ -139,7 +139,7 @@ func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte
 		sql.Named("convo", convo), sql.Named("sha256", sha256), namedNow(), sql.Named("limit", limit))
 }
 
-// canReadAttachment reports whether the caller can read a message that has owner's upload.
+// canReadAttachment reports whether a message has owner's upload, and the caller is a member or can read that message.
 func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	a, err := readAccess(c, convo, caller)
 	if conversation.CodeOf(err) != "" || a.locked {
@@ -148,9 +148,11 @@ func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	periods, err := readPeriods(c, convo, caller, a, 0)
-	if err != nil {
-		return false, err
+	periods := []persistence.Period{{To: a.last}}
+	if !a.active {
+		if periods, err = readPeriods(c, convo, caller, a, 0); err != nil {
+			return false, err
+		}
 	}
 	for _, p := range periods {
 		found, err := c.row(`

@@ -42,10 +42,12 @@ func attachmentsFollowPeriods(_ *testing.T, f *fixture) {
 	}
 	for i, id := range ids {
 		equal(f, f.canDownload(h.convo, bob, id), i%2 == 1, fmt.Sprint("former member's download of file ", i))
-		equal(f, f.canDownload(h.convo, f.did("carol"), id), false, "download by a later member")
+		equal(f, f.canDownload(h.convo, f.did("carol"), id), true, "download by a later member")
 		equal(f, f.canDownload(h.convo, f.did("mallory"), id), false, "download by a stranger")
 	}
 	again := h.execute(alice, sendFiles(h.state.Epoch, ids[0]))
+	h.execute(alice, conversation.Leave{Target: f.did("carol")})
+	equal(f, f.canDownload(h.convo, f.did("carol"), ids[1]), false, "former member's download of a file from before her time")
 	equal(f, f.canDownload(h.convo, f.did("carol"), ids[0]), true, "download of a file that was sent again")
 	equal(f, f.canDownload(h.convo, bob, ids[0]), false, "former member's download of that file")
 	f.ok(f.Raw.DeleteMessage(f.ctx, again.ID), "delete the row")

@@ -77,7 +77,7 @@ var methods = map[string]struct{ text, errors string }{
 	"deletePushSubscription": {"Ends the Web Push subscription of a device, if it has one.", "NotAuthorized"},
 	"testPush":               {"Sends a test push to a device of yours: 5 at once, then one every 10 seconds.", "PushUnavailable NotAuthorized"},
 	"createUpload":           {"Reserves quota for an encrypted file, and returns where to PUT it.", memberErrors + " UploadsDisabled UploadTooLarge UploadNotFound QuotaExceeded IdempotencyConflict NotAuthorized"},
-	"getDownload":            {"Returns where to GET a file that you have uploaded, or whose message you can read.", "UploadNotFound UploadsDisabled"},
+	"getDownload":            {"Returns where to GET a file that you have uploaded, or that a message has. A former member must be able to read that message.", "UploadNotFound UploadsDisabled"},
 	"deleteUpload":           {"Deletes an upload of yours, unless a message or a backup has it. An unknown id is ignored.", ""},
 	"putLink":                {"Stores an invitation link to a protected group to which you may add.", memberErrors + " NotAccepted NotAuthorized ConvoReplaced ExpirationTooFar IdempotencyConflict QuotaExceeded"},
 	"deleteLink":             {"Turns a link off that you answer, and deletes its requests. An unknown key is ignored.", ""},

@@ -1274,7 +1274,7 @@ export interface Methods {
       joined?: boolean
     }
   }
-  /** Returns where to GET a file that you have uploaded, or whose message you can read. */
+  /** Returns where to GET a file that you have uploaded, or that a message has. A former member must be able to read that message. */
   getDownload: {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
