@@ -13,7 +13,7 @@ async function readManual() {
     .replaceAll('(security.md#the-server)', '(#security)')
 }
 
-/** Writes the page and its pictures. Returns the files that the app keeps offline, which the pictures are too large for. */
+/** Writes the page and its pictures. Returns the files that the app keeps once it has loaded them, which the pictures are too large for. */
 export async function buildHelp(outdir) {
   const pictures = []
   const renderer = {

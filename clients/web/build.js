@@ -50,10 +50,10 @@ const ON_DEMAND = ['icon-512.png', 'icon-maskable.png']
 const hashOf = data => createHash('sha256').update(data).digest('base64')
 
 /** Lists the files that the service worker caches. Some hosts rewrite pages and pictures, so only code has a hash. */
-async function describeBuild(outdir, help, onDemand) {
+async function describeBuild(outdir, onDemand) {
   const hashes = {}
   for (const name of (await readdir(outdir)).sort()) hashes[name] = hashOf(await readFile(`${outdir}/${name}`))
-  const files = Object.fromEntries(['./', ...STATIC, ...help].map(name => [name, '']))
+  const files = Object.fromEntries(['./', ...STATIC].map(name => [name, '']))
   for (const name of Object.keys(hashes))
     if (/\.(js|css)$/.test(name) && !onDemand.includes(name)) files[name] = `sha256-${hashes[name]}`
   const catalogs = {}
@@ -172,7 +172,7 @@ async function buildPage(main, worker, outdir, connectSources, shared) {
     format: 'iife',
     inject: ['src/worker/libraries.ts'],
     define: {
-      BUILD: JSON.stringify(await describeBuild(outdir, await buildHelp(outdir), onDemand)),
+      BUILD: JSON.stringify(await describeBuild(outdir, [...onDemand, ...(await buildHelp(outdir))])),
       LIBRARIES: JSON.stringify(libraries.file),
     },
     outdir,

@@ -2,6 +2,7 @@ import { accountInLink, readJoinLink, type Catbird } from '@catbird/client'
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ChatView } from './chat/ChatView.js'
+import { loadDetails } from './details/load.js'
 import { resumeSending } from './drafts/draft.js'
 import { DropTarget } from './drafts/DropTarget.js'
 import { Inbox } from './inbox/Inbox.js'
@@ -10,6 +11,7 @@ import { EndedLinks } from './join/EndedLinks.js'
 import { Join } from './join/Join.js'
 import { RequestsContext, useLoadedRequests } from './join/requests.js'
 import { WaitingPane } from './join/Waiting.js'
+import { loadMessageDialogs } from './message/load.js'
 import { StartChat } from './people/StartChat.js'
 import { LIST, navigate, routeOf, SETTINGS, WAITING } from './platform/route.js'
 import { useNamedSession } from './session/names.js'
@@ -30,6 +32,8 @@ interface Props extends Omit<Shell, 'show' | 'hide'> {
   children?: ComponentChildren
 }
 
+const loadHelp = async () => (await fetch('help.html')).blob()
+
 /** The list of conversations beside one pane. A narrow window shows one of them at a time. */
 export function App({ me, notice, children, ...actions }: Props) {
   const session = useNamedSession(me, actions.account)
@@ -39,6 +43,10 @@ export function App({ me, notice, children, ...actions }: Props) {
   useEffect(() => {
     resumeSending(me)
   }, [me])
+  // The service worker keeps these for use without a connection.
+  usePart(loadDetails)
+  usePart(loadMessageDialogs)
+  usePart(loadHelp)
   const hide = () => {
     show(undefined)
   }

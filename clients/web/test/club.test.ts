@@ -307,7 +307,7 @@ test('what a club does', async t => {
   })
 
   await step('a part that cannot be loaded says why, and opens when it can', async () => {
-    const isPart = ({ pathname }: URL) => /^\/(tools|Viewer|Details|Qr|backup)-/.test(pathname)
+    const isPart = ({ pathname }: URL) => /^\/(tools|Viewer|dialogs|Qr|backup)-/.test(pathname)
     await alice.route(isPart, route => route.abort())
     await alice.reload()
     await press(alice, 'Record a voice note')

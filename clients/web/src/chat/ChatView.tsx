@@ -1,6 +1,7 @@
 import { mayPost, type Conversation, type ConversationInfo } from '@catbird/client'
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
+import { loadDetails } from '../details/load.js'
 import { NewcomersBar } from '../join/Newcomers.js'
 import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
@@ -17,15 +18,13 @@ import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
 import { Bar } from '../ui/Bar.js'
 import { Icon } from '../ui/index.js'
-import { PartDialog, usePart } from '../ui/Part.js'
+import { PartDialog } from '../ui/Part.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
 import { DeliveryBar } from './Delivery.js'
 import { Pins } from './Pins.js'
 import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
-
-const loadDetails = () => import('../details/Details.js')
 
 interface Props {
   chat: Conversation
@@ -50,7 +49,6 @@ export function ChatView({ chat, onBack }: Props) {
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
   useJumps(chat, viewport)
-  usePart(loadDetails)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
   const posts = writable && mayPost(info, session.me.did)

@@ -1,5 +1,6 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { NewDirect, NewGroup } from '../details/load.js'
 import { useRequests } from '../join/requests.js'
 import { WaitingRows } from '../join/Waiting.js'
 import { setBadge } from '../notifications/badge.js'
@@ -19,7 +20,6 @@ import { Link } from '../ui/Link.js'
 import { Archived } from './Archived.js'
 import { useDrafts } from './drafts.js'
 import { useEnded } from './ended.js'
-import { NewDirect, NewGroup } from './NewChat.js'
 import { Row } from './Row.js'
 
 const PAGE = 100

@@ -7,11 +7,7 @@ import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 import { PartProblem, usePart } from '../ui/Part.js'
-
-export const linkIsFull = () =>
-  t(
-    'The link is full. Each person whom you let in makes room for another. If strangers have filled it, turn it off and share a new one.',
-  )
+import { linkIsFull } from './requests.js'
 
 async function copy(url: string): Promise<void> {
   try {

@@ -8,8 +8,7 @@ import { useAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { cannotAdd } from './invite.js'
 import { useCatchUp } from './Newcomers.js'
-import { linkIsFull } from './LinkDialog.js'
-import { useRequests, useRequestsFor } from './requests.js'
+import { linkIsFull, useRequests, useRequestsFor } from './requests.js'
 
 const MAX_WAITING = 100
 

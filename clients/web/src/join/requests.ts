@@ -1,6 +1,7 @@
 import type { Catbird, JoinRequest, OwnJoinRequest } from '@catbird/client'
 import { createContext } from 'preact'
 import { useContext, useEffect, useMemo } from 'preact/hooks'
+import { t } from '../text/translate.js'
 import { useLoaded } from '../ui/hooks.js'
 
 export interface Requests {
@@ -51,3 +52,8 @@ export function useLoadedRequests(me: Catbird): Requests {
   }, [me, requests])
   return requests
 }
+
+export const linkIsFull = () =>
+  t(
+    'The link is full. Each person whom you let in makes room for another. If strangers have filled it, turn it off and share a new one.',
+  )

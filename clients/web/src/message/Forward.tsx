@@ -11,20 +11,11 @@ import { t } from '../text/translate.js'
 import { hasWords, MAX_QUERY_LENGTH } from '../text/words.js'
 import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
-import { Dialog, Icon, toast } from '../ui/index.js'
+import { Dialog, toast } from '../ui/index.js'
 
 const MAX_SHOWN = 50
 const UNREADABLE = ['PictureUnreadable', 'VideoUnreadable']
 const noneChosen = () => t('Choose a conversation.')
-
-/** The mark of a forwarded message. */
-export function Forwarded() {
-  return (
-    <small class="forwarded">
-      <Icon name="forward" /> {t('Forwarded')}
-    </small>
-  )
-}
 
 /** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
 const queueCopy = (

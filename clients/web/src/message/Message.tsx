@@ -15,7 +15,6 @@ import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
 import { MayLack, mindsDelivery } from './Copies.js'
 import { Body } from './Body.js'
-import { Forwarded } from './Forward.js'
 import { hueOfSender } from './hues.js'
 import { Reactions } from './Reactions.js'
 import { Summary } from './Summary.js'
@@ -135,7 +134,11 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
           >
             {showsSender && shortNameOf(sender) === nameOf(sender) ? <Who did={sender} /> : <Name did={sender} short />}
           </div>
-          {entry.forwarded && <Forwarded />}
+          {entry.forwarded && (
+            <small class="forwarded">
+              <Icon name="forward" /> {t('Forwarded')}
+            </small>
+          )}
           {replyTo && !deleted && <Quote replyTo={replyTo} onClick={actions.jumpTo} />}
           <Body
             chat={chat}

@@ -12,10 +12,9 @@ import { countOthers, formatList, formatMoment } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { confirm, Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
-import { ForwardDialog } from './Forward.js'
+import { ForwardDialog } from './load.js'
 import { PinItem } from './PinItem.js'
-import { ReactionsDialog, reactionsTo, toggleReaction } from './Reactions.js'
-import { reactionsOfOthers } from './ReportDialog.js'
+import { ReactionsDialog, reactionsOfOthers, reactionsTo, toggleReaction } from './Reactions.js'
 
 const FAVORITES = ['👍', '❤️', '😂', '😮', '😢', '🙏']
 const MAX_NAMES = 8

@@ -99,3 +99,6 @@ export function ReactionsDialog({ chat, entry: opened }: Props) {
     </Dialog>
   )
 }
+
+export const reactionsOfOthers = ({ reactions }: MessageEntry, self: string) =>
+  reactions.flatMap(({ emoji, senders }) => senders.filter(did => did !== self).map(sender => ({ sender, emoji })))

@@ -7,10 +7,8 @@ import { sentences, t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
+import { reactionsOfOthers } from './Reactions.js'
 import { Summary } from './Summary.js'
-
-export const reactionsOfOthers = ({ reactions }: MessageEntry, self: string) =>
-  reactions.flatMap(({ emoji, senders }) => senders.filter(did => did !== self).map(sender => ({ sender, emoji })))
 
 export function ReportDialog({
   chat,

@@ -1,0 +1,3 @@
+// What load.tsx fetches.
+export { Details } from './Details.js'
+export { NewDirect, NewGroup } from './NewChat.js'

@@ -1,0 +1,3 @@
+// What load.tsx fetches.
+export { ForwardDialog } from './Forward.js'
+export { ReportDialog } from './ReportDialog.js'
