@@ -145,6 +145,7 @@ func StartCluster(t testing.TB, redis string, database Option, names ...string) 
 func (c *Cluster) startForTest(t testing.TB, nc NodeConfig) *Node {
 	t.Helper()
 	nc.Name = nc.options.Config.Cluster.NodeName
+	nc.options.CleanupDelay = time.Hour // or rows would vanish at a random moment of the test
 	if dir := &nc.options.Config.Database.DataDir; *dir == config.Default().Database.DataDir {
 		*dir = t.TempDir() // or nodes with PostgreSQL would find the files and the bans of other tests
 	}

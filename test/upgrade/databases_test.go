@@ -15,7 +15,6 @@ import (
 	"catbird/conversation"
 	"catbird/mls/mlstest"
 	"catbird/router/admin"
-	"catbird/server"
 	"catbird/test/harness"
 )
 
@@ -182,5 +181,5 @@ func checkNewWrites(t *testing.T, url string) {
 // startWithoutCleanup starts a node that keeps expired rows, which the recorded exports still have.
 func startWithoutCleanup(t *testing.T, options ...harness.Option) *harness.Node {
 	t.Helper()
-	return harness.StartWithOptions(t, server.Options{Config: harness.Settings(options...), Logger: harness.Logger(t), CleanupDelay: time.Hour})
+	return harness.Start(t, options...)
 }
