@@ -194,7 +194,11 @@ test('serve posts each webhook once, and only to the chat of its URL', async t =
   assert.equal(await post('x', undefined, url.replace(chat.id, other.id)), 404)
   assert.equal(await post('x', undefined, url.slice(0, -1)), 404)
   assert.deepEqual([await post(' '), await post('x'.repeat(300_000)), (await fetch(url)).status], [400, 413, 405])
+  const tail = catbird.start(t, 'tail', 'Other', '--last', '1')
+  await other.post('Goodbye')
+  await tail.line()
   await other.remove(did)
+  assert.match(await tail.stderr, /no longer in the chat/)
   await catbird.fails(['hook', other.id], /no longer in the chat/)
   assert.equal(await post('x', undefined, otherUrl), 410)
 

@@ -65,3 +65,15 @@ test('the messages of an invitation appear in the order of the log, whoever has 
   await invitation.accept()
   await assertTexts(invitation, ...all)
 })
+
+test('a removal never looks like an invitation', async t => {
+  const [alice, bob] = [await open(t), await open(t)]
+  const group = await alice.create({ name: 'Team', members: [bob.did] })
+  const chat = await joined(bob, group.id)
+  await chat.accept()
+  const isInvitation: boolean[] = []
+  bob.on('change', () => isInvitation.push(!chat.info.accepted && chat.info.status !== 'removed'))
+  await group.remove(bob.did)
+  await reaches(bob, group.id, 'removed')
+  assert.deepEqual(new Set(isInvitation), new Set([false]))
+})

@@ -32,10 +32,16 @@ export function basisOf(snapshot: Snapshot, self: string): Grant[] {
 export const isUndecided = (snapshot: Snapshot, self: string) =>
   snapshot.info.protected && !hasSuccessor(snapshot) && !hasBasis(snapshot, self)
 
+/** Reports whether a commit has ended the roster, and the server has yet to say if the account is out or invited again. */
+const isBeingRemoved = (snapshot: Snapshot, self: string) =>
+  snapshot.info.status === 'joining' &&
+  (!snapshot.offer || snapshot.offer.endedAt !== undefined) &&
+  rosterIn(snapshot, self).writers !== undefined
+
 /** Returns the info as an app sees it. In the snapshot, `accepted` is the consent that the server has. */
 export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
   const { info, offer } = snapshot
-  const accepted = info.accepted && !isUndecided(snapshot, self)
+  const accepted = info.accepted && (!isUndecided(snapshot, self) || isBeingRemoved(snapshot, self))
   if (accepted || !info.protected) return info
   const invitation = offer?.kind === 'invitation' ? offer : undefined
   // The members can be known before the welcome has been read. A new invitation must not appear without it.
