@@ -1,11 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { withSteps } from './store/journal.js'
 import { errno, lock } from './store/lockfile.js'
 import { move } from './store/move.js'
-import type { Store } from './store/store.js'
+import type { OpenStore, Store, Write } from './store/store.js'
 
 export { nodeSqlite } from './store/nodesqlite.js'
+
+const MAX_OPEN_FILES = 16
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {
@@ -17,6 +20,26 @@ export function fileStore(directory: string): Store {
     } catch (error) {
       if (errno(error) !== 'ENOENT') throw error
       return undefined
+    }
+  }
+  /** Waiting for the disk takes most of the time, so the new files are written side by side, before the first step. */
+  async function inSteps(steps: Write[][]): Promise<void> {
+    const files = steps.flat().flatMap(([key, value]) => (value ? [{ name: `${path(key)}.new`, value }] : []))
+    for (let i = 0; i < files.length; i += MAX_OPEN_FILES) {
+      const batch = files.slice(i, i + MAX_OPEN_FILES)
+      const written = batch.map(({ name, value }) => writeFile(name, value, { mode: 0o600, flush: true }))
+      await Promise.all(written).catch(async (error: unknown) => {
+        await Promise.allSettled(written)
+        for (const { name } of files) await rm(name, { force: true }) // On a full disk, they take the last space.
+        throw error
+      })
+    }
+    for (const step of steps) {
+      for (const [key, value] of step)
+        await (value ? rename(`${path(key)}.new`, path(key)) : rm(path(key), { force: true }))
+      if (process.platform === 'win32') continue // Windows cannot sync a directory.
+      const handle = await open(directory)
+      await handle.sync().finally(() => handle.close())
     }
   }
   return {
@@ -39,21 +62,13 @@ export function fileStore(directory: string): Store {
         await rm(lockFile, { force: true })
         throw error
       }
-      return {
+      const opened: OpenStore = {
         get,
-        async set(key, value) {
-          await writeFile(`${path(key)}.new`, value, { mode: 0o600, flush: true }).catch(async (error: unknown) => {
-            await rm(`${path(key)}.new`, { force: true }) // On a full disk, the fragment takes the last space.
-            throw error
-          })
-          await rename(`${path(key)}.new`, path(key))
-          if (process.platform === 'win32') return // Windows cannot sync a directory.
-          const handle = await open(directory)
-          await handle.sync().finally(() => handle.close())
-        },
+        set: (key, value) => inSteps([[[key, value]]]),
         delete: key => rm(path(key), { force: true }),
         close: () => rm(lockFile, { force: true }),
       }
+      return withSteps(opened, inSteps)
     },
   }
 }

@@ -2,7 +2,17 @@
 import assert from 'node:assert/strict'
 import { execFile, fork, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  watch,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -12,6 +22,7 @@ import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 import { build } from 'esbuild'
 import { chromium } from 'playwright-core'
 import { keepDeviceId } from '../src/atproto/deviceid.js'
+import { openForDevice } from '../src/store/store.js'
 import { restoreFiles, type Files } from './stores/containers.js'
 import { launchOptions } from './support/browser.js'
 import { assertTexts, cluster, newDirectory, open, pair, texts } from './support/clients.js'
@@ -86,10 +97,13 @@ for (const [kind, create] of Object.entries(onDisk))
     const reader = await store.openReadOnly!()
     while (durable < 10) await Promise.all([assertCurrent(reader), once(child, 'message')])
     await reader.close()
-    child.kill('SIGKILL')
-    await once(child, 'exit')
-    const opened = await store.open()
-    await assertCurrent(opened).finally(opened.close)
+    // In a file store, this is usually between the two writes of a transaction.
+    const watcher = watch(directory, (_, name) => ['count.bin', 'db'].includes(name!) && child.kill('SIGKILL'))
+    await once(child, 'exit').finally(() => watcher.close())
+    const opened = await openForDevice(store)
+    t.after(opened.close)
+    await assertCurrent(opened)
+    assert.deepEqual(await opened.get('twin'), await opened.get('count'))
   })
 
 test('of two writers that have passed the lock of a SQLite store, only one can write', async t => {

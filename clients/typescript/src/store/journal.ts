@@ -21,17 +21,29 @@ export const withCommit = (store: OpenStore, commit: Commit): OpenStore =>
     [ORIGINAL]: { value: { ...store }, configurable: true },
   })
 
-export function commitOf(store: OpenStore & { [ORIGINAL]?: OpenStore }): Commit | undefined {
-  const original = store[ORIGINAL]
-  const isChanged = original && (original.set !== store.set || original.delete !== store.delete)
-  return isChanged ? undefined : store.commit?.bind(store)
-}
+/** Applies groups of writes, and makes each durable before the next. No key gets two values. */
+export type InSteps = (steps: Write[][]) => Promise<void>
 
-export async function commitTo(store: OpenStore, writes: Write[]): Promise<void> {
+/** Gives a built-in store without `commit` a faster way through the journal, on the same terms as withCommit(). */
+export const withSteps = (store: OpenStore, inSteps: InSteps): OpenStore =>
+  Object.defineProperty(store, ORIGINAL, { value: { ...store, inSteps }, configurable: true })
+
+type Marked = OpenStore & { [ORIGINAL]?: OpenStore & { inSteps?: InSteps } }
+
+const isChanged = (store: Marked, original = store[ORIGINAL]) =>
+  original !== undefined && (original.set !== store.set || original.delete !== store.delete)
+
+export const commitOf = (store: Marked): Commit | undefined =>
+  isChanged(store) ? undefined : store.commit?.bind(store)
+
+export async function commitTo(store: Marked, writes: Write[]): Promise<void> {
   if (writes.length <= 1) return apply(store, writes)
   const commit = commitOf(store)
   if (commit) return commit(writes)
-  await store.set(JOURNAL, encode(writes).slice())
+  const journal = encode(writes).slice()
+  const inSteps = !isChanged(store) && store[ORIGINAL]?.inSteps
+  if (inSteps) return inSteps([[[JOURNAL, journal]], writes, [[JOURNAL, undefined]]])
+  await store.set(JOURNAL, journal)
   await finish(store, writes)
 }
 
