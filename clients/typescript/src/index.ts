@@ -38,7 +38,7 @@ export type { PushOptions, PushOutcome, PushSubscriptionData } from './model/pus
 export { indexedDBStore } from './store/indexeddb.js'
 export { sqliteStore, type SqliteConnection, type SqliteDriver } from './store/sqlite.js'
 export { memoryStore, type OpenStore, type Store } from './store/store.js'
-export type { MessageEntry, Timeline, TimelineEntry, TimelineOptions } from './timeline/types.js'
+export type { Departure, MessageEntry, Timeline, TimelineEntry, TimelineOptions } from './timeline/types.js'
 export { tsMls } from './mls/tsmls.js'
 export type {
   Appearance,

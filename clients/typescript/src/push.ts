@@ -31,7 +31,6 @@ export interface NotifiedMessage extends MessageSummary {
   /** The whole text. */
   text: string
   custom?: Custom
-  mentions?: string[]
   /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
   expiresAt?: string
 }

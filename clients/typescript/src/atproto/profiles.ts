@@ -8,7 +8,10 @@ const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>
 /** The profile is empty if there is no record, or if the client must not contact the PDS. */
 export async function readProfile(documents: Documents, did: string): Promise<PublicProfile> {
   const pds = await documents.pdsOf(did)
-  if (!pds) return {}
+  return pds ? profileAt(documents, pds, did) : {}
+}
+
+async function profileAt(documents: Documents, pds: string, did: string): Promise<PublicProfile> {
   const path = xrpcPath('com.atproto.repo.getRecord', { repo: did, collection: 'app.bsky.actor.profile', rkey: 'self' })
   try {
     const { displayName, avatar } = fieldsOf((await documents.getForeign(new URL(path, pds))).value)
@@ -17,6 +20,12 @@ export async function readProfile(documents: Documents, did: string): Promise<Pu
     if (error instanceof XrpcError && error.status < 500 && error.error === 'RecordNotFound') return {}
     throw error
   }
+}
+
+/** The user's own PDS has the user's address anyway. The document of a did:web is on a host that its owner has chosen. */
+export async function readNeighborProfile(documents: Documents, did: string, own: string): Promise<PublicProfile> {
+  const pds = did.startsWith('did:plc:') ? await documents.pdsOf(did) : undefined
+  return pds && pds === (await documents.pdsOf(own)) ? profileAt(documents, pds, did) : {}
 }
 
 export async function readPicture(documents: Documents, did: string, cid: string): Promise<Uint8Array | undefined> {

@@ -10,7 +10,7 @@ import {
   type Keys,
 } from './devicerecords.js'
 import { Documents, RESOLVABLE_DID } from './documents.js'
-import { readPicture, readProfile } from './profiles.js'
+import { readNeighborProfile, readPicture, readProfile } from './profiles.js'
 
 export type { DeviceRecord }
 
@@ -58,6 +58,7 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
     }),
 
     profileOf: did => readProfile(documents, did),
+    neighborProfileOf: (did, own) => readNeighborProfile(documents, did, own),
     pictureOf: (did, pictureId) => readPicture(documents, did, pictureId),
 
     async verify({ did, deviceId, signatureKey }, lookup) {

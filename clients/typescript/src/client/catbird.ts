@@ -357,6 +357,14 @@ export class Catbird {
   }
 
   /**
+   * Looks up the name of any account, if the user's own PDS hosts it. Any other host would learn the user's address.
+   * Anybody can choose any name, so show the handle with it.
+   */
+  async strangerName(did: string): Promise<string | undefined> {
+    return this.#backend.call('strangerName', checkDid(did))
+  }
+
+  /**
    * Reports for up to 1,000 accounts whether they have a device that this account can invite.
    * The keys of the result are the DIDs, and the handles and URLs as they were passed.
    */

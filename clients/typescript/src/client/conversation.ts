@@ -2,7 +2,7 @@ import { CallOrder } from '../atproto/callorder.js'
 import { checkAppUrl } from '../atproto/chatlink.js'
 import type { Handles } from '../atproto/handles.js'
 import { formatJoinLink } from '../atproto/joinlink.js'
-import { Deferred } from '../base/async.js'
+import { Deferred, within } from '../base/async.js'
 import { hasBinaryBlobs } from '../base/binary.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
@@ -58,7 +58,7 @@ import type {
 } from '../model/types.js'
 import { maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
-import type { Action, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
+import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
 import { checkCopies, checkMessageIds } from './copies.js'
 import { copyOf, postAgain, postAnew } from './forward.js'
@@ -70,6 +70,10 @@ import type { UnknownFields } from './unknownfields.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
+/** The outbox holds 100 changes. */
+const DELETED_TOGETHER = 40
+/** How long the deletion of an account's messages waits for held ones. */
+const HELD_MS = 30_000
 
 export interface WriteOptions {
   /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
@@ -203,6 +207,37 @@ export class Conversation {
   /** Deletes one of your messages, or as an admin any message, from all devices and the server. It cannot be undone. */
   async delete(id: string): Promise<void> {
     await this.#act({ kind: 'delete', target: checkMessageId(id) })
+  }
+
+  /** Returns the ids of the messages of a member or a former member, newest first, without deleted ones. */
+  async messagesOf(did: string): Promise<string[]> {
+    return this.#owner.call('messagesOf', this.id, await this.#owner.handles.toDid(did))
+  }
+
+  /** Like delete(), for all messages of an account that this device has, including those that arrive meanwhile. */
+  deleteMessagesOf(did: string): Promise<void> {
+    return this.#deleteAll(did)
+  }
+
+  /** It starts at once, so that the outbox keeps the first deletions. After `removal`, the account cannot write. */
+  async #deleteAll(did: string, removal?: Promise<unknown>): Promise<void> {
+    const done = new Set<string>()
+    const deleteStored = async () => {
+      const ids = (await this.messagesOf(did)).filter(id => !done.has(id))
+      for (let at = 0; at < ids.length; at += DELETED_TOGETHER) {
+        const batch = ids.slice(at, at + DELETED_TOGETHER)
+        await Promise.all(batch.map(id => this.delete(id).catch(ignore('MessageNotFound'))))
+        for (const id of batch) done.add(id)
+      }
+    }
+    await Promise.all([deleteStored(), removal])
+    await this.#awaitHeld()
+    await deleteStored()
+  }
+
+  /** Returns the former members whose departure is in the timeline, the latest first. */
+  departures(): Promise<Departure[]> {
+    return this.#owner.call('departures', this.id)
   }
 
   /** Returns the members who have joined since the message was sent. An edit would be encrypted to them too. */
@@ -495,7 +530,15 @@ export class Conversation {
   async letIn(...args: string[] | [options: { all?: boolean }, ...dids: string[]]): Promise<Map<string, CatbirdError>> {
     const options = args[0]?.constructor === Object ? (args[0] as { all?: boolean }) : undefined
     const checked = args.slice(options ? 1 : 0).map(did => checkDid(did))
-    return inviteEach(checked, batch => this.#owner.call('letIn', this.id, randomId(), batch, options?.all === true))
+    const failures = await inviteEach(checked, batch =>
+      this.#owner.call('letIn', this.id, randomId(), batch, options?.all === true),
+    )
+    // The server drops the links of a member who has lost the right, so no addition was tried.
+    const { policy, admins, members } = this.#info
+    if (policy?.add === 'admins' && !admins.includes(this.#owner.did))
+      for (const did of checked.filter(did => !members.includes(did)))
+        failures.set(did, new CatbirdError('NotAuthorized', 'only admins can add people to this conversation'))
+    return failures
   }
 
   /** Takes a request off the list. The account is not told, and cannot ask again with that link. */
@@ -516,11 +559,15 @@ export class Conversation {
     return id === undefined ? undefined : this.#owner.conversation(id)
   }
 
-  /** Removes an account with all its devices. */
-  async remove(did: string): Promise<void> {
-    await this.#changeFor([did], ([found = '']) =>
+  /** Removes an account with all its devices. With `deleteMessages`, an admin also deletes all that it has written. */
+  async remove(did: string, options?: { deleteMessages?: boolean }): Promise<void> {
+    const deletes = options?.deleteMessages === true
+    if (deletes && !this.#info.admins.includes(this.#owner.did))
+      throw new CatbirdError('NotAuthorized', 'only an admin can delete the messages of others')
+    const removal = this.#changeFor([did], ([found = '']) =>
       found === this.#owner.did ? { kind: 'leave' } : { kind: 'remove', did: found },
     )
+    await (deletes ? this.#deleteAll(did, removal.catch(ignore('TargetNotMember'))) : removal)
   }
 
   /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
@@ -651,6 +698,16 @@ export class Conversation {
   /** @internal */
   entriesChanged(): void {
     for (const wake of this.#timelines) wake()
+  }
+
+  async #awaitHeld(): Promise<void> {
+    const released = new Deferred()
+    const check = () => {
+      if (this.#info.held === 0 || this.#closed) released.resolve()
+    }
+    this.#readers.add(check)
+    check()
+    await within(HELD_MS, released.promise, () => undefined).finally(() => this.#readers.delete(check))
   }
 
   #timed<D extends Pick<Draft, 'expiresIn'>>(draft: D): D {

@@ -1,17 +1,20 @@
 import { CatbirdError, hasCode } from '../base/errors.js'
+import { checkCount } from '../model/input.js'
 
 const BATCH = 50
 /** One account can cause these, and the server does not say which. */
 const OF_ONE_ACCOUNT = ['InvitationLimit', 'KeyPackageLimit', 'KeyPackageNotFound', 'NotAuthorized']
 
 /**
- * Calls `invite` with up to 50 of the DIDs at a time, and again without those that make it fail. Returns the error of
+ * Calls `invite` with up to `batchSize` of the DIDs at a time, and again without those that make it fail. Returns the error of
  * each account that was left out. It throws an error that concerns no single account.
  */
 export async function inviteEach(
   dids: string[],
   invite: (dids: string[]) => Promise<unknown>,
+  batchSize = BATCH,
 ): Promise<Map<string, CatbirdError>> {
+  if (checkCount('batchSize', batchSize) === 0) throw new CatbirdError('InvalidRequest', 'batchSize must not be 0')
   const failures = new Map<string, CatbirdError>()
   const attempt = async (batch: string[]): Promise<void> => {
     try {
@@ -29,6 +32,6 @@ export async function inviteEach(
     }
   }
   const unique = [...new Set(dids)]
-  for (let i = 0; i < unique.length; i += BATCH) await attempt(unique.slice(i, i + BATCH))
+  for (let i = 0; i < unique.length; i += batchSize) await attempt(unique.slice(i, i + batchSize))
   return failures
 }

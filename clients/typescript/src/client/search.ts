@@ -1,7 +1,8 @@
 // The app's side of a search. It merges the conversations by time, and scans only as far as the app reads.
 import { ignore } from '../base/errors.js'
-import { hasTerms, termsOf } from '../content/match.js'
+import { hasTerms, mentionsByTerm, termsOf } from '../content/match.js'
 import type { Backend } from '../device/operations.js'
+import type { Person } from '../model/person.js'
 import type { MessageEntry, Place, ScanStep } from '../timeline/types.js'
 
 /** After this time, a search lets the page handle input. A store in memory never does that by itself. */
@@ -10,6 +11,8 @@ const TURN_MS = 16
 export interface SearchOptions {
   /** Ends the search. */
   signal?: AbortSignal
+  /** A word of one of these people's names also finds their `@handle`. */
+  people?: readonly Person[]
 }
 
 /** How far one conversation has been searched. It holds no text, which could be deleted before the app reads on. */
@@ -26,11 +29,12 @@ const timeOf = ({ hits, rest }: Cursor) => hits[0]?.time ?? rest?.time ?? -Infin
 export async function* search(
   call: Backend['call'],
   query: string,
-  { signal }: SearchOptions,
+  { signal, people = [] }: SearchOptions,
   only?: string,
 ): AsyncGenerator<{ convoId: string; entry: MessageEntry }, void> {
   const terms = termsOf(query)
   if (terms.length === 0) return
+  const mentions = mentionsByTerm(terms, people)
   const starts = only === undefined ? await call('scanStarts') : [{ convoId: only, time: Infinity }]
   const cursors = new Set(starts.map(({ convoId, time }): Cursor => ({ convoId, hits: [], rest: { time } })))
   const forgotten = ignore('ConvoNotFound')
@@ -41,9 +45,9 @@ export async function* search(
     const hit = hits.shift()
     if (hit) {
       const entry = await call('entry', convoId, hit.id).catch(forgotten)
-      if (entry && hasTerms(entry, terms) && !signal?.aborted) yield { convoId, entry }
+      if (entry && hasTerms(entry, terms, mentions) && !signal?.aborted) yield { convoId, entry }
     } else if (rest) {
-      const step = await call('scan', { convoId, terms, before: rest.before }).catch(forgotten)
+      const step = await call('scan', { convoId, terms, mentions, before: rest.before }).catch(forgotten)
       cursor.hits = step?.hits ?? []
       cursor.rest = step?.rest
     } else cursors.delete(cursor)

@@ -1,5 +1,6 @@
 // Compares text the way people search: without case, accents, or the width of characters.
 import { CatbirdError } from '../base/errors.js'
+import type { Person } from '../model/person.js'
 import type { Attachment } from '../model/types.js'
 
 const MAX_QUERY_LENGTH = 256
@@ -52,11 +53,23 @@ interface Content {
 export const searchTextOf = ({ text, files }: Content): string =>
   simplify(files.reduce((joined, { name }) => `${joined}\n${name}`, text))
 
-/** Reports whether each term is somewhere in the text or in the name of a file. */
-export function hasTerms(content: Content, terms: string[]): boolean {
-  const all = searchTextOf(content)
-  return terms.every(term => all.includes(term))
+/** For each term, at its index, the `@handle` of everybody whose name has it. */
+export type MentionsByTerm = string[][]
+
+export function mentionsByTerm(terms: string[], people: readonly Person[]): MentionsByTerm {
+  const named = people.flatMap(({ handle, displayName }) =>
+    handle && displayName ? { mention: `@${simplify(handle)}`, name: simplify(displayName) } : [],
+  )
+  return terms.map(term => named.flatMap(({ mention, name }) => (name.includes(term) ? mention : [])))
 }
+
+/** Reports whether a result of searchTextOf() has each term, or one of its mentions. */
+export const includesTerms = (text: string, terms: string[], mentions?: MentionsByTerm): boolean =>
+  terms.every((term, i) => text.includes(term) || mentions?.[i]?.some(mention => text.includes(mention)))
+
+/** Reports whether each term is somewhere in the text or in the name of a file. */
+export const hasTerms = (content: Content, terms: string[], mentions?: MentionsByTerm): boolean =>
+  includesTerms(searchTextOf(content), terms, mentions)
 
 /** Returns the first 100 places where search() finds a word of the query in a text. They do not overlap. */
 export function findMatches(text: string, query: string): Match[] {

@@ -21,12 +21,13 @@ const startOf = (text: string) =>
 
 /** Returns what a list of conversations, a quote or a notification needs of a message. */
 export function summarize(content: MessageContent): MessageSummary {
-  const { text, files } = content
+  const { text, files, mentions } = content
   const fileKind = fileKindOf(files)
   return {
     text: text.length > SUMMARY_LENGTH ? startOf(text) : text,
     files: files.length,
     ...(fileKind && { fileKind }),
+    ...(mentions && { mentions }),
     ...(readPoll(content) && { poll: true }),
   }
 }

@@ -163,6 +163,8 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     joinedWithout: (convoId, id) => timelines.joinedWithout(convoId, id),
     hasAllVotes: (convoId, id) => timelines.hasAllVotes(convoId, id),
     needsBackup: convoId => timelines.needsBackup(convoId),
+    messagesOf: (convoId, did) => timelines.messagesOf(convoId, did),
+    departures: convoId => timelines.departures(convoId),
     erasedPins: convoId => timelines.erasedPins(convoId),
     newcomers: (convoId, id) => timelines.newcomers(convoId, id),
     lackedInPredecessors: convoId => timelines.lackedInPredecessors(convoId),
@@ -212,6 +214,7 @@ function ofAccount({ context, actors, directs, people }: Components) {
   const blocks = new Serial()
   return {
     person: (did, refresh) => people.get(did, refresh),
+    strangerName: did => people.strangerName(did),
     reachable: dids => findReachable(context, dids),
     async block(did) {
       await blocks.run(() => api.call('blockAccount', { did }))

@@ -26,6 +26,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   /** Returns undefined if the log still ends at `knownSeq`. */
   preview(convoId: string, knownSeq?: number): Promise<Previewed | undefined>
   person(did: string, refresh?: boolean): Promise<Person>
+  strangerName(did: string): Promise<string | undefined>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string, ids?: string[]): Promise<void>
   countUnsent(): Promise<number>

@@ -36,6 +36,13 @@ export class People {
     return toPerson(stored)
   }
 
+  /** It stores nothing, so a stranger's name never appears where an app expects that of a contact. */
+  async strangerName(did: string): Promise<string | undefined> {
+    const { lifetime, signer } = this.context
+    const lookUp = async () => this.identity.neighborProfileOf?.(did, signer.did)
+    return toDisplayName((await this.#slots.run(() => lifetime.limit(IDENTITY_TIMEOUT_MS, lookUp)))?.displayName)
+  }
+
   /** Deletes the people who are in no stored conversation. */
   prune(): Promise<void> {
     const infos = this.actors.all().map(({ state }) => state.current.info)

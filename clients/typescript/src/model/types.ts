@@ -383,6 +383,8 @@ export interface MessageSummary {
   fileKind?: FileKind
   /** Set for an open poll, whose question is the first line of the text. */
   poll?: true
+  /** The accounts that it mentions. */
+  mentions?: string[]
 }
 
 export interface LastMessage extends MessageSummary {

@@ -21,12 +21,11 @@ export function previewOf({ item, later }: Found, convoId: string, now: number) 
     edits.push({ change, signed, seq: other.seq, at: other.createdAt })
   }
   const content = inOrder(edits).at(-1)?.change ?? first
-  const { text, custom, mentions } = content
+  const { text, custom } = content
   return {
     ...summarize(content),
     text,
     ...(custom && { custom }),
-    ...(mentions && { mentions }),
     ...(first.expiresAt && { expiresAt: first.expiresAt }),
   }
 }

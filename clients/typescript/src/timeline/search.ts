@@ -1,5 +1,5 @@
 // The device's side of a search. The stored texts say which messages may match, and only those are read.
-import { hasTerms } from '../content/match.js'
+import { hasTerms, includesTerms } from '../content/match.js'
 import { MAX_READ_TOGETHER } from '../store/store.js'
 import type { History } from '../messages/history.js'
 import { isShown, TEXT_ROWS } from '../messages/rows.js'
@@ -25,7 +25,7 @@ export function scanStarts(histories: Iterable<History>): ScanStart[] {
 }
 
 /** Skips the rows whose text lacks a term. After the deadline it skips none, so that the step finds a place to end. */
-async function candidates(view: View, terms: string[], deadline: number): Promise<RowsOf> {
+async function candidates(view: View, { terms, mentions }: Scan, deadline: number): Promise<RowsOf> {
   const edited = await view.editedInOutbox()
   return async function* (owner, list, start, first) {
     const { rows, texts } = owner
@@ -38,7 +38,7 @@ async function candidates(view: View, terms: string[], deadline: number): Promis
           record = await texts.read(list, index)
         }
         const text = record[index % TEXT_ROWS]
-        if (typeof text === 'string' && !changed.has(index) && !terms.every(term => text.includes(term))) continue
+        if (typeof text === 'string' && !changed.has(index) && !includesTerms(text, terms, mentions)) continue
       }
       const row = await rows.get(list, index)
       if (isShown(row)) yield { list, index, row }
@@ -46,7 +46,8 @@ async function candidates(view: View, terms: string[], deadline: number): Promis
   }
 }
 
-export async function scanStep(history: History, { terms, before }: Scan): Promise<ScanStep> {
+export async function scanStep(history: History, scan: Scan): Promise<ScanStep> {
+  const { terms, mentions, before } = scan
   const view = new View(history)
   const deadline = performance.now() + STEP_MS
   const hits: ScanStep['hits'] = []
@@ -54,11 +55,11 @@ export async function scanStep(history: History, { terms, before }: Scan): Promi
   const timeOf = ({ row }: Message) => Date.parse(row.source.at)
   const check = async () => {
     const toHits = async (message: Message) =>
-      hasTerms(await view.contentOf(message), terms) ? [{ id: message.row.id, time: timeOf(message) }] : []
+      hasTerms(await view.contentOf(message), terms, mentions) ? [{ id: message.row.id, time: timeOf(message) }] : []
     hits.push(...(await Promise.all(batch.splice(0).map(toHits))).flat())
   }
   let count = 0
-  for await (const { place, message } of view.newestFirst(await candidates(view, terms, deadline), before)) {
+  for await (const { place, message } of view.newestFirst(await candidates(view, scan, deadline), before)) {
     count++
     if (batch.push(message) < MAX_READ_TOGETHER) continue
     await check()

@@ -17,6 +17,7 @@ import { MAX_LEAD_MS } from '../messages/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
 import { hideDisproved } from './disproved.js'
+import { departuresIn, messagesOf } from './former.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
@@ -145,6 +146,16 @@ export class Timelines {
       for (const owner of history.chain()) if (await hasIrreplaceable(owner)) return true
       return false
     })
+  }
+
+  messagesOf(convoId: string, did: string): Promise<string[]> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => messagesOf(history, did))
+  }
+
+  departures(convoId: string) {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => departuresIn(history))
   }
 
   erasedPins(convoId: string): Promise<string[]> {

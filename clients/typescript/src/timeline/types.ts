@@ -1,4 +1,5 @@
 import type { Composed } from '../content/compose.js'
+import type { MentionsByTerm } from '../content/match.js'
 import type { MemberChange } from '../messages/members.js'
 import type { GroupChange } from '../messages/rows.js'
 import type { Block } from '../messages/blocks.js'
@@ -72,6 +73,9 @@ export type TimelineEntry =
   | { kind: 'renamed'; key: string; at: string; did?: string; name: string }
   | (GroupChange & { key: string; at: string })
   | { kind: 'missing'; key: string; at: string; gap: Gap }
+
+/** `did` is no longer a member. `by` has removed it, or is `did` if it has left, or is missing if that is unknown. */
+export type Departure = Pick<MemberChange, 'did' | 'by'>
 
 /** A window of a conversation's entries that keeps itself up to date. */
 export interface Timeline {
@@ -172,6 +176,7 @@ export interface ScanStart {
 export interface Scan {
   convoId: string
   terms: string[]
+  mentions?: MentionsByTerm
   before?: Place
 }
 
@@ -229,6 +234,8 @@ export interface TimelineOperations {
   joinedWithout(convoId: string, id: string): Promise<string[]>
   hasAllVotes(convoId: string, id: string): Promise<boolean>
   needsBackup(convoId: string): Promise<boolean>
+  messagesOf(convoId: string, did: string): Promise<string[]>
+  departures(convoId: string): Promise<Departure[]>
   /** Returns the pins whose messages were deleted or have expired. */
   erasedPins(convoId: string): Promise<string[]>
   invitees(convoId: string): Promise<string[]>

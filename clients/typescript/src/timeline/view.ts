@@ -377,10 +377,13 @@ function groupReactions(reactions: Reference[]): MessageEntry['reactions'] {
   return [...groups.values()]
 }
 
+/** Yields the stored rows of a conversation and its predecessors, newest first. */
+export const newestRows = (history: History) =>
+  walk(history.chain(), { convoId: history.id, list: MAIN, index: history.rows.count(MAIN) - 1 }, -1)
+
 /** Returns the newest message that the server has stored and that is not deleted. */
 export async function lastMessageOf(history: History): Promise<LastMessage | undefined> {
-  const end = { convoId: history.id, list: MAIN, index: history.rows.count(MAIN) - 1 }
-  for await (const { owner, row } of walk(history.chain(), end, -1)) {
+  for await (const { owner, row } of newestRows(history)) {
     if (row.kind !== 'message' || row.erased) continue
     const source = row.edits?.at(-1) ?? row.source
     const summary = (await owner.holderOf(source)?.summaryAt(source)) ?? summarize(NOTHING)

@@ -1,0 +1,83 @@
+// tier: more
+// A removal is complete, and people are found by their names.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { repositoryIdentity, summarize, type Conversation } from '@catbird/client'
+import { joined, methodOf, newDid, open, pair, until } from './support/clients.js'
+
+const hasNone = async (chat: Conversation, did: string) => (await chat.messagesOf(did)).length === 0
+
+test('a removal deletes what was posted while it was on its way, and is told from leaving', async t => {
+  let beforeRemoval: (() => Promise<unknown>) | undefined
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, {
+    async fetch(url, init) {
+      if (methodOf(url) === 'leaveConvo') await beforeRemoval?.()
+      return fetch(url, init)
+    },
+  })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await bobChat.post('Spam')
+  const own = await carolChat.post('Not spam')
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.id === own)
+  await assert.rejects(carolChat.remove(bob.did, { deleteMessages: true }), { code: 'NotAuthorized' })
+
+  beforeRemoval = () => Promise.all(['More', 'And more'].map(text => bobChat.post(text)))
+  await aliceChat.remove(bob.did, { deleteMessages: true })
+  assert.ok(await hasNone(aliceChat, bob.did))
+  const last = await aliceChat.post('He is gone')
+  await until(carol, 'change', () => carolChat.info.lastMessage?.id === last)
+  assert.deepEqual([await carolChat.messagesOf(bob.did), await carolChat.messagesOf(carol.did)], [[], [own]])
+  assert.deepEqual(await carolChat.departures(), [{ did: bob.did, by: alice.did }])
+
+  await carolChat.leave()
+  await until(alice, 'change', () => aliceChat.info.members.length === 1)
+  await aliceChat.remove(carol.did, { deleteMessages: true })
+  assert.ok(await hasNone(aliceChat, carol.did))
+  await aliceChat.add(bob.did)
+  assert.deepEqual(await aliceChat.departures(), [{ did: carol.did, by: carol.did }])
+})
+
+test('letIn() without the right to add returns an error', async t => {
+  const [{ bob, aliceChat, bobChat }, erin] = await Promise.all([pair(t), open(t)])
+  await erin.askToJoin((await bobChat.link('https://chat.example.org/')).url)
+  await aliceChat.setPolicy({ add: 'admins' })
+  await until(bob, 'change', () => bobChat.info.policy?.add === 'admins')
+  assert.equal((await bobChat.letIn(erin.did)).get(erin.did)?.code, 'NotAuthorized')
+})
+
+test('a summary has the mentions, and a search finds them by name', async t => {
+  const chat = await (await open(t)).create()
+  const zoe = { did: newDid(), handle: 'zm.test', displayName: 'Zoë Müller' }
+  const id = await chat.post({ text: '@zm.test has the key', mentions: [zoe.did] })
+  await chat.post('Who has the key?')
+  const entry = await chat.entry(id)
+  assert.deepEqual(entry && summarize(entry).mentions, [zoe.did])
+  const found: string[] = []
+  for await (const { id } of chat.search('muller key', { people: [zoe] })) found.push(id)
+  assert.deepEqual(found, [id])
+})
+
+test('the name of a stranger comes only from the PDS of the user', async () => {
+  const [own, neighbor, foreigner] = ['a', 'b', 'c'].map(letter => `did:plc:${letter.repeat(24)}`)
+  const hosts = new Set<string>()
+  const identity = repositoryIdentity({
+    putRecord: () => Promise.resolve(),
+    fetch(input) {
+      const { origin, pathname } = new URL(input instanceof Request ? input.url : input)
+      hosts.add(origin)
+      const id = pathname.slice(1)
+      const serviceEndpoint = id === foreigner ? 'https://other.example' : 'https://pds.example'
+      const document = { id, service: [{ id: '#atproto_pds', serviceEndpoint }] }
+      return Promise.resolve(Response.json(id.startsWith('did:') ? document : { value: { displayName: 'Helga' } }))
+    },
+  })
+  const nameOf = async (did = '') => (await identity.neighborProfileOf?.(did, own ?? ''))?.displayName
+  assert.deepEqual(await Promise.all([neighbor, foreigner, 'did:web:web.example'].map(nameOf)), [
+    'Helga',
+    undefined,
+    undefined,
+  ])
+  assert.deepEqual([...hosts], ['https://plc.directory', 'https://pds.example'])
+})
