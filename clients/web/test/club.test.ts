@@ -109,7 +109,7 @@ test('what a club does', async t => {
     await button(alice, '👍 1 from bob').waitFor()
   })
 
-  await step('a late joiner gets the description, the pins of two authors, and the poll without totals', async () => {
+  await step('a pin follows an edit, and a late joiner gets the description', async () => {
     for (const text of ['Mill Lane', 'door code']) await choose(alice, text, 'Pin')
     await pins(alice).getByText('door code').waitFor()
     await choose(bob, 'door code', 'Edit')
@@ -119,32 +119,21 @@ test('what a club does', async t => {
     await press(alice, 'Details')
     await alice.getByLabel('Who can edit the group').selectOption('members')
     await alice.getByRole('textbox', { name: 'Add people' }).fill('carol')
-    assert.ok(await alice.getByLabel('Also send my pinned messages and open polls').isChecked())
     await button(alice, 'Add').click()
-    await bob.getByText('carol joined later').waitFor()
-    await look(bob, 'newcomers')
-    await alice.keyboard.press('Escape')
-    await press(bob, 'Send to new members')
-    await button(dialog(bob, 'Send to new members'), 'Send').click()
     await show(carol, id)
     await press(carol, 'Accept')
-    await press(carol, 'All 2 pinned messages')
+    await alice.keyboard.press('Escape')
     await log(carol).getByRole('link', { name: 'www.example.com/rules' }).waitFor()
-    await message(carol, /Votes as of .*:\s+0 × 1️⃣\s2 × 2️⃣/).waitFor()
-    await carol.getByText('may lack some votes').waitFor()
-    await option(carol, 'Any day').click()
-    await becomes(totals(alice), ['1', '2'])
-    assert.deepEqual([await totals(carol)(), await carol.getByText('1234').count()], [[], 0])
-    await look(carol, 'pins')
-    for (const page of [alice, bob]) await page.getByText('joined later').waitFor({ state: 'detached' })
+    await press(bob, 'All 2 pinned messages')
+    await look(bob, 'pins')
   })
 
   await step('a pin goes with its timer, and a closed or malformed poll is text', async () => {
     await press(alice, 'Close poll')
     await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
-    await message(carol, /Result:\s2 × Tue.*\s1 × Any day/).waitFor()
-    await message(carol, 'The poll is closed').waitFor()
-    await message(carol, 'Result:').locator('.reactions').waitFor({ state: 'detached' })
+    await button(alice, 'Edit anyway').click()
+    await message(bob, /Result:\s2 × Tue.*\s0 × Any day/).waitFor()
+    await message(bob, 'The poll is closed').waitFor()
     await alice.evaluate(async id => {
       const chat = me.conversation(id)
       await chat.post({ text: 'Odd\n1️⃣ alone', custom: { type: 'blue.catbird.poll', value: 1 } })
@@ -157,7 +146,7 @@ test('what a club does', async t => {
     // The expired pin leaves room for a fifth, so nothing is asked or replaced.
     await button(alice, 'All 4 pinned messages').waitFor()
     await choose(alice, '1️⃣ alone', 'Pin')
-    await press(carol, 'All 5 pinned messages')
+    await press(carol, 'All 3 pinned messages')
   })
 
   await step('a mention is picked by keyboard, marked in the list, and found among many messages', async () => {

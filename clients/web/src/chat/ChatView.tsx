@@ -2,7 +2,6 @@ import { mayPost, type Conversation, type ConversationInfo } from '@catbird/clie
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
 import { loadDetails } from '../details/load.js'
-import { NewcomersBar } from '../join/Newcomers.js'
 import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
@@ -110,7 +109,6 @@ export function ChatView({ chat, onBack }: Props) {
       {writable && <AddedBar chat={chat} onLeft={onLeft} />}
       {writable && <TimerBar chat={chat} />}
       {writable && <DeliveryBar chat={chat} />}
-      {posts && !unconfirmed && info.pins && <NewcomersBar chat={chat} />}
       {!posts && <UnsentBar chat={chat} />}
       {removal || isCatchingUp(info) ? null : posts ? (
         <Composer chat={chat} viewport={viewport} />

@@ -8,7 +8,6 @@ import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { inviteTyped } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
-import { useCatchUp } from './Newcomers.js'
 
 /** Adds people to a group, by their handles or with a link. */
 export function AddForm({ chat }: { chat: Conversation }) {
@@ -16,7 +15,6 @@ export function AddForm({ chat }: { chat: Conversation }) {
   const { show } = useShell()
   const [accounts, setAccounts] = useState<string[]>([])
   const { busy, run } = useAction(toast)
-  const { checkbox, welcome } = useCatchUp(chat, true)
   const add = async () => {
     const added: string[] = []
     const { foundAny, missing, reasons } = await inviteTyped(me, accounts, dids => {
@@ -35,13 +33,12 @@ export function AddForm({ chat }: { chat: Conversation }) {
         class="details-add"
         onSubmit={event => {
           event.preventDefault()
-          if (accounts.length > 0) run(() => welcome(add))
+          if (accounts.length > 0) run(add)
         }}
       >
         <AccountsInput label={t('Add people')} value={accounts} members={chat.info.members} onChange={setAccounts} />
         <button aria-disabled={busy || accounts.length === 0}>{t('Add')}</button>
       </form>
-      {accounts.length > 0 && checkbox}
       <button
         onClick={() => {
           show(<LinkDialog chat={chat} />)

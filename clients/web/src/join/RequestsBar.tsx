@@ -7,7 +7,6 @@ import { Bar } from '../ui/Bar.js'
 import { useAction } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { cannotAdd } from './invite.js'
-import { useCatchUp } from './Newcomers.js'
 import { linkIsFull, useRequests, useRequestsFor } from './requests.js'
 
 const MAX_WAITING = 100
@@ -18,7 +17,6 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const requests = useRequestsFor(useInfo(chat))
   const { reload } = useRequests()
   const { busy, run } = useAction(toast)
-  const { checkbox, welcome } = useCatchUp(chat, requests.length > 0)
   if (requests.length === 0) return null
   const newcomers = requests.filter(({ wasMember }) => !wasMember).map(({ did }) => did)
   const letIn = async (...dids: string[]) => {
@@ -36,7 +34,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
       aria-label={did && `${label}: ${nameOf(did)}`}
       aria-disabled={busy}
       onClick={() => {
-        run(() => (admits ? welcome(action) : action()).finally(reload))
+        run(() => action().finally(reload))
       }}
     >
       {label}
@@ -49,7 +47,6 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
         {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
       </div>
       {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
-      {checkbox}
       <ul class="join-requests">
         {requests.map(({ did, wasMember }) => (
           <li key={did} class="join-row">

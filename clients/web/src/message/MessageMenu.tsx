@@ -1,7 +1,6 @@
 import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import { EmojiDialog } from '../emoji/EmojiDialog.js'
-import { NewcomersItem } from '../join/Newcomers.js'
 import { isVoice } from '../media/downloads.js'
 import { saveVoice } from '../media/saving.js'
 import { Who } from '../people/Person.js'
@@ -121,7 +120,6 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
         </MenuItem>
       )}
       {writable && sent && <PinItem chat={chat} entry={entry} />}
-      {writable && posts && sent && entry.own && <NewcomersItem chat={chat} entry={entry} />}
       {reactionsTo(entry).length > 0 && (
         <MenuItem
           icon="smile"

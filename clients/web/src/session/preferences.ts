@@ -8,7 +8,6 @@ type Name =
   | 'dismissed'
   | 'newDevices'
   | 'names'
-  | 'pinsAnswered'
   | 'historyOffered'
   | 'backupSuggested'
   | 'backupOffered'

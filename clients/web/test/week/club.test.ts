@@ -110,34 +110,14 @@ stage.play({
     })
   },
 
-  async 'Wednesday: Karin creates an account with her name, and gets the address and the poll'() {
+  async 'Wednesday: Karin creates an account with her name, and Alice lets her in'() {
     await karin.follows(link, choir, alice)
     await inChoir(alice, async page => {
-      await page.getByLabel('Also send my pinned messages and open polls').waitFor()
-      const ends = [
-        alice.beginAdding(choir, [karin]),
-        truth.begin(
-          ...[ADDRESS, QUESTION].map(text => ({
-            kind: 'sentAgain' as const,
-            chat: choir,
-            message: truth.message(choir, text),
-          })),
-        ),
-        truth.begin(said(alice, 'Votes as of then: 0 × 1️⃣ 2 × 2️⃣', { replyTo: truth.message(choir, QUESTION) })),
-      ]
+      const end = alice.beginAdding(choir, [karin])
       await page.getByRole('button', { name: 'Let in' }).click()
-      await message(page, 'Votes as of').locator('time').waitFor()
-      for (const end of ends) end()
-      await karin.visits(async ({ page: phone }) => {
-        await karin.accepts(choir, 'Hello!')
-        await seesPin(phone)
-        await message(phone, ADDRESS).locator('strong').waitFor()
-        await taps(phone, 'Tuesday')
-        await phone.getByText('may lack some votes').waitFor()
-        await seesTotals(phone)
-      })
-      await seesTotals(page, '1', '2')
-      await page.locator('.poll').getByText('Karin Sandberg').waitFor()
+      await page.getByRole('button', { name: 'Let in' }).waitFor({ state: 'detached' })
+      end()
+      await karin.visits(() => karin.accepts(choir, 'Hello!'))
     })
   },
 
@@ -205,7 +185,7 @@ stage.play({
       await bobsNewPhone.signsIn()
       await bobsNewPhone.restores(bob, code, choir)
       await inChoir(bobsNewPhone, seesPin)
-      await Promise.all([seesTotals(page, '1', '2'), seesNote(page), message(page, MENTION).waitFor()])
+      await Promise.all([seesTotals(page, '0', '2'), seesNote(page), message(page, MENTION).waitFor()])
       await page.getByText('Only admins write here.').waitFor()
     })
   },

@@ -54,9 +54,9 @@ export function watchScreen(origin: string): void {
   const textOf = (element?: HTMLElement) => element?.innerText.replace(/\s+/g, ' ').trim() ?? ''
   const texts = (selector: string) => visible(selector).map(textOf).filter(Boolean)
 
-  /** Returns a message's text with the handles of its mentions, and without the time of a poll's count. */
+  /** Returns a message's text with the handles of its mentions. */
   function writtenIn(element: HTMLElement): string {
-    const shown = textOf(visible('.message-text', element)[0]).replace(/^Votes as of .*?: /, 'Votes as of then: ')
+    const shown = textOf(visible('.message-text', element)[0])
     return visible('.mention', element).reduce((text, mention) => text.replace(textOf(mention), mention.title), shown)
   }
 
