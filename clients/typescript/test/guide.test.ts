@@ -69,7 +69,7 @@ test('the examples of the guide', async t => {
 
   await t.test('polls and your own content', async () => {
     const [votes, value] = await run('Polls and your own content', names)
-    assert.match(String(votes), /1 × Thursday/)
+    assert.equal(votes, '0 to 1')
     assert.deepEqual(value, { grade: '6a' })
   })
 

@@ -69,7 +69,7 @@ test('a member who was away cannot count a poll', async t => {
   await aliceChat.add(bob.did)
   await until(bob, 'change', () => bobChat.info.status === 'active')
   await settle(await joined(bob, bobChat.id), aliceChat)
-  await assert.rejects(bobChat.closePoll(id), { message: /may lack votes/ })
+  assert.equal(await bobChat.hasAllVotes(id), false)
   assert.equal(await bobChat.hasAllVotes(await bobChat.post(newPoll(DAYS))), true)
 })
 

@@ -178,6 +178,11 @@ describe('the polls, pins and copies of release 0.6', () => {
     assert.deepEqual(await voters(chat), [[ALICE], [BOB]])
     const closed = (await chat.entry(choir.closed))!
     assert.equal(readPoll(closed), undefined)
+    assert.deepEqual(closed.poll?.closed, { totals: [1, 2], late: [] })
+    assert.deepEqual(
+      closed.poll.options.map(option => option.voters),
+      [[ALICE], [ALICE, BOB]],
+    )
     assert.match(closed.text, /Result\n2 × Saturday\n1 × Friday$/)
     assert.equal((await chat.entry(choir.anew))?.text, 'New Street')
     assert.deepEqual((await chat.entry(choir.mention))?.mentions, [BOB])

@@ -18,7 +18,6 @@ import {
 } from '../content/compose.js'
 import { checkCustom } from '../content/custom.js'
 import { checkMentions } from '../content/mentions.js'
-import { closingText } from '../content/poll.js'
 import type { Backend } from '../device/operations.js'
 import {
   discardUpload,
@@ -293,7 +292,7 @@ export class Conversation {
     await this.#act({ kind: 'vote', target: checkMessageId(id), option, chosen })
   }
 
-  /** Returns false if the device has joined after a poll, or has missed anything since. Then show no totals. */
+  /** Returns false if the device has joined after a poll, has missed anything since, or is behind. See totalsOf(). */
   async hasAllVotes(id: string): Promise<boolean> {
     return this.#owner.call('hasAllVotes', this.id, checkMessageId(id))
   }
@@ -303,9 +302,9 @@ export class Conversation {
     return this.#owner.call('needsBackup', this.id)
   }
 
-  /** Ends one of your polls, with an edit that appends `heading` and the count. The device must have all votes. */
+  /** Reads the latest votes, and ends one of your polls. The edit appends `heading`, and with all votes the count. */
   async closePoll(id: string, heading = ''): Promise<void> {
-    await this.edit(id, closingText(await this.entry(id), await this.hasAllVotes(id), checkText(heading)))
+    await this.#act({ kind: 'close', target: checkMessageId(id), heading: checkText(heading) })
   }
 
   /** Pins a sent message for everybody, as a change of the profile. A sixth pin takes the place of the oldest. */

@@ -5,7 +5,7 @@ import type { Item } from '../state/snapshot.js'
 /** Returns a stored message as messages() yields it. */
 export function toMessage(item: Item, convoId: string, index: number): Message {
   const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
-  const { text, order: _order, targetSent: _sent, ...typed } = meaningOf(item)
+  const { text, order: _order, targetSent: _sent, reactedTo: _to, ...typed } = meaningOf(item)
   const message = {
     index,
     seq,

@@ -1,5 +1,6 @@
 // Applies edits, deletions, reactions and receipts to the message that they name. The functions are pure.
 // Rows say where content is stored and hold none themselves, except for the emoji of reactions.
+import { isVote } from './poll.js'
 
 /** With the first version, all versions of a message fit into one call of deleteMessages. */
 export const MAX_EDITS = 99
@@ -24,7 +25,8 @@ export interface Source {
 }
 
 export interface Reference {
-  kind: 'edit' | 'deletion' | 'reaction' | 'receipt'
+  /** A withdrawal has the id of the reaction that it takes back. */
+  kind: 'edit' | 'deletion' | 'reaction' | 'receipt' | 'withdrawal'
   id: string
   sender: string
   source: Source
@@ -47,6 +49,8 @@ export interface MessageRow {
   /** Where the device has received the same message again. */
   copies?: Source[]
   reactions?: Reference[]
+  /** When each account last took back what may have been a vote. That erases the reaction, so nothing else shows it. */
+  withdrawn?: Record<string, string>
   readBy?: string[]
   erased?: 'deleted' | 'expired'
 }
@@ -88,6 +92,12 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
         return unchanged
       return { row: { ...row, reactions: [...reactions, reference] }, erase: [] }
     }
+    case 'withdrawal': {
+      const { id, sender, source } = reference
+      const isOther = row.reactions?.some(other => other.id === id && (other.sender !== sender || !isVote(other.emoji)))
+      if (isOther || source.at <= (row.withdrawn?.[sender] ?? '')) return unchanged
+      return { row: { ...row, withdrawn: { ...row.withdrawn, [sender]: source.at } }, erase: [] }
+    }
     case 'receipt': {
       const { readBy = [] } = row
       if (reference.sender === row.sender || readBy.includes(reference.sender)) return unchanged
@@ -124,8 +134,9 @@ function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
 /** Gives up all versions of a message and its reactions, for good. */
 export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
   const { edits = [], copies = [], reactions = [] } = row
+  const { withdrawn: _withdrawn, ...rest } = row
   return {
-    row: { ...row, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
+    row: { ...rest, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
     erase: row.erased ? [] : [row.source, ...edits, ...copies, ...reactions.map(reaction => reaction.source)],
   }
 }
@@ -145,12 +156,13 @@ export function withdraw<Row extends MessageRow | AwaitedRow>(row: Row, id: stri
 /** Keeps a reference until its target arrives. Edits that a deletion would cover do not wait for that. */
 export function defer(row: AwaitedRow, reference: Reference): Folded<AwaitedRow> {
   const earlier = row.references.filter(other => other.sender === reference.sender)
+  const isSingular = hasContent(reference) || reference.kind === 'withdrawal'
   const isRepeated = earlier.some(other =>
-    hasContent(reference)
+    isSingular
       ? sameSource(other.source, reference.source)
       : other.kind === reference.kind && other.byAdmin === reference.byAdmin,
   )
-  if (isRepeated || (hasContent(reference) && earlier.length >= MAX_WAITING_PER_SENDER)) return { row, erase: [] }
+  if (isRepeated || (isSingular && earlier.length >= MAX_WAITING_PER_SENDER)) return { row, erase: [] }
   const all = [...row.references, reference]
   const deletions = all.filter(other => other.kind === 'deletion')
   const covered = all.filter(other => other.kind === 'edit' && deletions.some(d => mayDelete(d, other.sender)))

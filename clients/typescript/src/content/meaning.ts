@@ -33,6 +33,8 @@ export interface Meaning extends Typed {
   order?: number
   /** For an edit, when its message was sent, if its sender has stated that. */
   targetSent?: number
+  /** For the deletion of a reaction, the message that had it. */
+  reactedTo?: string
 }
 
 /** The fields of a stored message from which its id and its meaning follow. */
@@ -92,7 +94,8 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
 function classify(content: Content): Meaning {
   const { part, replaces, inReplyTo } = content
   const nothing = { text: '', files: [] }
-  if (replaces !== undefined && part.kind === 'empty') return { ...nothing, kind: 'deletion', target: replaces }
+  if (replaces !== undefined && part.kind === 'empty')
+    return { ...nothing, kind: 'deletion', target: replaces, ...(inReplyTo !== undefined && { reactedTo: inReplyTo }) }
   const read = receiptIn(part)
   const timer = timerOf(content)
   if (read && timer !== undefined) return { ...nothing, kind: 'timer', timer, order: orderOf(content) }

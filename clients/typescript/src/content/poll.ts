@@ -1,4 +1,7 @@
 // A poll is a text with numbered lines, and a vote is a reaction with a line's emoji. So any client can vote.
+// The first edit closes it. See docs/protocol.md.
+import { sha256 } from '@noble/hashes/sha2.js'
+import { toHex, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Custom, MessageContent } from '../model/types.js'
 import { emojiKey } from './compose.js'
@@ -18,14 +21,33 @@ export interface NewPoll {
 export interface Poll {
   question: string
   single: boolean
-  /** `voters` are those whose vote this device has; see Conversation.hasAllVotes. */
+  /** `voters` are those whose vote counts, as far as this device has the votes. totalsOf() has the numbers to show. */
   options: { emoji: string; text: string; voters: string[] }[]
+  closed?: {
+    /** The author's count, unless the author's device may have lacked votes. */
+    totals?: number[]
+    /** The accounts that have cast or withdrawn a vote after the closing. */
+    late: string[]
+    /** Set if no device can repeat the author's count, as after a late withdrawal, which erases the vote. */
+    unverifiable?: true
+  }
 }
 
-type Shown = Pick<MessageContent, 'text' | 'custom'> & {
+type Version = Pick<MessageContent, 'text' | 'custom'>
+
+type Shown = Version & {
   edited?: boolean
   kind?: string
+  poll?: Poll | true
   reactions?: { emoji: string; senders: string[] }[]
+}
+
+type Logged = { at: string; seq: number }
+
+/** What a device has of the votes: the reactions, and when each account has last withdrawn one. */
+interface Votes {
+  reactions?: { emoji?: string; sender: string; source: Logged }[]
+  withdrawn?: Record<string, string>
 }
 
 const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
@@ -48,9 +70,18 @@ export function newPoll(poll: NewPoll): { text: string; custom: Custom } {
   return { text, custom: { type: TYPE, value: { single: single === true } } }
 }
 
+export const isVote = (emoji = '') => EMOJI.some(other => emojiKey(other) === emojiKey(emoji))
+
+const isEdited = ({ edited, kind }: Shown) => edited === true || kind === 'edit'
+
+/** Reports whether the latest version of a message is that of an open or a closed poll. */
+export const isPoll = (shown: Shown) => shown.custom?.type === TYPE && (isEdited(shown) || !!readPoll(shown))
+
 /** Returns undefined unless an entry is an open poll. An edit could change what people have voted for, so it closes one. */
-export function readPoll({ text, custom, edited, kind, reactions = [] }: Shown): Poll | undefined {
-  if (custom?.type !== TYPE || edited || kind === 'edit') return undefined
+export function readPoll(shown: Shown): Poll | undefined {
+  const { text, custom, poll, reactions = [] } = shown
+  if (custom?.type !== TYPE || isEdited(shown)) return undefined
+  if (typeof poll === 'object') return poll
   const { single } = Object(custom.value) as Record<string, unknown>
   const [question = '', ...lines] = text.split('\n', EMOJI.length + 2)
   const options = lines.map((line, i) => {
@@ -62,6 +93,59 @@ export function readPoll({ text, custom, edited, kind, reactions = [] }: Shown):
   return isValid && typeof single === 'boolean' ? { question: question.trim(), single, options } : undefined
 }
 
+export const byArrival = (a: Logged, b: Logged) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq
+
+/** A closing names the members by six digits each, so that it fits into a message in any group. */
+const shortName = (did: string) => toHex(sha256(toUtf8(did)).subarray(0, 3))
+
+/** The count is read from the text, so that every client shows the same one. */
+function readClosing({ options }: Poll, { text, custom, at }: Version & { at: string }) {
+  const { until, members } = Object(custom?.value) as Record<string, unknown>
+  const counted = new Map(Array.from(text.matchAll(/^(\d{1,6}) × (.+)$/gm), ([, n, option]) => [option, Number(n)]))
+  const totals = options.flatMap(option => counted.get(option.text) ?? [])
+  const names = typeof members === 'string' && new Set(members.match(/.{6}/g))
+  return {
+    totals: totals.length === options.length ? totals : undefined,
+    end: Math.min(Date.parse(at), typeof until === 'number' ? until : Infinity),
+    isMember: (did: string) => !names || names.has(shortName(did)),
+  }
+}
+
+/** Returns the poll that a message's first version states. `edit` is its first edit. `members` is empty if unknown. */
+export function pollOf(first: Version, votes: Votes, members: string[], edit?: Version & Logged): Poll | undefined {
+  const poll = readPoll(first)
+  if (!poll) return undefined
+  const closing = edit && readClosing(poll, edit)
+  const present = new Set(members)
+  const isMember = closing?.isMember ?? ((did: string) => present.size === 0 || present.has(did))
+  const isLate = (at: string) => Date.parse(at) > (closing?.end ?? Infinity)
+  const withdrawers = Object.entries(votes.withdrawn ?? {}).flatMap(([did, at]) => (isLate(at) ? did : []))
+  const late = new Set(withdrawers)
+  const counted = new Map<string, { sender: string; voters: string[] }>()
+  const optionOf = new Map(poll.options.map(option => [emojiKey(option.emoji), option]))
+  let hasOmitted = false
+  for (const { emoji = '', sender, source } of (votes.reactions ?? []).toSorted((a, b) =>
+    byArrival(a.source, b.source),
+  )) {
+    const option = optionOf.get(emojiKey(emoji))
+    if (!option) continue
+    if (isLate(source.at)) late.add(sender)
+    else if (isMember(sender)) counted.set(poll.single ? sender : sender + option.emoji, { ...option, sender })
+    else hasOmitted ||= present.has(sender) // The voter has come back, or the closing is false.
+  }
+  for (const { sender, voters } of counted.values()) voters.push(sender)
+  const isUnverifiable = hasOmitted || withdrawers.length > 0
+  const stated = closing?.totals && { totals: closing.totals, ...(isUnverifiable && { unverifiable: true as const }) }
+  return closing ? { ...poll, closed: { ...stated, late: [...late] } } : poll
+}
+
+/** Returns the one count to show, if there is any. `hasAllVotes` is the result of Conversation.hasAllVotes(). */
+export function totalsOf(poll: Poll, hasAllVotes: boolean): { totals: number[]; byAuthor: boolean } | undefined {
+  const { totals, unverifiable } = poll.closed ?? {}
+  if (hasAllVotes && !unverifiable) return { totals: poll.options.map(({ voters }) => voters.length), byAuthor: false }
+  return totals && { totals, byAuthor: true }
+}
+
 /** Returns a line such as "3 × Friday" for each option, the most chosen first. */
 export const countVotes = ({ options }: Poll): string =>
   [...options]
@@ -69,22 +153,31 @@ export const countVotes = ({ options }: Poll): string =>
     .map(({ text, voters }) => `${String(voters.length)} × ${text}`)
     .join('\n')
 
+export function checkOpen(poll: Poll | undefined): Poll {
+  if (poll && !poll.closed) return poll
+  throw invalid(`the message is not an open poll${poll ? ': it is closed' : ''}`)
+}
+
 /** Returns the changes of an account's reactions that cast or withdraw a vote. */
-export function reactionsFor(poll: Poll | undefined, { option, chosen }: { option: number; chosen: boolean }) {
-  if (!poll) throw invalid('the message is not an open poll')
+export function reactionsFor(poll: Poll, did: string, { option, chosen }: { option: number; chosen: boolean }) {
   const wanted = Number.isInteger(option) ? poll.options[option] : undefined
   if (!wanted) throw invalid(`the option must be a number from 0 to ${String(poll.options.length - 1)}`)
-  const withdrawn = chosen ? poll.options.filter(other => poll.single && other !== wanted) : [wanted]
+  // Another device may have cast an earlier vote, which must not count again.
+  const replacesOthers = poll.single && (chosen || wanted.voters.includes(did))
+  const withdrawn = poll.options.filter(other => (other === wanted ? !chosen : replacesOthers))
   return [
     ...withdrawn.map(({ emoji }) => ({ kind: 'unreact' as const, emoji })),
     ...(chosen ? [{ kind: 'react' as const, emoji: wanted.emoji }] : []),
   ]
 }
 
-/** Returns the text that closes a poll. */
-export function closingText(entry: Shown | undefined, hasAllVotes: boolean, heading: string): string {
-  const poll = entry && readPoll(entry)
-  if (!poll) throw invalid('the message is not an open poll')
-  if (!hasAllVotes) throw invalid('this device may lack votes, so it cannot count them')
-  return [entry.text, '', ...(heading ? [heading] : []), countVotes(poll)].join('\n')
+/** Returns the edit that closes a poll. Only with `votes`, which must be all there are, does it have a count. */
+export function closingOf(text: string, poll: Poll, heading: string, members: string[], votes?: Votes): Version {
+  const times = [...(votes?.reactions ?? []).map(({ source }) => source.at), ...Object.values(votes?.withdrawn ?? {})]
+  const until = votes && times.reduce((last, at) => Math.max(last, Date.parse(at)), 0)
+  const result = [heading, votes && countVotes(poll)].filter(Boolean).join('\n')
+  return {
+    text: `${text}\n\n${result}`.trimEnd(),
+    custom: { type: TYPE, value: { single: poll.single, until, members: members.map(shortName).join('') } },
+  }
 }

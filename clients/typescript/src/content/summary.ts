@@ -1,5 +1,5 @@
 import type { FileKind, MessageContent, MessageSummary } from '../model/types.js'
-import { readPoll } from './poll.js'
+import { isPoll } from './poll.js'
 
 /** The characters of text that a summary has at most. */
 export const SUMMARY_LENGTH = 500
@@ -28,6 +28,6 @@ export function summarize(content: MessageContent): MessageSummary {
     files: files.length,
     ...(fileKind && { fileKind }),
     ...(mentions && { mentions }),
-    ...(readPoll(content) && { poll: true }),
+    ...(isPoll(content) && { poll: true }),
   }
 }

@@ -35,6 +35,8 @@ const JOIN_PATIENCE_MS = 10_000
 /** The frames that are imported within this time share one reading of the notices. */
 const IMPORT_PATIENCE_MS = 10_000
 const DELETION_PATIENCE_MS = 20_000
+/** The log can grow while the device reads it. */
+const MAX_READINGS = 5
 
 /**
  * One conversation, as the rest of the device sees it. Its methods only record what its task then applies:
@@ -264,6 +266,22 @@ export class Actor {
   /** Waits until the task has read what it knows of, but not for long. */
   catchUp(): Promise<void> {
     return this.#awaitStep()
+  }
+
+  /**
+   * Reports whether the device has the whole log, after giving it a moment to read that. It relies on live events. With
+   * `isFinal`, it sends its outbox and then asks the server instead.
+   */
+  readToEnd(isFinal = false): Promise<boolean> {
+    const { log } = this.#parts
+    const read = async () => {
+      await (isFinal ? this.drained() : this.context.connecting)
+      if (!isFinal && !this.context.online) return false
+      if (isFinal || !log.isCurrent) log.doubt()
+      for (let n = 0; n < MAX_READINGS && !log.isRead; n++) await this.#awaitStep()
+      return log.isRead
+    }
+    return this.context.lifetime.limit(JOIN_PATIENCE_MS, read, () => false)
   }
 
   /** Makes the next commit report a loss in the predecessor. */

@@ -156,12 +156,15 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
       const failed = state.current.failed.find(change => change.id === changeId)
       if (failed) await outbox.discard(failed)
     },
-    act: (convoId, changeId, action) => timelines.act(convoId, changeId, action),
+    async act(convoId, changeId, action) {
+      if (action.kind === 'close') action = { ...action, hasReadAll: await actors.get(convoId).readToEnd(true) }
+      return timelines.act(convoId, changeId, action)
+    },
     setTimer: (convoId, changeId, seconds) => timelines.setTimer(convoId, changeId, seconds),
     offerAgain: (convoId, ids) => timelines.offerAgain(convoId, ids),
     invitees: convoId => timelines.invitees(convoId),
     joinedWithout: (convoId, id) => timelines.joinedWithout(convoId, id),
-    hasAllVotes: (convoId, id) => timelines.hasAllVotes(convoId, id),
+    hasAllVotes: async (convoId, id) => timelines.hasAllVotes(convoId, id, await actors.get(convoId).readToEnd()),
     needsBackup: convoId => timelines.needsBackup(convoId),
     messagesOf: (convoId, did) => timelines.messagesOf(convoId, did),
     departures: convoId => timelines.departures(convoId),

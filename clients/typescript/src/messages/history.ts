@@ -9,7 +9,7 @@ import { Events } from './events.js'
 import { gapsOf, gapVersion, type Cleared } from './gaps.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
-import type { Write } from '../store/store.js'
+import type { Records, Write } from '../store/store.js'
 import { Contents, type Erasure } from './contents.js'
 import { coversUnread } from './coverage.js'
 import { countImported } from './importedunread.js'
@@ -139,6 +139,10 @@ export class History {
     return this.context.registration.since
   }
 
+  get records(): Records {
+    return this.context.records
+  }
+
   get files(): KeptFiles {
     return this.context.files
   }
@@ -217,6 +221,7 @@ export class History {
       snapshot.offered !== before.offered ||
       snapshot.audience !== before.audience ||
       (info.direct && predecessorOf(snapshot) !== undefined && snapshot.group?.epoch !== before.group?.epoch) ||
+      info.members.length !== before.info.members.length ||
       (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews
     this.#hasUncountedImports ||= snapshot.imported !== before.imported

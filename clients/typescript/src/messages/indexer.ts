@@ -13,6 +13,7 @@ import {
 } from '../content/fold.js'
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sentAt, sharedIdOf, type Meaning } from '../content/meaning.js'
+import { isVote } from '../content/poll.js'
 import { summarize, SUMMARY_LENGTH } from '../content/summary.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
 import type { LastMessage, MessageContent, MessageSummary } from '../model/types.js'
@@ -99,6 +100,13 @@ export function referenceOf(fact: Fact, source: Source): Reference | undefined {
   return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { kind, id, sender, source, emoji: text } : undefined
 }
 
+export const withdrawalOf = ({ target = '', sender }: Fact, source: Source): Reference => ({
+  kind: 'withdrawal',
+  id: target,
+  sender,
+  source,
+})
+
 /** Adds a stored or an imported message to the index. */
 export async function add(history: History, fact: Fact, place: Pick<Source, 'position' | 'offset'>): Promise<void> {
   // The index has what it has erased itself. Other messages were erased before they were stored.
@@ -123,6 +131,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     const isReaction = kind === 'reaction' || undefined
     const row: ReferenceRow = { kind: 'reference', id, sender, source, target, isReaction, expiresAt }
     if (isNew) history.rows.append(HIDDEN, row)
+    if (isNew && fact.reactedTo !== undefined) await refer(history, fact.reactedTo, withdrawalOf(fact, source), fact)
     const reference = referenceOf(fact, source)
     if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference, fact)
   }
@@ -291,7 +300,10 @@ async function apply(history: History, found: Found, reference: Reference): Prom
     if (reference.kind === 'edit') await followEdit(history, found, folded.row)
     store(history, found, folded, row.erased ?? 'deleted')
   } else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
-    if (mayDelete(reference, row.sender)) await retract(history, { ...found, row }, 'deleted')
+    // Only the voter can withdraw a vote.
+    const item = reference.sender === row.sender ? undefined : await history.contents.read(row.source)
+    if (mayDelete(reference, row.sender) && !(item && isVote(meaningOf(item).text)))
+      await retract(history, { ...found, row }, 'deleted')
   }
 }
 

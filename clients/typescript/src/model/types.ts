@@ -381,7 +381,7 @@ export interface MessageSummary {
   files: number
   /** Set if all of them are of one kind. */
   fileKind?: FileKind
-  /** Set for an open poll, whose question is the first line of the text. */
+  /** Set for a poll, whose question is the first line of the text. */
   poll?: true
   /** The accounts that it mentions. */
   mentions?: string[]

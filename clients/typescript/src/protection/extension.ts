@@ -34,8 +34,14 @@ export const both = <T extends string>(list: T[], others: string[]) => minus(lis
 
 export const accountsOf = (leaves: Pick<Leaf, 'did'>[]) => union(leaves.map(leaf => leaf.did))
 
-export const may = ({ admins, policy }: Standing, did: string, action: keyof Policy) =>
-  policy[action] === 'members' || admins.includes(did)
+const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
+
+/** Reports whether a member's role permits a change of the group. A plain group has no policy of its own. */
+export const may = (
+  { admins, policy = PLAIN }: { admins: string[]; policy?: Policy },
+  did: string,
+  action: keyof Policy,
+) => policy[action] === 'members' || admins.includes(did)
 
 // DIDs are ASCII, so the default order is that of their bytes.
 export const encodeAccounts = (dids: string[]) => vector(concat([...dids].sort().map(did => vector(toUtf8(did)))))

@@ -81,6 +81,11 @@ export class Log {
     return this.context.online && this.#confirmed
   }
 
+  /** Whether the device has stored all that the server has listed or announced since the last interruption. */
+  get isRead(): boolean {
+    return this.#confirmed && this.state.stored.seq >= this.#lastSeq
+  }
+
   /** Records that the log has reached `seq`. Passing the entry saves a request. */
   notify(seq: number, entry?: Entry): void {
     const { seq: read, anchor } = this.state.current

@@ -7,7 +7,7 @@ import { nextOrder, sameSource, type MessageRow, type Source } from '../content/
 import { meaningOf } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
 import { decodeContent, Disposition, textPart } from '../content/mimi.js'
-import { reactionsFor, readPoll } from '../content/poll.js'
+import { checkOpen, closingOf, reactionsFor } from '../content/poll.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { Attachment, LogEntry } from '../model/types.js'
@@ -18,6 +18,7 @@ import type { History } from '../messages/history.js'
 import { otherIds } from '../messages/indexer.js'
 import type { Action } from './types.js'
 import type { Message, View } from './view.js'
+import { hasAllSince } from './votes.js'
 
 const notAllowed = (message: string) => new CatbirdError('NotAuthorized', message)
 
@@ -55,7 +56,7 @@ export async function plan(
   const author = { did: history.did, convoId: history.id }
   const isOwn = row.sender === author.did
   if (row.erased) {
-    if (action.kind === 'edit' || action.kind === 'react' || action.kind === 'vote') throw notFound(row.id)
+    if (['edit', 'react', 'vote', 'close'].includes(action.kind)) throw notFound(row.id)
     return []
   }
   const secondsUntil = (time: number) =>
@@ -77,6 +78,8 @@ export async function plan(
       const { text, custom = before.custom, mentions = before.mentions ?? [] } = action
       const isSame = JSON.stringify([custom, mentions]) === JSON.stringify([before.custom, before.mentions ?? []])
       if (text === before.text && isSame) return []
+      const poll = await view.pollOf(message)
+      if (poll) checkOpen(poll)
       // The device's own clock, because the server must have no say in the order.
       const edit = {
         replaces: row.id,
@@ -99,9 +102,16 @@ export async function plan(
     case 'unreact':
       return Promise.all(reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id)))
     case 'vote': {
-      const steps = reactionsFor(readPoll(await view.contentOf(message)), action)
+      const steps = reactionsFor(checkOpen(await view.pollOf(message)), author.did, action)
       const planned = steps.map(step => plan(history, view, message, { ...step, target: action.target }, now))
       return (await Promise.all(planned)).flat()
+    }
+    case 'close': {
+      const poll = checkOpen(await view.pollOf(message))
+      const hasAll = action.hasReadAll && !message.pendingChange && (await hasAllSince(history, message))
+      const { text } = await view.contentOf(message)
+      const closing = closingOf(text, poll, action.heading, history.snapshot.info.members, hasAll ? row : undefined)
+      return plan(history, view, message, { kind: 'edit', target: action.target, ...closing }, now)
     }
     default:
       return []

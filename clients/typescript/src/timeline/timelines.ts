@@ -132,11 +132,13 @@ export class Timelines {
     return this.follower.read(history, () => joinedSinceLastCopy(history, id))
   }
 
-  hasAllVotes(convoId: string, id: string): Promise<boolean> {
+  /** A closed poll needs no `hasReadAll`, because its votes come before its closing. */
+  hasAllVotes(convoId: string, id: string, hasReadAll: boolean): Promise<boolean> {
     const history = this.#history(convoId)
     return this.follower.read(history, async () => {
       const message = await new View(history).find(id)
-      return message !== undefined && hasAllSince(history, message)
+      const isClosed = message?.row.edits?.some(edit => edit.queued === undefined)
+      return !!(hasReadAll || isClosed || message?.change) && message !== undefined && hasAllSince(history, message)
     })
   }
 

@@ -1,5 +1,6 @@
 import type { Composed } from '../content/compose.js'
 import type { MentionsByTerm } from '../content/match.js'
+import type { Poll } from '../content/poll.js'
 import type { MemberChange } from '../messages/members.js'
 import type { GroupChange } from '../messages/rows.js'
 import type { Block } from '../messages/blocks.js'
@@ -59,6 +60,8 @@ export interface MessageEntry extends MessageContent {
   unsupported: boolean
   expiresAt?: string
   reactions: { emoji: string; senders: string[] }[]
+  /** For an open or a closed poll. Show it instead of the text, and instead of the reactions that are its votes. */
+  poll?: Poll
   /** The accounts that have sent a read receipt for it. */
   readBy: string[]
 }
@@ -191,6 +194,7 @@ export type Action = { target: string } & (
   | { kind: 'edit'; text: string; custom?: Custom; mentions?: string[] }
   | { kind: 'react' | 'unreact'; emoji: string }
   | { kind: 'vote'; option: number; chosen: boolean }
+  | { kind: 'close'; heading: string; hasReadAll?: boolean }
   | { kind: 'delete' | 'retry' | 'discard' }
 )
 

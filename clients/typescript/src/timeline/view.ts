@@ -3,6 +3,7 @@ import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, sentAt, type Meaning } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
+import { byArrival, pollOf, readPoll, type Poll } from '../content/poll.js'
 import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
@@ -13,7 +14,7 @@ import type { LastMessage } from '../model/types.js'
 import { currentName, firstName } from '../state/renames.js'
 import type { Item, Outgoing } from '../state/snapshot.js'
 import type { History } from '../messages/history.js'
-import { factOf, locate, referenceOf, type Fact } from '../messages/indexer.js'
+import { factOf, locate, referenceOf, withdrawalOf, type Fact } from '../messages/indexer.js'
 import { MAIN, type EventRow, type Found } from '../messages/rows.js'
 import { contains } from '../messages/runs.js'
 import { withGaps, type RankedGap, type RankedRow } from './between.js'
@@ -76,10 +77,12 @@ function unsentIn(history: History): Unsent[] {
 export class View {
   readonly #chain: History[]
   readonly #unsent: Unsent[]
+  readonly #members: Set<string>
   #messages?: Promise<Message[]>
 
   constructor(private readonly history: History) {
     this.#chain = history.chain()
+    this.#members = new Set(history.snapshot.info.members)
     this.#unsent = this.#chain.toReversed().flatMap(unsentIn)
   }
 
@@ -156,6 +159,7 @@ export class View {
     const sent = row.sender === owner.did && !change && !row.erased && (await missesOf(message))
     const first = item && row.edits?.length && !change ? await owner.contents.read(row.source) : item
     const progress = this.#progressOf(message)
+    const poll = await this.pollOf(message, row.edits?.length ? undefined : content)
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
       kind: 'message',
@@ -180,6 +184,7 @@ export class View {
       unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),
       ...(row.expiresAt !== undefined && { expiresAt: new Date(row.expiresAt).toISOString() }),
       reactions: groupReactions(row.reactions ?? []),
+      ...(poll && { poll }),
       readBy: [...(row.readBy ?? [])],
     }
   }
@@ -189,9 +194,23 @@ export class View {
     return contentIn(await this.#latestOf(message))
   }
 
-  async #latestOf({ owner, row }: Message): Promise<Item | undefined> {
+  /** `first` saves reading the first version. */
+  async pollOf(message: Message, first?: Meaning): Promise<Poll | undefined> {
+    const { row } = message
+    first ??= contentIn(await this.#itemAt(message, row.source))
+    if (!readPoll(first)) return undefined
+    // The author chooses the order of edits, and could put a later one first.
+    const source = row.edits?.toSorted(byArrival)[0]
+    const edit = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
+    return pollOf(first, row, [...this.#members], edit)
+  }
+
+  #latestOf(message: Message): Promise<Item | undefined> {
+    return this.#itemAt(message, message.row.edits?.at(-1) ?? message.row.source)
+  }
+
+  async #itemAt({ owner, row }: Message, source: Source): Promise<Item | undefined> {
     if (row.erased) return undefined
-    const source = row.edits?.at(-1) ?? row.source
     return source.queued === undefined
       ? owner.holderOf(source)?.contents.read(source)
       : this.#unsent.find(({ change }) => change.key === source.queued)?.item
@@ -233,11 +252,13 @@ export class View {
     const { owner, row, change } = message
     const content = (of?: MessageRow) => of && (of.erased ?? of.edits?.at(-1) ?? 0)
     const quoted = row.replyTo === undefined ? undefined : await this.find(row.replyTo)
-    const reactions = row.reactions?.map(({ id }) => id.slice(0, 16))
+    const reactions = row.reactions?.map(({ id, sender }) => [id.slice(0, 16), this.#members.has(sender)])
     return JSON.stringify([
       content(row),
       content(quoted?.row),
       reactions,
+      row.withdrawn,
+      row.edits?.length,
       row.readBy?.length,
       row.copies?.length,
       change?.key,
@@ -283,6 +304,7 @@ export class View {
       const isTarget = fact.target === row.id
       if (isTarget && (fact.kind === 'edit' || fact.kind === 'deletion')) pendingChange = fact.kind
       else if (isTarget || row.reactions?.some(({ id }) => id === fact.target)) pendingChange ??= 'reaction'
+      if (fact.reactedTo === row.id) row = fold(row, withdrawalOf(fact, reference.source)).row
       row = isTarget ? fold(row, reference).row : withdraw(row, fact.target, source)
     }
     return { ...message, row, pendingChange }

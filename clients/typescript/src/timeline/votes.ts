@@ -1,25 +1,38 @@
 import { gapsOf } from '../messages/gaps.js'
 import type { History } from '../messages/history.js'
 import { MAIN } from '../messages/rows.js'
+import { lastHeldKeysOf } from '../trust/holds.js'
+import type { Item } from '../state/snapshot.js'
 import type { Message } from './view.js'
 
 /** Reports whether the device has received everything since a message was first sent, and so all reactions to it. */
 export async function hasAllSince(history: History, { owner, row, change }: Message): Promise<boolean> {
   if (change) return true
   if (row.erased || history.snapshot.info.status !== 'active') return false
-  if ((await owner.contents.read(row.source))?.firstSent !== undefined) return false
+  const start = await startOf(owner, row)
+  if (!start) return false
   const chain = history.chain()
   for (const later of chain.slice(0, chain.indexOf(owner) + 1)) {
-    const seq = later === owner ? row.source.seq : 0
+    const seq = later === owner ? start.seq : 0
     const hasGap = gapsOf(later.snapshot).some(gap =>
       // A restored server uses the seqs again.
       gap.reason === 'restored' && later === owner && row.source.offset === undefined
         ? gap.position > row.source.position
         : gap.toSeq > seq,
     )
-    if (hasGap || later.snapshot.info.held > 0 || (await wasAway(later, row.source.at))) return false
+    if (hasGap || (await holdsAny(later, start.at)) || (await wasAway(later, start.at))) return false
   }
   return true
+}
+
+/** Returns the entry of the log after which the device must have received everything. A copy comes without its votes. */
+async function startOf(owner: History, { source }: Message['row']): Promise<{ seq: number; at: string } | undefined> {
+  return (await owner.contents.read(source))?.firstSent === undefined ? source : undefined
+}
+
+async function holdsAny({ snapshot, records }: History, since: string): Promise<boolean> {
+  const last = await Promise.all(lastHeldKeysOf(snapshot).map(key => records.get<Item>(key)))
+  return last.some(item => !item || item.createdAt >= since)
 }
 
 /** What was sent between two memberships is in no gap. */

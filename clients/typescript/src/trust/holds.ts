@@ -42,6 +42,9 @@ export const heldKeysOf = ({ info, holds }: Snapshot) =>
     Array.from({ length: hold.next - hold.first }, (_, i) => heldKey(info.id, hold, hold.first + i)),
   )
 
+export const lastHeldKeysOf = ({ info, holds }: Snapshot) =>
+  holds.flatMap(hold => (hold.next > hold.first ? heldKey(info.id, hold, hold.next - 1) : []))
+
 type Verdict = Standing | 'unverified'
 /** `seq` is that of the hold's first message. */
 type Decided = { hold: Kept; verdict: Verdict; seq: number }
