@@ -111,7 +111,7 @@ export interface Group {
   readonly extension?: Uint8Array
   /** Whether all leaves support that extension. Without this property, the device protects no conversation. */
   readonly canProtect?: boolean
-  /** Returns the state of the epoch without any secret, for `Engine.follow`. */
+  /** Returns the state of the epoch without any secret: the same bytes as `Engine.follow` returns for its commit. */
   observe?(): Uint8Array
   /** Returns the GroupContext as RFC 9420 encodes it. Without it, new devices cannot verify the commits since a bookmark. */
   encodeContext?(): Uint8Array

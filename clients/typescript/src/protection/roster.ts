@@ -45,8 +45,8 @@ export type Happening =
   | { kind: 'bookmark'; grants: Grant[] }
   /** A commit that continues the device's state, or the one whose welcome has shown the members `welcomed`. */
   | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number; welcomed?: Grant[] } & Signed)
-  /** Any other new state. */
-  | { kind: 'rejoin'; state: Grant[]; signedAt?: number }
+  /** Any other new state. `isFollowed` says that the device has verified every commit from its last state to this one. */
+  | { kind: 'rejoin'; state: Grant[]; signedAt?: number; isFollowed?: boolean }
   /** A member has set the profile, or passed it on. */
   | ({ kind: 'profile'; hash: string; isNew: boolean } & Signed)
   | { kind: 'remove'; grants: Grant[]; byUser: boolean }
@@ -103,8 +103,8 @@ function change(roster: Roster, event: RosterEvent, self: string): Roster {
       return commit(unlock(roster, event.signedAt), event, self)
     case 'rejoin': {
       // The server can choose an old state, and then deliver the old additions that followed it.
-      const { at, signedAt = 0, state } = event
-      const removed = roster.removed.map(old => (old.at >= signedAt ? { ...old, lockedAt: at } : old))
+      const { at, signedAt = 0, state, isFollowed } = event
+      const removed = roster.removed.map(old => (!isFollowed && old.at >= signedAt ? { ...old, lockedAt: at } : old))
       return take({ ...unlock({ ...roster, removed }, signedAt), state }, minus(roster.state, state), { at }, self)
     }
     case 'profile': {

@@ -4,6 +4,8 @@ import { bytesOf } from '../base/json.js'
 import type { Commit, CommitOptions } from '../mls/engine.js'
 import { enterEpoch } from '../state/epochs.js'
 import { entered } from '../messages/heard.js'
+import { parseHeader } from '../mls/header.js'
+import { hasStarted } from '../protection/roster.js'
 import { listedIn } from '../state/info.js'
 import * as membership from '../state/membership.js'
 import { patchPosition } from '../state/patch.js'
@@ -61,12 +63,8 @@ export class Joiner {
   /** Applies the commit with which this device has created or joined the group, if the log has it. */
   async findOwnCommit(pending: Pending): Promise<void> {
     if (!pending.next) return
-    const { api, engine } = this.context
-    const { epoch } = engine.decode(pending.next)
-    const found = await api
-      .call('getCommits', { convoId: this.state.id, fromEpoch: epoch, toEpoch: epoch })
-      .catch(ignore('NotMember', 'ConvoNotFound'))
-    const own = found?.commits.find(c => equal(bytesOf(c.commitData), pending.message))
+    const { epoch } = this.context.engine.decode(pending.next)
+    const own = (await this.#commitsOf(epoch)).find(c => equal(bytesOf(c.commitData), pending.message))
     if (!own || !(await this.log.skipTo(own.seq))) return
     const mark = { seq: own.seq, createdAt: own.createdAt }
     await this.entries.applyOwn(pending, mark, readUpTo(mark))
@@ -92,6 +90,21 @@ export class Joiner {
     const input = { convoId: this.state.id, sinceSeq: seq - 1, limit: 1, markRead: false }
     const { periods = [] } = await api.call('getMessages', input)
     return periods.some(({ fromSeq, toSeq = seq }) => fromSeq < seq && seq <= toSeq)
+  }
+
+  /** Verifies the commit of a welcome as a device without keys does, which shows the guard that its state is no old one. */
+  async #followCommit(epoch: number): Promise<void> {
+    const { guard, state } = this
+    if (!state.current.observed || !hasStarted(guard.roster)) return
+    const message = (await this.#commitsOf(epoch)).map(commit => bytesOf(commit.commitData))[0]
+    if (message) await state.update(await guard.notePublic(message, parseHeader(message)))
+  }
+
+  async #commitsOf(epoch: number) {
+    const found = await this.context.api
+      .call('getCommits', { convoId: this.state.id, fromEpoch: epoch, toEpoch: epoch })
+      .catch(ignore('NotMember', 'ConvoNotFound'))
+    return found?.commits ?? []
   }
 
   /** Reports whether there was a welcome, even an unusable one. */
@@ -129,6 +142,7 @@ export class Joiner {
       return true
     }
     const { group, used } = joined
+    if (found.accepted) await this.#followCommit(group.epoch)
     const leaves = await this.entries.noteLeaves(group)
     // The server shows the members only to a current member.
     const members =

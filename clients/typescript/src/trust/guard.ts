@@ -1,7 +1,8 @@
 import { publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
+import { equal } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import type { DeviceKey, Group, Joined, Leaf } from '../mls/engine.js'
+import type { DeviceKey, Followed, Group, Joined, Leaf } from '../mls/engine.js'
 import { ASK_ENDORSEMENT, ASK_PROFILE, parseHeader, type Header } from '../mls/header.js'
 import type { Change, Unconfirmed } from '../model/types.js'
 import { accountsOf, both, charterOf, may, minus, readCharter, type Charter } from '../protection/extension.js'
@@ -86,10 +87,7 @@ export class Guard {
 
   /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
   async notePublic(message: Uint8Array, header?: Header): Promise<Patch> {
-    const { group, observed } = this.state.current
-    const from = observed ?? group?.observe?.()
-    // After a restore, the log has commits of other epochs.
-    const followed = from && (await this.context.engine.follow?.(from, message).catch(() => undefined))
+    const followed = await this.#follow(message)
     if (!followed) return this.#noteRequest(header)
     const to = header?.isProposal ? undefined : readCharter(followed.after)
     const patch = to && (await this.#noteStep({ from: readCharter(followed.before), to, by: followed.sender, header }))
@@ -113,7 +111,10 @@ export class Guard {
       (signedAt === 0 || (rosterLog?.rejoinedAt ?? 0) < signedAt) &&
       request.method !== 'createConvo' &&
       !header?.isExternalCommit
-    if (!continues) return this.#record({ kind: 'rejoin', state: grantsOf(to), signedAt })
+    if (!continues) {
+      const followed = header?.isExternalCommit ? await this.#follow(message) : undefined
+      return this.#record({ kind: 'rejoin', state: grantsOf(to), signedAt, ...reached(followed?.state, after) })
+    }
     if (!from) return this.starts.noteUpgrade(to, signedAt)
     const commit = { ...changesOf(from, to), by: publicPart(this.context.signer), verified: true, signedAt }
     const changes = commit.gained.length + commit.lost.length > 0
@@ -144,7 +145,8 @@ export class Guard {
     const { group, signer, extension } = joined
     const charter = this.charter(group)
     if (!charter) return this.#entering([])
-    const events: Happening[] = [{ kind: 'rejoin', state: grantsOf(charter) }]
+    const { observed } = this.state.current
+    const events: Happening[] = [{ kind: 'rejoin', state: grantsOf(charter), ...reached(observed, group) }]
     const profile = matchProfile(charter.profileHash, extension?.subarray(1))
     if (signer && profile && profile.hash !== (this.state.current.profile?.hash ?? ''))
       events.push({ kind: 'profile', hash: profile.hash, isNew: false, by: publicPart(signer) })
@@ -319,6 +321,13 @@ export class Guard {
     return this.#checked
   }
 
+  /** Returns undefined unless the message continues the device's state. After a restore, the log has other epochs. */
+  async #follow(message: Uint8Array): Promise<Followed | undefined> {
+    const { group, observed } = this.state.current
+    const from = observed ?? group?.observe?.()
+    return from && this.context.engine.follow?.(from, message).catch(() => undefined)
+  }
+
   async #keepsAccount(commit: Uint8Array): Promise<boolean> {
     const from = this.state.current.group?.observe?.()
     const followed = from && (await this.context.engine.follow?.(from, commit).catch(() => undefined))
@@ -364,6 +373,12 @@ export class Guard {
   #changed(): Patch {
     return patchEvidence({ changedAt: this.state.current.rosterLog?.now })
   }
+}
+
+/** The server cannot have chosen an old state if it is the one to which the device has followed the commits. */
+function reached(followed: Uint8Array | undefined, group: Group): { isFollowed?: true } {
+  const state = followed && group.observe?.()
+  return state && equal(state, followed) ? { isFollowed: true } : {}
 }
 
 function noteAuthor(from: Charter, { profileHash: hash }: Charter, did: string): Patch {

@@ -21,6 +21,12 @@ export const CONVO = 'convo'
 
 const signer = { ...leafOf(SELF), privateKey: new Uint8Array() }
 const viewOf = (epoch: Epoch) => ({ leaves: groupOf(epoch).peers, extension: groupOf(epoch).extension })
+const followedTo = (epoch: Epoch): Followed => ({
+  state: contextOf(epoch),
+  sender: epoch.signer,
+  before: viewOf(epoch.parent ?? epoch),
+  after: viewOf(epoch),
+})
 
 /** Returns a response of getBookmark. `signed` is what the key has really signed. */
 export async function bookmarkOf(
@@ -44,11 +50,16 @@ export class Device {
   readonly writers = new Writers(SELF, this, () => undefined)
   /** The commits that the server offers as those since the bookmark. */
   path: Epoch[] = []
-  #followed?: Followed
+  /** The epoch whose commit the device reads. */
+  next?: Epoch
 
   /** `onPath` gets the commits that the device has fetched. */
   constructor(private readonly onPath: (path: Epoch[]) => void) {
-    const engine = { follow: async () => this.#followed }
+    const follow = (state: Uint8Array) =>
+      this.next?.parent && equal(state, contextOf(this.next.parent))
+        ? Promise.resolve(followedTo(this.next))
+        : Promise.reject(new Error('the commit does not continue the state'))
+    const engine = { follow }
     const wait = (work: (device: object) => unknown) => work(this.#network())
     const lookups = { retryIn: () => 0 }
     const context = { signer, engine, protection: 'preferred', lookups, lifetime: {}, wait } as unknown as TaskContext
@@ -81,8 +92,7 @@ export class Device {
 
   /** Reads a commit without the keys of its epoch. */
   async observe(epoch: Epoch): Promise<void> {
-    const state = new Uint8Array()
-    this.#followed = { state, sender: epoch.signer, before: viewOf(epoch.parent!), after: viewOf(epoch) }
+    this.next = epoch
     const patch = await this.guard.notePublic(commitOf(epoch))
     this.setGroup(undefined)
     this.update(patch)
@@ -102,8 +112,7 @@ export class Device {
     }
     const all = [...path]
     async function follow(_: Uint8Array, message: Uint8Array): Promise<Followed> {
-      const epoch = all.find(other => equal(contextOf(other), message))!
-      return { state: message, sender: epoch.signer, before: viewOf(epoch.parent!), after: viewOf(epoch) }
+      return followedTo(all.find(other => equal(contextOf(other), message))!)
     }
     const hasSigned = async (key: DeviceKey) =>
       unreachable.has(key.did) ? Promise.reject(new Error('the PDS is down')) : isGenuine(key)

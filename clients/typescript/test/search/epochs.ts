@@ -45,7 +45,7 @@ export function groupOf(epoch: Epoch): Group {
     epoch: epoch.number,
     peers: LEAVES.filter(leaf => members.includes(leaf.did)),
     extension: epoch.plain ? undefined : encodeCharter(charter),
-    observe: () => new Uint8Array(),
+    observe: () => contextOf(epoch),
   }
   groups.set(epoch, (group = parts as Group))
   return group

@@ -307,6 +307,7 @@ class Run {
     const pending = this.#pending
     if (epoch === pending?.epoch) {
       const request = { message: commitOf(epoch), request: { method: 'commit' }, signedAt: pending.signedAt }
+      this.#device.next = epoch
       this.#device.update(await this.#guard.noteOwnCommit(groupOf(epoch), request as Pending))
       this.#device.setGroup(groupOf(epoch))
       this.#pending = undefined

@@ -58,11 +58,12 @@ test('a rejoin explains only doubts about additions since an invitation that the
   assert.equal(whyCarol(40, 'invitation'), undefined)
 })
 
-/** Carol is removed at `removedAt`, and added again at time 40. Bob's device makes `requests` at times 20, 21 and so on. */
+/** Bob and Carol are removed at `removedAt`, and Carol is added again at time 40. Bob's device makes `requests` at times 20, 21 and so on. */
 function whyReturned(removedAt: number, wasActive: boolean, ...requests: string[]) {
   const world = new World(cluster, 4)
   const [, bob, carol] = world.accounts
-  world.ledger.removals.push({ device: 'alice1', convo: 'chat', removed: 'carol', from: removedAt, done: true })
+  for (const removed of ['bob', 'carol'])
+    world.ledger.removals.push({ device: 'alice1', convo: 'chat', removed, from: removedAt, done: true })
   world.ledger.grants.push(
     { device: 'alice1', convo: 'chat', added: ['bob', 'carol'], at: 1 },
     { device: 'alice1', convo: 'chat', added: ['carol'], at: 40 },
@@ -81,7 +82,7 @@ function whyReturned(removedAt: number, wasActive: boolean, ...requests: string[
   return whyUnconfirmed(world, device, chat)
 }
 
-test('a rejoin explains doubts about a member who was removed before it, until the next commit', () => {
+test("a former member's rejoin explains doubts about another one, until the next commit", () => {
   assert.equal(whyReturned(10, true, 'getGroupInfo', 'commit'), 'readdition')
   assert.equal(whyReturned(30, true, 'getGroupInfo', 'commit'), undefined)
   assert.equal(whyReturned(10, true, 'getGroupInfo', 'commit', 'commit'), undefined)

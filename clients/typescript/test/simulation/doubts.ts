@@ -10,7 +10,7 @@ export const REASONS = {
   deletedKey: 'the signer was reported stolen, has lost its record, or has deleted its account',
   refusedRemoval: 'the user has taken away a member or a role, and the server has not stored that',
   absence: 'members or roles were granted while the account was out of the group',
-  readdition: 'a former member has returned between a second invitation or a rejoin, and the first commit after it',
+  readdition: 'a former member has returned between a second invitation and the first commit after it',
   noBookmark: 'no device of the account has stored a bookmark',
   oldBookmark: 'a new device has found a bookmark that lacks the latest changes',
   lateStart: 'members or roles were granted after an invitation, and the device lost its keys while it showed that',
@@ -93,12 +93,16 @@ function whyUnseen({ ledger }: World, device: Device, grant: Grant, isRole: bool
   return undefined
 }
 
-/** A device reads the removals that it has missed after its external commit, which locks them until its next one. */
-function isLockedByRejoin({ ledger }: World, { traffic }: Device, { convo, added, at }: Grant): boolean {
+/**
+ * An account cannot read the commits between two memberships. Its device's external commit then locks the removals that
+ * it has missed, until its next one.
+ */
+function isLockedByRejoin({ ledger }: World, { account, traffic }: Device, { convo, added, at }: Grant): boolean {
   const { commits, rejoins } = traffic.of(convo)
   const last = commits.findLast(time => time < at)
   if (last === undefined || !rejoins.includes(last)) return false
-  return ledger.removals.some(r => r.convo === convo && r.from < last && added.some(name => name === r.removed))
+  const removed = ledger.removals.filter(r => r.convo === convo && r.from < last).map(r => r.removed)
+  return removed.includes(account.name) && added.some(name => removed.includes(name))
 }
 
 /** A roster starts in the state of the latest join, so the commits between the invitation and that join prove nothing. */
