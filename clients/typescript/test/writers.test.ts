@@ -280,19 +280,24 @@ test('a second device shows a member who has left before the newest bookmark', a
   await assertTexts(await reaches(await open(t, tablet.options), id, 'active'), 'goodbye', 'she has left')
 })
 
-test('a second device holds the messages of an inviter who has left before the newest bookmark', async t => {
+test('a second device shows an inviter who has left, and her guest, even if a later device signs the bookmark', async t => {
   const { bob, tablet, id, aliceChat, carolChat } = await invited(t)
-  const bobChat = await joined(bob, id)
+  const [bobChat, guest] = await Promise.all([joined(bob, id), open(t)])
+  await aliceChat.add(guest.did)
+  await (await joined(guest, id)).send('hello')
+  await aliceChat.remove(guest.did)
   await aliceChat.send('goodbye')
   await aliceChat.leave()
   await carolChat.send('she has left')
-  await assertTexts(bobChat, 'goodbye', 'she has left')
+  await assertTexts(bobChat, 'hello', 'goodbye', 'she has left')
   await bob.signOut() // This stores the bookmark.
-  const again = await open(t, tablet.options)
-  const chat = await reaches(again, id, 'active')
-  await assertTexts(chat, 'she has left')
-  await until(again, 'change', () => !chat.info.unconfirmed)
-  assert.equal(chat.info.held, 1)
+  const browser = await open(t, { did: bob.did, deviceId: 'browser' })
+  await (await reaches(browser, id, 'active')).send('from the browser')
+  await browser.signOut()
+
+  const chat = await reaches(await open(t, tablet.options), id, 'active')
+  await assertTexts(chat, 'hello', 'goodbye', 'she has left', 'from the browser')
+  assert.equal(chat.info.held, 0)
 })
 
 test('a device that has missed a whole membership shows it once its user accepts', async t => {

@@ -9,11 +9,16 @@ import { grantsOf, standingOf, type Grant } from './grants.js'
 const VERSION = 1
 const LABEL = 'blue.catbird.mls.bookmark'
 const EPOCH_LABEL = 'blue.catbird.mls.bookmarkEpoch'
+const FORMER_LABEL = 'blue.catbird.mls.bookmarkFormer'
+/** What the server takes, less a signature and two lengths. */
+const MAX_BYTES = 1024 - 68
 
 /** The state in which a bookmark was signed. `hash` is that of its GroupContext. */
 export interface SignedEpoch {
   epoch: number
   hash: string
+  /** Accounts that were members before. A bookmark takes as many of the first ones as fit. */
+  former?: string[]
 }
 
 export const hashOfContext = (groupContext: Uint8Array) => toHex(sha256(groupContext))
@@ -47,14 +52,23 @@ export async function signBookmark(
   const bookmark = concat([content, ...[toUtf8(signer.deviceId), signer.signatureKey, signature].map(vector)])
   if (!signedIn) return bookmark
   const epoch = concat([uint64(signedIn.epoch), fromHex(signedIn.hash)])
-  return concat([bookmark, epoch, vector(await engine.sign(signer, EPOCH_LABEL, concat([content, epoch])))])
+  const dated = concat([bookmark, epoch, vector(await engine.sign(signer, EPOCH_LABEL, concat([content, epoch])))])
+  let { length } = dated
+  const fitting = signedIn.former?.filter(did => (length += vector(toUtf8(did)).length) <= MAX_BYTES) ?? []
+  if (fitting.length === 0) return dated
+  const former = encodeAccounts(fitting)
+  return concat([dated, former, vector(await engine.sign(signer, FORMER_LABEL, concat([content, former])))])
 }
 
 /** Reads what follows the first signature. */
 async function openEpoch(engine: Engine, by: DeviceKey, content: Uint8Array, reader: Reader) {
   const signed = reader.bytes(40)
   if (!(await engine.verify?.(by, EPOCH_LABEL, concat([content, signed]), reader.vector()))) return undefined
-  return { epoch: new Reader(signed).integer(8), hash: toHex(signed.subarray(8)) }
+  const signedIn: SignedEpoch = { epoch: new Reader(signed).integer(8), hash: toHex(signed.subarray(8)) }
+  if (reader.done) return signedIn
+  const former = readAccounts(reader)
+  const isSigned = await engine.verify?.(by, FORMER_LABEL, concat([content, encodeAccounts(former)]), reader.vector())
+  return isSigned ? { ...signedIn, former } : signedIn
 }
 
 /**

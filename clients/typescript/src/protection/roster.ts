@@ -2,10 +2,11 @@
 import type { DeviceKey } from '../mls/engine.js'
 import type { Policy } from '../model/types.js'
 import { both, minus, union } from './extension.js'
-import { admin, adminsIn, isRole, member, open, type Grant } from './grants.js'
+import { admin, adminsIn, isRole, member, membersIn, open, type Grant } from './grants.js'
 import { writersAfter, type Writer } from './writers.js'
 
 const MAX_REMOVALS = 10_000
+const MAX_FORMER = 100
 
 /** A grant that the device has seen end. All times count the events of the conversation on this device. */
 export interface Removal {
@@ -26,6 +27,8 @@ export interface Roster {
   removed: Removal[]
   /** `removed` cannot tell who was a member: it also has unproven grants, and lacks those of a roster that has ended. */
   writers?: Writer[]
+  /** The accounts that were members according to the first bookmark. The server keeps only the latest one. */
+  former?: string[]
   /** The last admins that `granted` or its start had, while it has none. */
   lastAdmins?: string[]
   /** Whether bookmarks can still add to it. */
@@ -42,7 +45,7 @@ export type Signed = { by?: DeviceKey; verified?: boolean }
 export type Happening =
   /** With `withRoles`, the grants name only members, and the roles are those of the state. */
   | { kind: 'start'; grants: Grant[]; withRoles?: boolean; provisional?: boolean }
-  | { kind: 'bookmark'; grants: Grant[] }
+  | { kind: 'bookmark'; grants: Grant[]; former?: string[] }
   /** A commit that continues the device's state, or the one whose welcome has shown the members `welcomed`. */
   | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number; welcomed?: Grant[] } & Signed)
   /** Any other new state. `isFollowed` says that the device has verified every commit from its last state to this one. */
@@ -96,9 +99,11 @@ function change(roster: Roster, event: RosterEvent, self: string): Roster {
       const roles = event.withRoles ? roster.state.filter(isRole) : []
       return { ...start(roster, [...event.grants, ...roles], self), provisional: event.provisional }
     }
-    case 'bookmark':
+    case 'bookmark': {
       if (hasStarted(roster) && !roster.provisional) return roster
-      return { ...start(roster, event.grants, self), provisional: true }
+      const { former = union(event.former ?? [], membersIn(minus(event.grants, roster.state))) } = roster
+      return { ...start(roster, event.grants, self), provisional: true, former: former.slice(0, MAX_FORMER) }
+    }
     case 'commit':
       return commit(unlock(roster, event.signedAt), event, self)
     case 'rejoin': {

@@ -9,6 +9,7 @@ import { Serial } from '../base/serial.js'
 import { concat } from '../base/tls.js'
 import { encodeRoster, hashOfContext, openBookmark, signBookmark, type Vouched } from '../protection/bookmark.js'
 import { hasStarted } from '../protection/roster.js'
+import { formerMembers } from '../protection/writers.js'
 import { hasSuccessor, inheritsFrom } from '../state/chain.js'
 import { patchEvidence } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
@@ -104,7 +105,11 @@ export class Bookmarks {
     }
     // With `observed`, the roster may have followed later commits than the group.
     const groupContext = observed ? undefined : group.encodeContext?.()
-    const signedIn = groupContext && { epoch: group.epoch, hash: hashOfContext(groupContext) }
+    const signedIn = groupContext && {
+      epoch: group.epoch,
+      hash: hashOfContext(groupContext),
+      former: formerMembers(roster),
+    }
     const bookmark = await signBookmark(engine, signer, convoId, bytes, signedIn)
     if (!bookmark) return
     const caller = early ? api : api.background(convoId)

@@ -246,7 +246,7 @@ export class Starts {
     if (!vouched || current.offer?.accepted) return
     if (current.vouchedIn?.hash !== vouchedIn?.hash) return this.#applyVouched()
     const roster = this.#roster
-    const event = { kind: 'bookmark', grants: vouched } as const
+    const event = { kind: 'bookmark', grants: vouched, former: vouchedIn?.former } as const
     // A start counts from where the device has joined. The second event adds what the state has gained since.
     const events: Happening[] = hasStarted(roster) ? [] : [event, event]
     if (hasStarted(roster) && both(vouched, this.#provable).length > 0) events.push(event)

@@ -28,14 +28,17 @@ const followedTo = (epoch: Epoch): Followed => ({
   after: viewOf(epoch),
 })
 
-/** Returns a response of getBookmark. `signed` is what the key has really signed. */
+/** Returns a response of getBookmark. `signed` is what the key has really signed, except for `former` if that `isAppended`. */
 export async function bookmarkOf(
   key: DeviceKey,
-  signed: { convoId: string; grants: Grant[]; epoch?: Epoch },
+  signed: { convoId: string; grants: Grant[]; epoch?: Epoch; former?: string[]; isAppended?: boolean },
   grants: Grant[],
 ) {
-  const signedIn = signed.epoch && { epoch: signed.epoch.number, hash: hashOfContext(contextOf(signed.epoch)) }
-  const engine = { sign: async ({ signatureKey }: DeviceKey) => signatureKey } as unknown as Engine
+  const { epoch, former, isAppended } = signed
+  const signedIn = epoch && { epoch: epoch.number, hash: hashOfContext(contextOf(epoch)), former }
+  const sign = ({ signatureKey }: DeviceKey, label: string) =>
+    Promise.resolve(isAppended && label.endsWith('Former') ? leafOf('mallory').signatureKey : signatureKey)
+  const engine = { sign } as unknown as Engine
   const bookmark = await signBookmark(engine, { ...signer, ...key }, signed.convoId, encodeRoster(signed), signedIn)
   return { bookmark: toBase64(bookmark!), roster: toBase64(encodeRoster({ grants })) }
 }

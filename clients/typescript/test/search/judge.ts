@@ -10,7 +10,7 @@ export type Fact =
   | { kind: 'unlisted' | 'approve' | 'retraced'; grants: Grant[] }
 
 /** Grants that the user has agreed to. With `anyRoles`, the server may choose the roles. */
-export type Consent = { grants: Grant[]; anyRoles?: boolean; signedIn?: Epoch }
+export type Consent = { grants: Grant[]; anyRoles?: boolean; signedIn?: Epoch; former?: Grant[] }
 
 const OWN: Grant = `member ${SELF}`
 const isMember = (grant: Grant) => grant.startsWith('member ')
@@ -25,6 +25,8 @@ class Verdict {
   allowed = new Set([OWN])
   /** The members of a welcome whose signer could add them. They may write, but not read. */
   welcomed: Grant[] = []
+  /** The same for the former members that a bookmark names. */
+  vouched: Grant[] = []
   /** The admins that the device certainly has. While there is one, nobody succeeds. */
   incumbents = new Set<Grant>()
   /** The last admins, while they certainly stay members. Nobody succeeds them either. */
@@ -62,7 +64,9 @@ class Verdict {
     this.deposed = this.expelled ? [] : last.filter(grant => !this.everLost.has(asMember(grant)))
   }
 
-  start({ grants, anyRoles }: Consent): void {
+  start({ grants, anyRoles, former = [] }: Consent): void {
+    const present = former.filter(grant => this.epoch?.grants.includes(grant) && !this.removedAt.has(grant))
+    this.vouched = [...new Set([...this.vouched, ...present])]
     const roles = anyRoles ? (this.epoch?.grants.filter(grant => !isMember(grant)) ?? []) : []
     this.#allow([...grants, ...roles].filter(grant => !this.removedAt.has(grant)))
   }
@@ -133,6 +137,7 @@ class Verdict {
 
   #forbid(grants: Grant[], madeAt?: number): void {
     this.welcomed = this.welcomed.filter(grant => !grants.includes(grant))
+    this.vouched = this.vouched.filter(grant => !grants.includes(grant))
     for (const grant of grants.filter(grant => grant !== OWN)) {
       if (madeAt) this.removedAt.set(grant, Math.max(madeAt, this.removedAt.get(grant) ?? 0))
       for (const lost of [grant, asAdmin(grant)]) {
@@ -186,10 +191,10 @@ export class Judge {
   }
 
   /** The device was shown a bookmark that its own account has signed for this conversation. */
-  bookmark(grants: Grant[], signedIn?: Epoch): void {
+  bookmark(grants: Grant[], signedIn?: Epoch, former?: Grant[]): void {
     this.knowsProtection = true
     if (this.#hasEncrypted && !this.#mayStart) return
-    this.#bookmarks.push({ grants, signedIn })
+    this.#bookmarks.push({ grants, signedIn, former })
     this.#start()
     this.#apply()
   }
@@ -259,8 +264,8 @@ export class Judge {
     if (fact) this.#verdict.learn(fact)
     for (const bookmark of this.#bookmarks) this.#verdict.start(bookmark)
     this.#verdict.succeed()
-    const { allowed, welcomed, entered } = this.#verdict
-    for (const grant of [...allowed, ...welcomed])
+    const { allowed, welcomed, vouched, entered } = this.#verdict
+    for (const grant of [...allowed, ...welcomed, ...vouched])
       this.#wroteIn.set(grant, Math.max(entered, this.#wroteIn.get(grant) ?? 0))
   }
 }

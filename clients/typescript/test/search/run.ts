@@ -258,9 +258,11 @@ class Run {
   async #bookmark(grants: Grant[], epoch?: Epoch): Promise<void> {
     const key = leafOf(this.#chance(0.8) ? SELF : 'mallory', this.#chance(0.9))
     const signed = { convoId: this.#chance(0.9) ? CONVO : 'other', grants: this.#chance(0.9) ? grants : [], epoch }
-    await this.#device.readBookmark(await bookmarkOf(key, signed, grants))
+    const isAppended = this.#clock % 3 === 0
+    const former = isAppended ? CORRUPT : minus(membersUpTo(epoch), membersIn(grants))
+    await this.#device.readBookmark(await bookmarkOf(key, { ...signed, former, isAppended }, grants))
     if (key === leafOf(SELF) && signed.convoId === CONVO && signed.grants.length === grants.length)
-      this.#judge.bookmark(grants, epoch)
+      this.#judge.bookmark(grants, epoch, isAppended ? [] : former.map(member))
   }
 
   #encrypt(): void {
@@ -387,6 +389,9 @@ class Run {
     return ((bits ^ (bits >>> 16)) >>> 0) / 2 ** 32
   }
 }
+
+const membersUpTo = (epoch?: Epoch): string[] =>
+  epoch ? union(membersIn(epoch.grants), membersUpTo(epoch.parent)) : []
 
 const joinedOf = (epoch: Epoch) => ({
   group: groupOf(epoch),

@@ -112,6 +112,8 @@ export const SAFEGUARDS = {
   lastWordsCount: [writers('...before.granted,')],
   welcomeNeedsTheRole: [roster("&& may(before, event, 'add') ? event.welcomed", '? event.welcomed')],
   welcomeUndoesNoRemoval: [writers('minus(both(grants, after.state), removed)', 'both(grants, after.state)')],
+  formerMembersAreSigned: [['protection/bookmark.ts', 'return isSigned ?', 'return true ?']],
+  vouchingEndsWithEncryption: [writers('after.provisional ?', 'true ?')],
 } satisfies Record<string, Edit[]>
 
 /** Where the search has found the rarer violations. Starting there only saves time: it goes on with the next seeds. */
@@ -134,4 +136,6 @@ export const FIRST_SEEDS: Partial<Record<keyof typeof SAFEGUARDS, number>> = {
   removedSignerGrantsNothing: 3594,
   pathCountsOnce: 2686,
   welcomeUndoesNoRemoval: 851,
+  formerMembersAreSigned: 76,
+  vouchingEndsWithEncryption: 230,
 }

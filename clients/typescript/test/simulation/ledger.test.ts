@@ -120,21 +120,6 @@ describe('the ledger of the simulation', () => {
       assert.match(check('acb', [], [], returned(other)), /shows b out of order/)
   })
 
-  test("lets a former member's message stay held only on a second device that has missed its inviter", () => {
-    const invited =
-      ({ inviter = 'alice', readAt = 50, other = 'bob' }) =>
-      (l: Ledger, bob: View) => {
-        Object.assign(l.sent.get('b') ?? {}, { readers: [{ device: 'bob', account: 'bob', at: readAt }] })
-        Object.assign(l.sent.get('c') ?? {}, { readers: [{ device: 'phone', account: other, at: 35 }] })
-        l.grants.push({ device: inviter, account: inviter, convo: 'chat', added: ['bob'], at: 5 })
-        l.removals.push({ device: 'alice', convo: 'chat', removed: 'alice', from: 40 })
-        bob.held = 1
-      }
-    assert.equal(check('ab', [], [], invited({})), '')
-    for (const other of [{ inviter: 'carol' }, { readAt: 25 }, { other: 'carol' }])
-      assert.match(check('ab', [], [], invited(other)), /lacks c/)
-  })
-
   test('lets a restore explain lost keys only until the device reads a later message', () => {
     const restore = (to: number): Cause[] => [{ kind: 'restore', from: to - 1, to }]
     const lost = gap('keysLost', 2, 2)

@@ -36,16 +36,6 @@ export function mayFollowRemoval(ledger: Ledger, m: Sent, view: View): boolean {
   return !hasReadBetween(ledger, view, back, removal.from)
 }
 
-/** The account's inviter has left before its second device has read anything. Only the inviter proves who else was there. */
-function hasMissedInviter(ledger: Ledger, m: Sent, view: View): boolean {
-  const invitation = ledger.grants.findLast(g => g.convo === m.convo && g.added.includes(view.account) && g.at < m.to)
-  if (!invitation?.account || !m.readers?.some(r => r.account === view.account && r.device !== view.device))
-    return false
-  const { account, at } = invitation
-  const end = ledger.removals.find(r => r.convo === m.convo && r.removed === account && r.from > at)
-  return end !== undefined && !hasReadBetween(ledger, view, at, end.from)
-}
-
 /** Whether a documented limit keeps the device from confirming that the sender was a member. */
 export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const upgrade = upgradeAfter(ledger, m) ?? 0
@@ -54,9 +44,7 @@ export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
   const hasEnded =
     later.some(r => r.removed === view.account || (r.removed === m.account && isAskedAfter(r.from))) ||
     ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
-  const hasLeftUnproven = later.some(
-    r => r.removed === m.account && (r.from < upgrade || hasMissedInviter(ledger, m, view)),
-  )
+  const hasLeftUnproven = later.some(r => r.removed === m.account && r.from < upgrade)
   const hasEndedUnconfirmed = hasEnded && view.unconfirmed?.includes(m.account) === true
   return hasLeftUnproven || hasEndedUnconfirmed || mayFollowRemoval(ledger, m, view)
 }

@@ -32,7 +32,7 @@ export async function writeBookmark(convoId: string, fields: Roster, signer: Sig
   return { roster, bookmark: concat(content, ...rest.map(vector)) }
 }
 
-/** Checks the id, the hash and both signatures. */
+/** Checks the id, the hash and the signatures. */
 export function readBookmark(convoId: string, bookmark: Uint8Array, roster: Uint8Array) {
   const [reader, content] = [new Reader(bookmark), contentOf(convoId, roster)]
   assert.deepEqual(reader.bytes(content.length), content)
@@ -42,6 +42,10 @@ export function readBookmark(convoId: string, bookmark: Uint8Array, roster: Uint
   assert(verify(null, labeled(content), key, signature))
   const signedIn = reader.bytes(40)
   assert(verify(null, labeled(concat(content, signedIn), 'bookmarkEpoch'), key, reader.vector()))
+  if (!reader.done) {
+    const former = vector(reader.vector())
+    assert(verify(null, labeled(concat(content, former), 'bookmarkFormer'), key, reader.vector()))
+  }
 
   const fields = new Reader(roster)
   const permission = () => PERMISSIONS[fields.byte()] ?? assert.fail('unknown permission')
