@@ -22,6 +22,7 @@ import { t } from './text/translate.js'
 import { Centered } from './ui/Centered.js'
 import { useEvents, useRoute } from './ui/hooks.js'
 import { Icon } from './ui/index.js'
+import { OneBar } from './ui/OneBar.js'
 import { PartProblem, usePart } from './ui/Part.js'
 
 interface Props extends Omit<Shell, 'show' | 'hide'> {
@@ -54,11 +55,13 @@ export function App({ me, notice, children, ...actions }: Props) {
     <SessionContext.Provider value={session}>
       <ShellContext.Provider value={{ ...actions, show, hide }}>
         <RequestsContext.Provider value={requests}>
-          <main class="app">
-            <Notices>{notice}</Notices>
-            <Inbox route={route} />
-            <Pane route={route} />
-          </main>
+          <OneBar showsChat={route.startsWith(routeOf(''))}>
+            <main class="app">
+              <Notices>{notice}</Notices>
+              <Inbox route={route} />
+              <Pane route={route} />
+            </main>
+          </OneBar>
         </RequestsContext.Provider>
         {children}
         {dialog}

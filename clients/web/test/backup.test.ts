@@ -42,7 +42,7 @@ test('the automatic backup', async t => {
     assert.equal(await banner(bob, 'you lose').count(), 0)
     await bob.evaluate(id => me.conversation(id).post('Nobody can send this again'), direct)
     await banner(bob, RISK).waitFor()
-    assert.deepEqual(await banner(bob, RISK).getByRole('button').allInnerTexts(), ['Set up', 'No backup'])
+    assert.deepEqual(await banner(bob, RISK).getByRole('button').allInnerTexts(), ['Set up', 'No backup', ''])
     await screenshots(bob, 'backup-offer')
     await press(bob, 'No backup')
     await banner(bob, RISK).waitFor({ state: 'detached' })
@@ -226,7 +226,7 @@ test('after a theft', async t => {
   })
 })
 
-test('an ignored offer of notifications hides the risk for an hour at most', async t => {
+test('the warning about a lost device comes before the offer of notifications', async t => {
   const [demo, service] = await Promise.all([Demo.start({ HISTORY_QUOTA_BYTES: '1000000' }), startPushService()])
   t.after(() => {
     service.close()
@@ -239,9 +239,9 @@ test('an ignored offer of notifications hides the risk for an hour at most', asy
   await bob.goto(`${url}/?user=bob&plain`)
   await list(bob).waitFor()
   await bob.evaluate(async () => (await me.create({ name: 'Notes' })).post('Only here'))
-  await bob.getByText(RISK).waitFor({ state: 'attached' })
+  await banner(bob, RISK).waitFor()
+  await press(bob, 'Dismiss')
   await banner(bob, 'Get a notification').waitFor()
-  await bob.clock.setFixedTime(Date.now() + 61 * 60_000)
-  await bob.evaluate(() => dispatchEvent(new Event('focus')))
+  await bob.reload() // Dismissing is no decision.
   await banner(bob, RISK).waitFor()
 })

@@ -132,10 +132,14 @@ test('an invitation link', async t => {
 
   await t.test('a fellow member’s group needs no answer, unless the user wants to be asked', async () => {
     await show(carol, await createGroup(alice, 'Altos', ['carol']))
-    await carol.getByText('alice added you to this group.').waitFor()
-    await screenshots(carol, 'subgroup')
-    await press(carol, 'Leave')
-    await button(dialog(carol, 'Leave this conversation?'), 'Leave').click()
+    await heading(carol, 'Altos')
+    await box(carol).waitFor()
+    await carol.evaluate(() =>
+      me
+        .inbox()
+        .find(({ info }) => info.name === 'Altos')!
+        .leave(),
+    )
     await box(carol).waitFor({ state: 'detached' })
     await openSettings(carol)
     await carol.getByRole('switch', { name: 'Ask before I am added' }).click()

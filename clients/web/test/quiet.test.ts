@@ -105,12 +105,11 @@ test('a quiet app', async t => {
   await t.test('one banner shows at a time, and none inside a conversation on a phone', async () => {
     await show(alice, group)
     await question.waitFor()
-    await alice.getByText('may erase your messages').waitFor({ state: 'attached' })
     assert.equal(await banners(alice).count(), 1)
     await screenshots(alice, 'one-banner')
     for (const size of [{ width: 844, height: 390 }, SIZES.phone]) {
       await alice.setViewportSize(size)
-      assert.equal(await banners(alice).count(), 0)
+      await banners(alice).waitFor({ state: 'detached' })
     }
     await toList(alice)
     await question.waitFor()

@@ -75,7 +75,7 @@ test('notifications on phones', async t => {
   const join = async (name: string) => {
     const chat = await alice.create({ name, members: [BOB] })
     await show(bob, chat.id)
-    await button(bob, name === 'Climbing' ? 'Accept' : 'Stay').click() // The others are its subgroups.
+    if (name === 'Climbing') await button(bob, 'Accept').click() // The others are its subgroups.
     await box(bob).waitFor()
     return chat
   }

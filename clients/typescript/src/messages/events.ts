@@ -2,6 +2,7 @@
 // one also stores it, until the index has saved its row.
 import { randomId } from '../base/bytes.js'
 import { both, minus } from '../protection/extension.js'
+import { whoPosts } from '../protection/extras.js'
 import { standingOf } from '../protection/grants.js'
 import { hasStarted } from '../protection/roster.js'
 import { successorOf } from '../state/chain.js'
@@ -62,6 +63,7 @@ export class Events {
     this.#noteName(before, after, news)
     if (news.turnover || affectsMembers(before, after)) this.#noteMembers(after, news)
     if (before.rosterLog !== after.rosterLog) this.#noteRoles(before, after)
+    this.#notePosting(before, after)
     return this.#unsaved.length > count ? this.#writes() : []
   }
 
@@ -122,6 +124,19 @@ export class Events {
         { kind: 'group', change: { kind: 'role', did, admin: is.admins.includes(did) } },
         timeOf(before, after),
       )
+    for (const action of ['add', 'remove', 'profile'] as const) {
+      const who = is.policy[action]
+      if (who !== was.policy[action])
+        this.#note(after, { kind: 'group', change: { kind: 'permission', action, who } }, timeOf(before, after))
+    }
+  }
+
+  /** Who may post follows from both the profile and the policy. Learning them is no change. */
+  #notePosting(before: Snapshot, after: Snapshot): void {
+    const isKnown = ({ profile, info }: Snapshot) => profile && info.policy && info.accepted && !info.direct
+    const who = whoPosts(after.info)
+    if (who !== whoPosts(before.info) && isKnown(before) && isKnown(after))
+      this.#note(after, { kind: 'group', change: { kind: 'permission', action: 'post', who } }, timeOf(before, after))
   }
 
   #note({ info }: Snapshot, change: Change, at = this.now()): void {

@@ -1,6 +1,6 @@
 import { BoundedMap } from '../base/boundedmap.js'
 import type { AwaitedRow, MessageRow, Source } from '../content/fold.js'
-import type { Gap } from '../model/types.js'
+import type { Gap, Policy } from '../model/types.js'
 import { headKey } from '../store/heads.js'
 import { MAX_SMALL_TOGETHER, put, type Records, type Write } from '../store/store.js'
 import type { MemberChange } from './members.js'
@@ -16,7 +16,11 @@ export const MAIN = 'main'
 export const HIDDEN = 'hidden'
 
 /** The member `did` has become an admin or is none any more, or `did` has changed the description. */
-export type GroupChange = { kind: 'role'; did: string; admin: boolean } | { kind: 'described'; did?: string }
+export type GroupChange =
+  | { kind: 'role'; did: string; admin: boolean }
+  | { kind: 'described'; did?: string }
+  /** From now on, `who` may do `action`. For `post`, see `mayPost()`. */
+  | { kind: 'permission'; action: keyof Policy | 'post'; who: Policy[keyof Policy] }
 
 export type MemberRow = Extract<EventRow, MemberChange>
 

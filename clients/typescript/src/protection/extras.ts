@@ -43,9 +43,12 @@ export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce }: E
   return changed
 }
 
+export const whoPosts = ({ announce, policy }: ConversationInfo) =>
+  announce && policy?.profile === 'admins' ? 'admins' : 'members'
+
 /** Reports whether an app should offer the account to post. Nothing enforces it, and everybody may react and vote. */
-export const mayPost = ({ announce, policy, admins }: ConversationInfo, did: string): boolean =>
-  !announce || policy?.profile !== 'admins' || admins.includes(did)
+export const mayPost = (info: ConversationInfo, did: string): boolean =>
+  whoPosts(info) === 'members' || info.admins.includes(did)
 
 /** Reports whether the account's new timer counts. In a protected group, it must be allowed to change the profile. */
 export const maySetTimer = (

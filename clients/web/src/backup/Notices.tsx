@@ -1,7 +1,7 @@
 import type { DeviceInfo } from '@catbird/client'
 import { listBackups, type BackupStatus } from '@catbird/client/backup'
 import type { ComponentChildren } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -44,11 +44,11 @@ export function Urgent() {
   const status = useStatus()
   const list = useUndecided(status)
   const offered = usePreference(account, 'backupOffered')
-  const [dismissed, setDismissed] = useState(false)
   useBackupOnLeaving(typeof status === 'object')
   if (list?.backups.length && !offered)
     return (
       <Banner
+        kind="restore"
         icon="download"
         action={[
           t('Enter code'),
@@ -63,9 +63,10 @@ export function Urgent() {
         {t('You have a backup of your messages.')}
       </Banner>
     )
-  if (status === 'off' || !status?.error || dismissed) return null
+  if (status === 'off' || !status?.error) return null
   return (
     <Banner
+      kind="backupFailed"
       icon="warning"
       action={[
         t('Open'),
@@ -73,9 +74,6 @@ export function Urgent() {
           show(<Manage />)
         },
       ]}
-      onDismiss={() => {
-        setDismissed(true)
-      }}
     >
       {sentences(describeLeftOut(status, session) || t('Your backup is not complete.'), describeProblem(status.error))}
     </Banner>
@@ -90,7 +88,7 @@ export function Offer({ devices, children }: { devices?: DeviceInfo[]; children:
   return list.quota === 0 ? <>{children}</> : <Risk hasOtherDevices={devices.length > 0} />
 }
 
-/** It has no button that only closes it, because that would not be a decision. */
+/** Dismissing it is no decision, so it returns with the next start. */
 function Risk({ hasOtherDevices }: { hasOtherDevices: boolean }) {
   const { account, show } = useShell()
   const count = useAtRisk()
@@ -102,7 +100,7 @@ function Risk({ hasOtherDevices }: { hasOtherDevices: boolean }) {
     setPreference(account, 'backupOffered', 'done')
   }
   return (
-    <Banner icon="warning" action={[t('Set up'), setUp]} instead={[t('No backup'), decline]}>
+    <Banner kind="backup" icon="warning" action={[t('Set up'), setUp]} instead={[t('No backup'), decline]}>
       {sentences(
         hasOtherDevices
           ? t('If you lose your devices, you lose the history of {count, plural, one {# chat} other {# chats}}.', {

@@ -23,7 +23,7 @@ export function UnprotectedBar() {
       <small>{t('Ask its members to update their apps, and the one who started it to open theirs.')}</small>
     </>
   )
-  return <Bar label={t('Not protected')} text={text} />
+  return <Bar kind="closed" label={t('Not protected')} text={text} />
 }
 
 /** Takes the composer's place in a conversation that is removed, replaced or broken. */
@@ -49,6 +49,7 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
     const successor = me.conversations().find(({ id }) => id === info.replacedBy)
     return (
       <Bar
+        kind="closed"
         label={t('Replaced')}
         text={
           successor
@@ -69,36 +70,32 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
         : t('Ask an admin to restart it with the same members, who keep their messages.'),
     )
     return (
-      <Bar label={t('Broken')} text={text}>
+      <Bar kind="closed" label={t('Broken')} text={text}>
         {mayReplace && button(t('Restart conversation'), () => chat.replace())}
       </Bar>
     )
   }
   const { directWith } = info
   return (
-    <Bar label={t('Removed')} text={t('You are no longer a member of this conversation.')}>
+    <Bar kind="closed" label={t('Removed')} text={t('You are no longer a member of this conversation.')}>
       {directWith && button(t('Start a new chat'), () => openDirect(me, directWith))}
     </Bar>
   )
 }
 
 /** Shows the text that the user was writing when the composer went away. */
-export function UnsentBar({ chat }: { chat: Conversation }) {
+export function Unsent({ chat }: { chat: Conversation }) {
   const draft = draftOf(chat, useSession().me)
   const refresh = useRefresh()
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   const poll = wordPoll(draft.poll) ? [draft.poll?.question ?? '', ...(draft.poll?.options ?? [])] : []
   if (draft.text.trim() === '' && draft.files.length + poll.length === 0) return null
-  const text = (
-    <>
-      <small>{t('Not sent')}</small>
-      <p class="unsent" dir="auto">
-        {joinLines(draft.text, ...poll, ...draft.files.map(({ file }) => file.name))}
-      </p>
-    </>
-  )
   return (
-    <Bar label={t('Not sent')} text={text}>
+    <section class="unsent" aria-label={t('Not sent')}>
+      <div>
+        <small>{t('Not sent')}</small>
+        <p dir="auto">{joinLines(draft.text, ...poll, ...draft.files.map(({ file }) => file.name))}</p>
+      </div>
       <button
         onClick={() => {
           if (draft.editing) draft.cancel()
@@ -107,7 +104,7 @@ export function UnsentBar({ chat }: { chat: Conversation }) {
       >
         {t('Discard')}
       </button>
-    </Bar>
+    </section>
   )
 }
 
@@ -123,6 +120,7 @@ export function AloneBar({ did }: { did: string }) {
   }
   return (
     <Bar
+      kind="closed"
       label={t('Left')}
       text={
         hasNew ? (

@@ -1,5 +1,6 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
+import { useNeedsUser } from '../join/attention.js'
 import { isMember } from '../session/rights.js'
 import { useInfo } from '../session/session.js'
 import { sentences, t } from '../text/translate.js'
@@ -18,6 +19,7 @@ export function ChatMenu({
 }) {
   const info = useInfo(chat)
   const [anchor, setAnchor] = useState<Element>()
+  const needsUser = useNeedsUser()
   if (!info.accepted || !isMember(info)) return null
   const mute = async (exceptMentions = !info.direct) => {
     await chat.mute({ exceptMentions })
@@ -25,7 +27,12 @@ export function ChatMenu({
   }
   const archive = async () => {
     await chat.archive()
-    toast(info.muted ? t('Archived.') : t('Archived until the next message.'))
+    toast(
+      sentences(
+        info.muted ? t('Archived.') : t('Archived until the next message.'),
+        needsUser(info) && t('It stays in the list while something there needs you.'),
+      ),
+    )
     onArchived()
   }
   return (

@@ -15,13 +15,13 @@ import { t } from '../text/translate.js'
 import { useJumps } from '../timeline/jumps.js'
 import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
-import { Bar } from '../ui/Bar.js'
 import { Icon } from '../ui/index.js'
 import { PartDialog } from '../ui/Part.js'
 import { Activity } from './Activity.js'
-import { AloneBar, ClosedBar, UnprotectedBar, UnsentBar } from './Bars.js'
+import { AloneBar, ClosedBar, UnprotectedBar, Unsent } from './Bars.js'
 import { ChatMenu } from './ChatMenu.js'
 import { DeliveryBar } from './Delivery.js'
+import { NoDeviceBar } from './NoDevice.js'
 import { Pins } from './Pins.js'
 import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
 
@@ -105,15 +105,16 @@ export function ChatView({ chat, onBack }: Props) {
       <Timeline chat={chat} viewport={viewport} />
       <Activity chat={chat} />
       {isOpen(info) && !alone && unconfirmed && <UnconfirmedBar chat={chat} unconfirmed={unconfirmed} />}
-      {writable && !unconfirmed && <RequestsBar chat={chat} />}
+      {writable && <RequestsBar chat={chat} />}
       {writable && <AddedBar chat={chat} onLeft={onLeft} />}
       {writable && <TimerBar chat={chat} />}
       {writable && <DeliveryBar chat={chat} />}
-      {!posts && <UnsentBar chat={chat} />}
+      {writable && <NoDeviceBar chat={chat} />}
+      {!posts && <Unsent chat={chat} />}
       {removal || isCatchingUp(info) ? null : posts ? (
         <Composer chat={chat} viewport={viewport} />
       ) : writable ? (
-        <Bar label={t('Announcements')} text={<p>{t('Only admins write here. You can react and vote.')}</p>} />
+        <p class="read-only">{t('Only admins write here. You can react and vote.')}</p>
       ) : alone && directWith ? (
         <AloneBar did={directWith} />
       ) : isInvitation(info) ? (

@@ -1,11 +1,11 @@
 // The bars that ask the user who belongs in a conversation. Each names the people, and says what the choices do.
-import type { Conversation, Policy, Unconfirmed } from '@catbird/client'
+import type { Conversation, ConversationInfo, Policy, Unconfirmed } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { GroupName } from '../join/Join.js'
 import { Name } from '../people/Name.js'
-import { useDismissed } from '../session/dismissed.js'
-import { may, mayChangeTimer } from '../session/rights.js'
+import { useDismissals, useDismissed } from '../session/dismissed.js'
+import { canWrite, may, mayChangeTimer } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { titleOf } from '../session/titles.js'
 import { countOthers, formatTimer } from '../text/format.js'
@@ -13,6 +13,7 @@ import { sentences, t } from '../text/translate.js'
 import { Bar } from '../ui/Bar.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
+import type { BarProps } from '../ui/OneBar.js'
 import { rich, richList } from '../ui/rich.js'
 
 /** Each name that is shown costs a lookup. */
@@ -26,10 +27,16 @@ const unseenPermissions = (): Record<keyof Policy, string> => ({
 
 type Choice = [label: string, action: () => Promise<unknown>, style?: 'primary' | 'danger']
 
-function Question({ label, choices, children }: { label: string; choices: Choice[]; children: ComponentChildren }) {
+interface QuestionProps extends BarProps {
+  label: string
+  choices: Choice[]
+  children: ComponentChildren
+}
+
+function Question({ choices, children, ...bar }: QuestionProps) {
   const { busy, run } = useAction(toast)
   return (
-    <Bar label={label} text={children}>
+    <Bar {...bar} text={children}>
       {choices.map(([name, action, style]) => (
         <button
           key={name}
@@ -100,7 +107,7 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
       [t('Continue'), () => chat.accept(), 'primary'],
     ]
     return (
-      <Question label={t('Check the members')} choices={choices}>
+      <Question kind="closed" label={t('Check the members')} choices={choices}>
         {!direct && !chat.info.name && <Claims chat={chat} needsLink />}
         <p>
           {rich(
@@ -122,7 +129,7 @@ export function InvitationBar({ chat, onDeclined }: { chat: Conversation; onDecl
     [t('Accept'), () => chat.accept(), 'primary'],
   ]
   return (
-    <Question label={t('Invitation')} choices={choices}>
+    <Question kind="closed" label={t('Invitation')} choices={choices}>
       {direct || inviter ? (
         <p>
           {direct
@@ -170,6 +177,8 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
   const approve: Choice = [t('Approve'), () => chat.approve(unconfirmed)]
   return (
     <Question
+      kind={members.length > 0 ? 'strangers' : 'unconfirmed'}
+      subject={[...admins, ...permissions].join()}
       label={t('Unconfirmed changes')}
       choices={mayRemove ? [[t('Remove'), removeAll, 'danger'], approve] : [approve]}
     >
@@ -206,15 +215,31 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
   )
 }
 
-/** Says who has added the user to a group that needed no answer. Writing there ends it too. */
+/** Reports whether the inviter is an admin of `shared`, and that has all the members of the new group. */
+const isAdminOfShared = (did: string, { members }: ConversationInfo, shared: ConversationInfo) =>
+  canWrite(shared) &&
+  !shared.direct &&
+  shared.admins.includes(did) &&
+  !shared.unconfirmed?.admins.includes(did) &&
+  members.every(member => shared.members.includes(member))
+
+/** Says who has added the user to a group that needed no answer, unless an admin has. Writing there ends it too. */
 export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => void }) {
   const { me, nameOf } = useSession()
   const { acceptedFrom: did, lastMessage } = useInfo(chat)
   const [isDismissed, dismiss] = useDismissed('added', chat.id)
+  const hasStayedIn = useDismissals('added')
+  // Anybody can become an admin by making a subgroup, so such a group counts only once the user has stayed in it.
+  const isChosen = ({ id, acceptedFrom }: ConversationInfo) => !acceptedFrom || hasStayedIn(id)
+  const isOpen = did !== undefined && !isDismissed
+  const isNeedless =
+    isOpen &&
+    (lastMessage?.sender === me.did ||
+      me.conversations().some(({ info }) => isChosen(info) && isAdminOfShared(did, chat.info, info)))
   useEffect(() => {
-    if (did && !isDismissed && lastMessage?.sender === me.did) dismiss()
-  }, [lastMessage?.sender])
-  if (!did || isDismissed) return null
+    if (isNeedless) dismiss()
+  }, [isNeedless])
+  if (!isOpen || isNeedless) return null
   const block = async () => {
     const text = t('You leave this group, and they cannot add you again. You can unblock them in the settings.')
     if (!(await confirm({ title: t('Block {name}?', { name: nameOf(did) }), text, action: t('Block') }))) return
@@ -228,7 +253,7 @@ export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => v
     [t('Stay'), () => Promise.resolve().then(dismiss), 'primary'],
   ]
   return (
-    <Question label={t('New group')} choices={choices}>
+    <Question kind="added" onDismiss={dismiss} label={t('New group')} choices={choices}>
       <p>{rich('{name} added you to this group.', { name: <Names dids={[did]} /> })}</p>
     </Question>
   )
@@ -246,7 +271,7 @@ export function TimerBar({ chat }: { chat: Conversation }) {
     [t('Turn off'), () => chat.setTimer(0), 'primary'],
   ]
   return (
-    <Question label={t('Disappearing messages')} choices={choices}>
+    <Question kind="timer" label={t('Disappearing messages')} choices={choices}>
       <p>
         {rich('New messages disappear after {duration}. That was set by {name}, who cannot edit this group.', {
           duration: formatTimer(timer),

@@ -1,6 +1,7 @@
 import type { Catbird, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { AddForm } from '../join/AddForm.js'
+import { mindsDelivery } from '../message/Copies.js'
 import { Face, Who } from '../people/Person.js'
 import { PersonDialog } from '../people/PersonDialog.js'
 import { mayRemove, removeMember } from '../people/removal.js'
@@ -60,12 +61,14 @@ export function Members({ chat }: { chat: Conversation }) {
     (a, b) => rank(a) - rank(b),
   )
   const wanted = query.trim().replace(/^@/, '')
+  const showsReach = mindsDelivery(info, me.did) || isAbandoned(info)
   const badgesOf = (did: string) =>
     [
       did === me.did && t('You'),
       info.admins.includes(did) && t('Admin'),
       did !== me.did && invitees.includes(did) && t('Invited'),
       info.unconfirmed?.members.includes(did) && t('Unconfirmed'),
+      showsReach && info.unreachable?.includes(did) && t('No device'),
       blocked.includes(did) && t('Blocked'),
       !info.members.includes(did) && t('Left'),
     ].filter(Boolean)

@@ -49,7 +49,7 @@ export function NewDevice({ devices = [] }: { devices?: DeviceInfo[] }) {
     show(<RemoveDeviceDialog isForeign deviceId={deviceId} onRemove={remove} onClose={hide} />)
   }
   return (
-    <Banner key={deviceId} icon="warning" action={[t('Yes'), yes]} instead={[t('No'), no]}>
+    <Banner kind="newDevice" key={deviceId} icon="warning" action={[t('Yes'), yes]} instead={[t('No'), no]}>
       {rich('New on your account: {device}. Is it yours?', { device: <strong>{deviceName(deviceId)}</strong> })}
     </Banner>
   )

@@ -1,6 +1,7 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { NewDirect, NewGroup } from '../details/load.js'
+import { useNeedsUser } from '../join/attention.js'
 import { useRequests } from '../join/requests.js'
 import { WaitingRows } from '../join/Waiting.js'
 import { setBadge } from '../notifications/badge.js'
@@ -38,9 +39,11 @@ export function Inbox({ route }: { route: string }) {
   const found = wanted ? all.filter(info => hasWords(titleOf(info, session), wanted)) : all
   const hasEnded = (info: ConversationInfo) => ended.has(info)
   const isAccepted = (info: ConversationInfo) => info.accepted || isCatchingUp(info)
+  const needsUser = useNeedsUser()
+  const isArchived = (info: ConversationInfo) => info.archived === true && !needsUser(info)
   const invitations = found.filter(info => !hasEnded(info) && !isAccepted(info))
-  const accepted = found.filter(info => !hasEnded(info) && isAccepted(info) && !info.archived)
-  const archived = found.filter(info => !hasEnded(info) && info.archived)
+  const accepted = found.filter(info => !hasEnded(info) && isAccepted(info) && !isArchived(info))
+  const archived = found.filter(info => !hasEnded(info) && isArchived(info))
   const former = found.filter(hasEnded)
   const waiting = useRequests().own?.length ?? 0
   const drafts = useDrafts(me.did, route)

@@ -20,34 +20,27 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-const HOUR_MS = 3_600_000
-
-/** What concerns the whole device, most urgent first. The others wait until the first one has gone. */
+/** The banners about the whole device. `OneBar` has their order. */
 export function Notices({ children }: { children?: ComponentChildren }) {
   const { value: devices } = useDevices()
   const backup = useBackupComponents()
-  const { me } = useSession()
-  const since = Date.parse(devices?.all.find(({ deviceId }) => deviceId === me.deviceId)?.registeredAt ?? '')
-  const notifications = <NotificationOffer key="notifications" />
-  const others = [
-    <HistoryOffer key="history" devices={devices} />,
-    <OldDevice key="old" devices={devices} />,
-    <Eviction key="backup" devices={devices} />,
-  ]
-  // An offer that the user ignores must not hide the others for long, above all the warning about a lost phone.
-  const offers = Date.now() - since > HOUR_MS ? [...others, notifications] : [notifications, ...others]
   return (
     <div class="notices" role="status">
       {children}
       {useOffline() && (
-        <Banner icon="clock">{t('You are offline. Messages are sent when the connection is back.')}</Banner>
+        <Banner kind="offline" icon="clock">
+          {t('You are offline. Messages are sent when the connection is back.')}
+        </Banner>
       )}
       <HistoryRequests others={devices?.others} />
       <NewDevice devices={devices?.all} />
       <LostDevices lost={devices?.lost} />
       <Update />
       {backup && <backup.Urgent />}
-      {offers}
+      <HistoryOffer devices={devices} />
+      <OldDevice devices={devices} />
+      <Eviction devices={devices} />
+      <NotificationOffer />
     </div>
   )
 }
@@ -56,8 +49,6 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   const { me } = useSession()
   const { show } = useShell()
   const [requests, setRequests] = useState<HistoryRequest[]>([])
-  // The request of a device that is gone lasts until it expires, and must not hide the other banners.
-  const [dismissed, setDismissed] = useState<string[]>([])
   useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
   useEffect(() => {
     if (requests.length > 0) devicesChanged() // The requester may be new.
@@ -67,11 +58,12 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
   return (
     <>
       {requests
-        .filter(({ id, status }) => status !== 'sent' && !dismissed.includes(id))
+        .filter(({ status }) => status !== 'sent')
         .filter(request => others.some(({ deviceId }) => deviceId === request.deviceId))
         .sort((a, b) => b.createdAt.localeCompare(a.createdAt))
         .map(request => (
           <Banner
+            kind="historyRequest"
             key={request.id}
             icon="device"
             action={[
@@ -80,9 +72,6 @@ function HistoryRequests({ others = [] }: { others?: DeviceInfo[] }) {
                 show(<backup.SendHistory request={request} />)
               },
             ]}
-            onDismiss={() => {
-              setDismissed([...dismissed, request.id])
-            }}
           >
             {rich('{device} asks for your message history.', {
               device: <strong>{deviceName(request.deviceId)}</strong>,
@@ -107,6 +96,7 @@ function HistoryOffer({ devices }: { devices?: OwnDevices }) {
   if (!backup || !offer || offered === 'dismissed') return null
   return (
     <Banner
+      kind="history"
       icon="download"
       action={[
         t('Get history'),
@@ -135,7 +125,7 @@ function OldDevice({ devices }: { devices?: OwnDevices }) {
     navigate(SETTINGS)
   }
   return (
-    <Banner icon="device" action={[t('Devices'), open]} onDismiss={dismiss}>
+    <Banner kind="oldDevice" icon="device" action={[t('Devices'), open]} onDismiss={dismiss}>
       {t('Your other device is still signed in. If it is lost, remove it.')}
     </Banner>
   )
@@ -149,7 +139,11 @@ function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
     for (const { deviceId } of lost) if (!(await perform('removeDevice', deviceId, { retire: true }))) return
   }
   return (
-    <Banner icon="warning" action={[t('Remove'), () => void remove().catch(toast).finally(devicesChanged)]}>
+    <Banner
+      kind="lostDevices"
+      icon="warning"
+      action={[t('Remove'), () => void remove().catch(toast).finally(devicesChanged)]}
+    >
       {t(
         'This browser no longer has the data of your earlier sign-in. Remove that sign-in, so that others can send again what you have missed.',
       )}
@@ -169,6 +163,7 @@ function Eviction({ devices }: { devices?: OwnDevices }) {
   if (!backup || !me.conversations().some(({ info }) => info.lastMessage)) return null
   const toFile = isRefused && !suggested && (
     <Banner
+      kind="backup"
       icon="warning"
       action={[
         t('Back up'),

@@ -38,7 +38,7 @@ export function Update() {
     }
   }, [])
   return isOutdated() ? (
-    <Banner icon="download" action={[t('Update'), () => void reload()]}>
+    <Banner kind="update" icon="download" action={[t('Update'), () => void reload()]}>
       {t('A new version of Catbird is ready.')}
     </Banner>
   ) : null

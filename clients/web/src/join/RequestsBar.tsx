@@ -63,5 +63,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
       </ul>
     </>
   )
-  return <Bar label={t('Requests to join')} text={text} />
+  return (
+    <Bar kind="requests" subject={requests.map(({ did }) => did).join()} label={t('Requests to join')} text={text} />
+  )
 }

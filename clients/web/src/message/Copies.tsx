@@ -99,8 +99,7 @@ function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
     </>
   )
   return (
-    <Bar label={t('Missed messages')} text={text}>
-      <button onClick={dismiss}>{t('Not now')}</button>
+    <Bar kind="missed" onDismiss={dismiss} label={t('Missed messages')} text={text}>
       {button}
     </Bar>
   )

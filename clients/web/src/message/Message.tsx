@@ -13,10 +13,11 @@ import { formatList, formatMoment, formatProgress, formatTime, shortTime } from 
 import { t } from '../text/translate.js'
 import { isTouch } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
-import { MayLack, mindsDelivery } from './Copies.js'
+import { MayLack } from './Copies.js'
 import { Body } from './Body.js'
 import { hueOfSender } from './hues.js'
 import { Reactions } from './Reactions.js'
+import { shortfallOf, type Shortfall } from './shortfall.js'
 import { Summary } from './Summary.js'
 import { useSwipe } from './swipe.js'
 
@@ -73,7 +74,8 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
   const { me, nameOf, shortNameOf } = useSession()
   const { show } = useShell()
   const { own, sender, replyTo, deleted } = entry
-  const missedBy = entry.missedBy?.filter(did => !entry.mayLack?.includes(did)) ?? []
+  const shortfall = shortfallOf(entry, chat.info, me.did)
+  const missedBy = shortfall.missedBy?.filter(did => !entry.mayLack?.includes(did)) ?? []
   const showsSender = named && first && !own
   const hue = showsSender ? hueOfSender(chat, sender) : undefined
   const showPerson = () => {
@@ -148,7 +150,7 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
             onEnlarge={actions.enlarge}
             onExpand={actions.expand}
           >
-            <Meta entry={entry} />
+            <Meta entry={entry} shortfall={shortfall} />
           </Body>
         </div>
         {!(deleted && own) && (
@@ -167,15 +169,15 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
       {entry.progress && <Sending chat={chat} id={entry.id} {...entry.progress} />}
       {entry.mayLack && <MayLack chat={chat} entry={entry} />}
       {missedBy.length > 0 && (
-        <div class="failure">
+        <div class={shortfall.isTotal ? 'failure' : 'failure muted'}>
           {t('Not delivered to {names}, who {count, plural, one {had} other {had}} no device in this conversation.', {
             names: formatList(missedBy.map(shortNameOf)),
             count: missedBy.length,
           })}
         </div>
       )}
-      {entry.partlyMissedBy && !entry.mayLack && mindsDelivery(chat.info, me.did) && (
-        <div class="failure muted may-lack">{partlyMissed(entry.partlyMissedBy.map(shortNameOf))}</div>
+      {shortfall.partlyMissedBy && !entry.mayLack && (
+        <div class="failure muted may-lack">{partlyMissed(shortfall.partlyMissedBy.map(shortNameOf))}</div>
       )}
       {entry.status === 'failed' && (
         <div class="failure" role="alert">
@@ -223,9 +225,10 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
   )
 }
 
-function Meta({ entry }: { entry: MessageEntry }) {
+function Meta({ entry, shortfall }: { entry: MessageEntry; shortfall: Shortfall }) {
   const { me, shortNameOf } = useSession()
-  const { at, own, expiresAt, missedBy, partlyMissedBy, mayLack, firstSentAt } = entry
+  const { at, own, expiresAt, mayLack, firstSentAt } = entry
+  const { missedBy, partlyMissedBy } = shortfall
   const status = shownStatus(entry)
   const reactionWaits = useLasting(entry.pendingChange === 'reaction')
   const readers = entry.readBy.filter(did => did !== me.did)

@@ -90,6 +90,7 @@ export function NotificationOffer() {
     }
     return (
       <Banner
+        kind="notificationsStopped"
         icon="warning"
         action={[t('Turn on'), () => void retry().catch(toast)]}
         instead={[t('Turn off'), dismiss]}
@@ -102,6 +103,7 @@ export function NotificationOffer() {
   if (needsHomeScreen())
     return (
       <Banner
+        kind="notifications"
         icon="bell"
         action={[
           t('Show how'),
@@ -116,7 +118,12 @@ export function NotificationOffer() {
     )
   if (!worker || Notification.permission === 'denied') return null
   return (
-    <Banner icon="bell" action={[t('Turn on'), () => void turnOn(account).catch(toast)]} onDismiss={dismiss}>
+    <Banner
+      kind="notifications"
+      icon="bell"
+      action={[t('Turn on'), () => void turnOn(account).catch(toast)]}
+      onDismiss={dismiss}
+    >
       {t('Get a notification when somebody writes.')}
     </Banner>
   )

@@ -1,4 +1,5 @@
 // Remembers which hints the user has dismissed on this device.
+import type { Account } from './account.js'
 import { preference, setPreference, usePreference } from './preferences.js'
 import { useShell } from './shell.js'
 
@@ -6,7 +7,7 @@ const MAX_KEPT = 200
 
 const parse = (stored: string) => JSON.parse(stored || '[]') as [key: string, at: number][]
 /** It outlasts a deleted conversation, and so has only a part of its id. */
-const keyOf = (hint: string, subject: string) => hint + subject.slice(-10)
+const keyOf = (hint: string, subject: string) => hint + (subject.startsWith('did:') ? subject : subject.slice(-10))
 
 /** Returns a function that reports whether the hint about a subject was dismissed in the last `ms`. */
 export function useDismissals(hint: string, ms = Infinity): (subject: string) => boolean {
@@ -14,15 +15,21 @@ export function useDismissals(hint: string, ms = Infinity): (subject: string) =>
   return subject => all.some(([key, at]) => key === keyOf(hint, subject) && Date.now() - at < ms)
 }
 
+/** Notes that the user has dismissed the hint about these subjects. */
+export function noteDismissed(account: Account, hint: string, subjects: string[]): void {
+  const keys = subjects.map(subject => keyOf(hint, subject))
+  const others = parse(preference(account, 'dismissed')).filter(([key]) => !keys.includes(key))
+  setPreference(
+    account,
+    'dismissed',
+    JSON.stringify([...others, ...keys.map(key => [key, Date.now()])].slice(-MAX_KEPT)),
+  )
+}
+
 export function useDismissed(hint: string, subject: string, ms?: number): [isDismissed: boolean, dismiss: () => void] {
   const { account } = useShell()
   const dismiss = () => {
-    const others = parse(preference(account, 'dismissed')).filter(([key]) => key !== keyOf(hint, subject))
-    setPreference(
-      account,
-      'dismissed',
-      JSON.stringify([...others, [keyOf(hint, subject), Date.now()]].slice(-MAX_KEPT)),
-    )
+    noteDismissed(account, hint, [subject])
   }
   return [useDismissals(hint, ms)(subject), dismiss]
 }

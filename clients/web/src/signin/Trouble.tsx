@@ -12,12 +12,16 @@ export function Trouble({ error, onExplain }: { error: unknown; onExplain: () =>
   const { account } = useShell()
   if (codeOf(error) !== 'SignedOut')
     return (
-      <Banner icon="warning" urgent action={[t('Details'), onExplain]}>
+      <Banner kind="disconnected" icon="warning" action={[t('Details'), onExplain]}>
         {t('{problem}. You can still read your messages.', { problem: titleOf(error) })}
       </Banner>
     )
   return (
-    <Banner icon="warning" urgent={me.signedOut} action={[t('Sign in'), () => void account.signInAgain().catch(toast)]}>
+    <Banner
+      kind={me.signedOut ? 'disconnected' : 'signIn'}
+      icon="warning"
+      action={[t('Sign in'), () => void account.signInAgain().catch(toast)]}
+    >
       {me.signedOut
         ? t('Confirm that it is you, to send and receive messages again.')
         : t('Confirm that it is you, to update your list of devices.')}

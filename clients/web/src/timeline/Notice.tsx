@@ -21,6 +21,13 @@ const gaps = (): Record<Gap['reason'], string> => ({
   withheld: t('The server has not delivered something that was sent earlier.'),
 })
 
+const permissions = () => ({
+  post: { admins: t('Only admins can write now'), members: t('Everybody can write now') },
+  add: { admins: t('Only admins can add people now'), members: t('Everybody can add people now') },
+  remove: { admins: t('Only admins can remove people now'), members: t('Everybody can remove people now') },
+  profile: { admins: t('Only admins can edit the group now'), members: t('Everybody can edit the group now') },
+})
+
 function Renamed({ did, name }: { did?: string; name: string }) {
   const { me } = useSession()
   const group = <bdi>{plain(name)}</bdi>
@@ -91,6 +98,8 @@ export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry
         </>
       ) : entry.kind === 'role' ? (
         <Role did={entry.did} admin={entry.admin} />
+      ) : entry.kind === 'permission' ? (
+        permissions()[entry.action][entry.who]
       ) : entry.kind === 'described' ? (
         <>
           <Icon name="edit" /> <Described did={entry.did} />

@@ -112,7 +112,6 @@ stage.play({
   async 'Friday: Carol loses her phone, and gets what was written until she had a new one'() {
     const code = await carol.visits(async () => {
       await carol.says(choir, 'Red it is')
-      await carol.dismisses('notifications')
       return carol.setsUpBackup()
     })
     carol.isLost()

@@ -156,11 +156,12 @@ stage.play({
 
   async 'Friday: only Alice writes from now on, and the others react and find her photos'() {
     await alice.visits(async () => {
-      truth.begin({ kind: 'restricted', chat: choir, by: alice.person })()
+      const end = truth.begin({ kind: 'restricted', chat: choir, by: alice.person })
       await alice.inDetails(
         choir,
         async ({ page }) => void (await page.getByLabel('Who can write').selectOption('admins')),
       )
+      end()
       await alice.sendsPhotos(choir, 2, 'The hall')
       await alice.reacts(choir, 'The hall', '👍')
     })

@@ -31,6 +31,7 @@ const RENAMED = /^(?<by>.+) renamed the group to “(?<name>.*)”$/
 const TIMER = /^(?<by>.+) (?:set messages to disappear after (?<name>.+)|turned off disappearing messages)$/
 
 export const EARLIER_MESSAGES = 'Messages from before you were added are not shown.'
+export const RESTRICTED = 'Only admins can write now'
 export const WHILE_AWAY = 'Anything written while you were not a member is not shown.'
 
 /** Returns the claims of a line, or nothing if it has an unknown sentence. */
@@ -82,6 +83,7 @@ export function joinedLate(chat: Chat, { truth, device }: Viewer): boolean {
 /** The lines that describe the conversation or the device, and when each is true. */
 export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) | undefined> = {
   'Messages are end-to-end encrypted.': () => true,
+  [RESTRICTED]: (chat, { truth }) => truth.in(chat, 'restricted').length > 0,
   'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
   [EARLIER_MESSAGES]: joinedLate,
   [WHILE_AWAY]: (chat, { truth, device }) => truth.in(chat, 'left', 'removed').some(({ who }) => who === device.person),

@@ -35,7 +35,6 @@ export class Person extends Organizer {
     return this.visits(receiver =>
       from.visits(async sender => {
         const end = this.world.truth.begin({ kind: 'gotHistory', device: this, from })
-        await this.dismisses('notifications') // That offer comes first.
         await this.answer(receiver, 'historyOffer', 'Get history')
         await from.answer(sender, 'historyRequest', 'Answer')
         const pages = [receiver.page, sender.page]

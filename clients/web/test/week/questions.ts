@@ -1,6 +1,6 @@
 // What the app may ask or announce, and when the story calls for it. Anything else is a fault.
 import type { Viewer } from './lines.js'
-import type { Chat } from './truth.js'
+import { makesAdmin, type Chat, type Truth } from './truth.js'
 
 interface Question {
   pattern: RegExp
@@ -83,16 +83,20 @@ export function isBannerCalledFor(text: string, viewer: Viewer): boolean {
 
 export const INVITATION = /invited you to (this group|“)|wants to chat with you/
 
+/** Reports whether a group's founder is an admin of an earlier group. */
+function isByAdmin(chat: Chat, truth: Truth): boolean {
+  const [founded] = truth.in(chat, 'added')
+  return truth
+    .all('added', 'appointed')
+    .some(fact => fact.start < founded!.start && makesAdmin(fact) && fact.who === founded!.by)
+}
+
 const PROMPTS: Question[] = [
   { pattern: /^(New poll|Who reacted|Media, files and links)$/, isCalledFor: () => true },
   {
-    pattern: /^Only admins write here/,
-    isCalledFor: ({ truth, device }, chat) =>
-      !!chat && truth.in(chat, 'restricted').some(({ by }) => by !== device.person),
-  },
-  {
     pattern: /added you to this group/,
-    isCalledFor: ({ truth, device }, chat) => !!chat && truth.needsNoAnswer(chat, device.person) === 'subgroup',
+    isCalledFor: ({ truth, device }, chat) =>
+      !!chat && truth.needsNoAnswer(chat, device.person) === 'subgroup' && !isByAdmin(chat, truth),
   },
   {
     pattern: /no device in this conversation|may not have \d+ messages? of yours/,

@@ -39,8 +39,8 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       await bob.visits(async () => {
         await bob.replies(club, 'Do I need my own shoes?', 'You can rent them')
         await bob.reacts(club, 'We climb on Tuesdays at seven.', '👍')
-        await bob.dismisses('notifications')
         await bob.dismisses('backup')
+        await bob.dismisses('notifications')
       })
     },
 
@@ -159,7 +159,6 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       await carol.visits(async () => {
         await carol.says(trip, 'Thanks for driving')
         await carol.reads(club, direct)
-        await carol.dismisses('notifications')
         carolsCode = await carol.setsUpBackup()
       })
     },

@@ -4,6 +4,7 @@ import type { Finding } from './judge.js'
 import {
   claimsOf,
   EARLIER_MESSAGES,
+  RESTRICTED,
   factsFor,
   joinedLate,
   personIn,
@@ -136,6 +137,9 @@ export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewe
     if (isDue && !isOwn && !shown.has(fact) && truth.witnessed(device, chat, fact))
       missing.push({ kind: 'missing line', detail: `${fact.kind} ${'who' in fact ? fact.who : (fact.name ?? 'off')}` })
   }
+  for (const fact of truth.in(chat, 'restricted'))
+    if (fact.end <= truth.now && truth.witnessed(device, chat, fact) && !shown.has(RESTRICTED))
+      missing.push({ kind: 'missing line', detail: RESTRICTED })
   const isFirstDevice = !truth.laterDevices().some(fact => fact.device === device)
   if (isFirstDevice && joinedLate(chat, viewer) && !shown.has(EARLIER_MESSAGES))
     missing.push({ kind: 'missing line', detail: EARLIER_MESSAGES })

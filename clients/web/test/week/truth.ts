@@ -43,6 +43,10 @@ export type Said = Fact<'said'>
 /** A message without a text is known by the number of its photos. */
 export const labelOf = ({ text, photos }: { text: string; photos: number }) => text || `${photos} photos`
 
+/** The founder of a group is the one who has added themselves. */
+export const makesAdmin = ({ kind, chat, by, who }: Fact<'added' | 'appointed'>) =>
+  chat.name !== undefined && (kind === 'appointed' || by === who)
+
 export class Truth {
   /** A logical clock, which advances when a deed starts or ends. */
   now = 0

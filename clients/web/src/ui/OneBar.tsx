@@ -1,0 +1,102 @@
+// Chooses the one bar that shows, among the banners above the app and the bars below a conversation.
+import { createContext, type ComponentChildren } from 'preact'
+import { useContext, useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { useRefresh } from '../platform/refresh.js'
+import { t } from '../text/translate.js'
+import { Icon } from './Icon.js'
+
+/** These keep the user from sending or reading. They come first, in this order, and cannot be dismissed. */
+const BLOCKING = ['disconnected', 'closed', 'strangers', 'offline'] as const
+
+/** The others in their order: the account's safety, the open conversation, the loss of messages, and then offers. */
+const DISMISSIBLE = [
+  'signIn',
+  'historyRequest',
+  'newDevice',
+  'lostDevices',
+  'unconfirmed',
+  'added',
+  'requests',
+  'timer',
+  'missed',
+  'noDevice',
+  'restore',
+  'backupFailed',
+  'oldDevice',
+  'backup',
+  'notificationsStopped',
+  'update',
+  'history',
+  'notifications',
+] as const
+
+export type BarKind = (typeof BLOCKING | typeof DISMISSIBLE)[number]
+
+const ORDER: readonly BarKind[] = [...BLOCKING, ...DISMISSIBLE]
+
+/** A phone, upright or on its side. */
+const SMALL_SCREEN = '(width < 45rem), (height < 30rem)'
+
+export interface BarProps {
+  kind: BarKind
+  /** What the bar is about. A dismissed bar returns when that changes. */
+  subject?: string
+  /** Stores the dismissal, which otherwise lasts only as long as the component. */
+  onDismiss?: () => void
+}
+
+interface Candidate {
+  kind: BarKind
+  /** A small screen has no room for it beside a conversation. */
+  needsRoom: boolean
+}
+
+interface Choice {
+  chosen?: Candidate
+  /** Adds a candidate, and returns the function that removes it. */
+  add: (candidate: Candidate) => () => void
+}
+
+const ChoiceContext = createContext<Choice | undefined>(undefined)
+
+export function OneBar({ showsChat, children }: { showsChat: boolean; children: ComponentChildren }) {
+  const [candidates, setCandidates] = useState<Candidate[]>([])
+  const refresh = useRefresh()
+  const small = useMemo(() => matchMedia(SMALL_SCREEN), [])
+  useLayoutEffect(() => {
+    small.addEventListener('change', refresh)
+    return () => {
+      small.removeEventListener('change', refresh)
+    }
+  }, [])
+  const [chosen] = candidates
+    .filter(({ needsRoom }) => !(needsRoom && showsChat && small.matches))
+    .sort((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind))
+  const add = (candidate: Candidate) => {
+    setCandidates(all => [...all, candidate])
+    return () => {
+      setCandidates(all => all.filter(other => other !== candidate))
+    }
+  }
+  return <ChoiceContext.Provider value={useMemo(() => ({ chosen, add }), [chosen])}>{children}</ChoiceContext.Provider>
+}
+
+/** Reports whether a bar is the one that shows, and returns the button that dismisses it, unless it blocks. */
+export function useTurn({ kind, subject = '', onDismiss }: BarProps, needsRoom = false) {
+  const choice = useContext(ChoiceContext)
+  if (!choice) throw new Error('a bar needs OneBar')
+  const [dismissed, setDismissed] = useState<string>()
+  const isDismissed = dismissed === kind + subject
+  const candidate = useMemo(() => ({ kind, needsRoom }), [kind, needsRoom])
+  useLayoutEffect(() => (isDismissed ? undefined : choice.add(candidate)), [candidate, isDismissed])
+  const dismiss = () => {
+    if (onDismiss) onDismiss()
+    else setDismissed(kind + subject)
+  }
+  const dismissButton = !BLOCKING.some(blocking => blocking === kind) && (
+    <button class="icon-button" aria-label={t('Dismiss')} onClick={dismiss}>
+      <Icon name="close" />
+    </button>
+  )
+  return { isShown: choice.chosen === candidate, dismissButton }
+}
