@@ -3,11 +3,14 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
-import { backUp, transfer } from './support/backups.js'
+import { backUp } from './support/backups.js'
 import {
   cluster,
+  copyableStore,
   gapsOf,
+  identity,
   joined,
+  newDid,
   open,
   pair,
   recordsOf,
@@ -16,6 +19,8 @@ import {
   until,
   type Client,
 } from './support/clients.js'
+import { Network } from './support/network.js'
+import { importClient, releasedUrl } from './support/released.js'
 import { replayScene } from './support/scenes.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
 
@@ -124,37 +129,6 @@ test('a device whose store was evicted leaves messages unanswered, which are off
   await offers(alice, aliceChat)
 })
 
-for (const order of ['before', 'after']) {
-  test(`the offer covers a predecessor, if the new device comes ${order} the replacement`, async t => {
-    const { alice, bob, aliceChat, id } = await directPair(t)
-    await bob.signOut()
-    await until(alice, 'change', () => aliceChat.info.unreachable)
-    await aliceChat.edit(await aliceChat.post('frist'), 'first')
-    await aliceChat.delete(await aliceChat.post('regretted'))
-    const timed = await aliceChat.post({ text: 'timed', expiresIn: 3600 })
-    const early = order === 'before' ? await signIn(t, bob, id) : undefined
-    if (early) await offers(alice, aliceChat, 2)
-    const successor = await aliceChat.replace()
-    const phone = await joined(early?.client ?? (await open(t, { did: bob.did, deviceId: 'phone' })), successor.id)
-    await offers(alice, successor, 2)
-    await successor.sendAgain()
-    const copies = messagesIn(await showsMessages(phone, 'first', 'timed'))
-    const endOf = (entry?: { expiresAt?: string }) => Date.parse(entry?.expiresAt ?? '')
-    assert(Math.abs(endOf(copies.at(-1)) - endOf(await aliceChat.entry(timed))) < 60_000)
-    assert(!copies.some(entry => entry.forwarded))
-    await offers(alice, successor)
-  })
-}
-
-test('a replacement alone makes no offer', async t => {
-  const { bob, aliceChat } = await directPair(t)
-  await aliceChat.post('unanswered')
-  const successor = await aliceChat.replace()
-  await (await joined(bob, successor.id)).post('here')
-  await showsMessages(successor, 'question', 'answer', 'unanswered', 'here')
-  assert.equal(successor.info.toSendAgain, undefined)
-})
-
 test('nothing is sent again in a group without an offer, or from before the other account was invited again', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await directPair(t)
   await aliceChat.post('before leaving')
@@ -257,47 +231,60 @@ test('an edit that nobody can read has no tick, and is sent again with its messa
   await offers(alice, aliceChat)
 })
 
-for (const returns of ['before the export', 'before the import', 'after the import']) {
-  test(`the offer moves to the sender's new phone, if the other account returns ${returns}`, async t => {
-    const { alice, bob, aliceChat, id } = await directPair(t)
-    await bob.signOut()
-    await until(alice, 'change', () => aliceChat.info.unreachable)
-    const first = await aliceChat.post('frist')
-    await aliceChat.edit(first, 'first')
-    await aliceChat.send('raw')
-    let back = returns === 'before the export' ? await signIn(t, bob, id) : undefined
-    if (back) await offers(alice, aliceChat, 2)
-    const restore = await backUp(alice)
-    if (returns === 'before the import') back = await signIn(t, bob, id)
-    const { client, chat } = await signIn(t, alice, id)
-    await alice.close()
-    await restore(client)
-    back ??= await signIn(t, bob, id)
-    await offers(client, chat, 2)
-    await chat.sendAgain()
-    await showsMessages(back.chat, 'first (edited)', 'raw')
-    await restore(client)
-    assert.equal((await chat.entry(first))?.missedBy, undefined)
-    await offers(client, chat)
-
-    await chat.delete(first)
-    await showsMessages(back.chat, '(deleted)', 'raw')
-    type Log = { deleted: unknown[] }
-    const log = await cluster.call<Log>(bob.did, 'getMessages', { convoId: id, sinceSeq: 0, deleted: true })
-    assert.equal(log.deleted.length, 4, 'the server deletes both copies of both versions')
-  })
-}
-
-test('a new phone makes no offer by itself, and ends its offer once the old one has sent the messages', async t => {
+test('neither imported messages nor those of a predecessor are offered', async t => {
   const { alice, bob, aliceChat, id } = await directPair(t)
   await bob.close()
   const unanswered = await aliceChat.post('unanswered')
-  const { client, chat } = await signIn(t, alice, id)
-  await transfer(alice, client)
-  assert(await chat.entry(unanswered))
-  assert.equal(chat.info.toSendAgain, undefined)
+  const other = await signIn(t, alice, id)
+  const restore = await backUp(alice)
+  await restore(other.client)
+  const own = await other.chat.post('own')
   await signIn(t, bob, id)
-  await Promise.all([offers(client, chat, 1), offers(alice, aliceChat, 1)])
-  await aliceChat.sendAgain()
-  await offers(client, chat)
+  await Promise.all([offers(other.client, other.chat, 1), offers(alice, aliceChat, 2)])
+  assert.deepEqual((await other.chat.offerAgain()).ids, [own])
+  const successor = await aliceChat.replace()
+  assert.deepEqual((await successor.offerAgain([unanswered])).ids, [])
+  assert.equal(successor.info.toSendAgain, undefined)
 })
+
+for (const isQueued of [false, true])
+  test(`what release 0.6 has ${isQueued ? 'queued' : 'offered'} to send again is sent after the upgrade`, async t => {
+    const [{ Catbird }, bob, network] = [await importClient(releasedUrl()), await open(t), new Network()]
+    const device = { did: newDid(), deviceId: 'laptop', store: copyableStore() }
+    const token = () => cluster.token(device.did)
+    const old = await Catbird.open({ ...device, service: cluster.url, token, identity, fetch: network.fetch })
+    t.after(() => old.close())
+    const oldChat = await old.direct(bob.did)
+    const { id } = oldChat
+    await oldChat.post('first membership')
+    await (await joined(bob, id)).leave()
+    await until(old, 'change', () => !oldChat.info.members.includes(bob.did))
+    await old.direct(bob.did)
+    await until(
+      bob,
+      'change',
+      () => !bob.conversation(id).info.accepted && bob.conversation(id).info.status === 'active',
+    )
+    await bob.conversation(id).accept()
+    await oldChat.edit(await oldChat.post('noe'), 'one')
+    await oldChat.send('two')
+    const { chat } = await signIn(t, bob, id)
+    await until(old, 'change', () => oldChat.info.toSendAgain === 2)
+    network.cut()
+    if (isQueued) {
+      oldChat.sendAgain().catch(() => undefined)
+      await until(old, 'change', () => !oldChat.info.toSendAgain)
+    }
+    await old.close()
+
+    const alice = await open(t, device)
+    if (!isQueued) {
+      await offers(alice, alice.conversation(id), 2)
+      await alice.conversation(id).sendAgain()
+    }
+    await showsMessages(chat, 'one (edited)', 'two')
+    const tablet = await signIn(t, bob, id, 'tablet')
+    await offers(alice, alice.conversation(id), 2)
+    await alice.conversation(id).sendAgain()
+    await showsMessages(tablet.chat, 'one (edited)', 'two')
+  })

@@ -1,7 +1,7 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mayPost, newPoll } from '@catbird/client'
+import { mayPost } from '@catbird/client'
 import { decodeCbor, encodeCbor } from '../src/content/cbor.js'
 import { changeExtras, decodeExtras } from '../src/protection/extras.js'
 import { joined, open, pair, texts, until } from './support/clients.js'
@@ -48,22 +48,19 @@ test('simultaneous pins both hold, and reach newcomers and a successor', async t
   assert.equal(direct.info.pins?.length, 1)
 })
 
-test('a late joiner gets a copy of a poll without its count, and only the present text of an edited pin', async t => {
+test('a pin that is posted anew gives a late joiner only its present text', async t => {
   const { bob, aliceChat, bobChat } = await pair(t)
-  const poll = await aliceChat.post(newPoll({ question: 'Day?', options: ['Tuesday', 'Friday'] }))
   const address = await aliceChat.post({ text: 'Old Street', expiresIn: 3600 })
   await aliceChat.edit(address, 'New Street')
   await aliceChat.pin(address)
   const carol = await open(t)
   await aliceChat.add(carol.did)
-  assert.deepEqual(await aliceChat.joinedWithout(poll), [carol.did])
-  await aliceChat.sendAgain(await aliceChat.offerAgain([poll, address]))
+  assert.deepEqual(await aliceChat.joinedWithout(address), [carol.did])
   const anew = await aliceChat.postAnew(address)
   const chat = await joined(carol, aliceChat.id)
   await texts(chat, 'New Street')
   for (const me of [bob, carol]) await until(me, 'change', () => me.conversation(chat.id).info.pins?.join() === anew)
   await assert.rejects(bobChat.postAnew(anew), { code: 'NotAuthorized' })
-  assert.ok((await chat.entry(anew))?.expiresAt && (await chat.entry(poll)) && !(await chat.entry(address)))
-  assert.deepEqual([await chat.hasAllVotes(poll), await bobChat.hasAllVotes(poll)], [false, true])
-  for (const known of [aliceChat, bobChat]) assert.deepEqual(await known.joinedWithout(poll), [])
+  assert.ok((await chat.entry(anew))?.expiresAt && !(await chat.entry(address)))
+  for (const known of [aliceChat, bobChat]) assert.deepEqual(await known.joinedWithout(anew), [])
 })

@@ -66,7 +66,11 @@ function testRecording(recording: Recording) {
         assert.deepEqual((await assertTimeline(recording, chat, [...TALK, ...queued])).readBy, [BOB])
         assert.deepEqual(chat.info.members.toSorted(), [ALICE, BOB, CAROL])
       }
-      await showsMessages(me.conversation(convos.direct), 'hello', ...(name === 'alice' ? ['pending (pending)'] : []))
+      const direct = me.conversation(convos.direct)
+      const [hello] = messagesIn(
+        await showsMessages(direct, 'hello', ...(name === 'alice' ? ['pending (pending)'] : [])),
+      )
+      assert.deepEqual((await direct.offerAgain([hello!.id])).ids, hello!.own ? [hello!.id] : [])
     })
   }
 
@@ -195,6 +199,7 @@ describe('the polls, pins and copies of release 0.6', () => {
       const chat = me.conversation(convos.choir)
       await assertChoir(chat)
       assert.deepEqual(chat.info.pins, [choir.poll, choir.anew])
+      assert.deepEqual([await chat.newcomers(choir.poll), await chat.newcomers(choir.anew)], [[`${prefix}heidi`], []])
       if (name === 'bob')
         assert.deepEqual([chat.info.exceptMentions, chat.info.unreadMentions], [true, [choir.mention]])
     })

@@ -1,6 +1,6 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
 import type { FileRef } from '../files/ref.js'
-import type { ArchivedConversation, ArchivedOffer, Covered, Gap } from '../model/types.js'
+import type { ArchivedConversation, Covered, Gap } from '../model/types.js'
 import { MAX_STAMPED_BYTES, type Stamped } from '../protection/notice.js'
 import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'
@@ -53,17 +53,6 @@ export function toConversation(value: unknown): ArchivedConversation {
     profile: optional(fields.profile, profile),
     covers: optional(fields.covers, covers => list(covers, toCovered)),
     gaps: optional(fields.gaps, gaps => list(gaps, toGaps).flat()),
-    offer: optional(fields.offer, toOffer),
-  }
-}
-
-function toOffer(value: unknown): ArchivedOffer {
-  const fields = fieldsOf(value)
-  return {
-    unanswered: list(fields.unanswered, short),
-    lacked: list(fields.lacked, short),
-    devices: optional(fields.devices, keys => list(keys, short)),
-    asOf: count(fields.asOf),
   }
 }
 

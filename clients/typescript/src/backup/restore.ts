@@ -63,7 +63,7 @@ async function importConversation(
   // The closing is read first, for the newest name. What it says about gaps is true only after the other parts.
   async function store(conversation: ArchivedConversation, messages: Archived[], part: Part) {
     if (part.name === CLOSING) closing = conversation
-    const described = { ...(closing ?? conversation), covers: [], gaps: undefined, offer: undefined }
+    const described = { ...(closing ?? conversation), covers: [], gaps: undefined }
     await me.link.call('importMessages', described, messages)
     onStored(messages.length)
   }

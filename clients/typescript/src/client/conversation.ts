@@ -6,6 +6,7 @@ import { Deferred, within } from '../base/async.js'
 import { hasBinaryBlobs } from '../base/binary.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { MAX_AT_ONCE } from '../catchup/audience.js'
 import {
   checkDraft,
   checkEmoji,
@@ -59,8 +60,7 @@ import { maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import { checkCopies, checkMessageIds } from './copies.js'
-import { copyOf, postAgain, postAnew } from './forward.js'
+import { copyOf, postAnew } from './forward.js'
 import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
@@ -273,9 +273,9 @@ export class Conversation {
     await this.#act({ kind: 'unreact', target: checkMessageId(id), emoji: checkEmoji(emoji) })
   }
 
-  /** Returns the members of a group who have joined since a message was last sent, also as a copy. */
+  /** Like newcomers(), but returns nobody for a message that the device lacks. */
   async joinedWithout(id: string): Promise<string[]> {
-    return this.#owner.call('joinedWithout', this.id, checkMessageId(id))
+    return (await this.newcomers(id).catch(ignore('MessageNotFound'))) ?? []
   }
 
   /** Posts one of your messages as a new one, and returns its id. Its pin moves too, if you may change the profile. */
@@ -350,32 +350,24 @@ export class Conversation {
     await this.#act({ kind: 'discard', target: checkMessageId(id) })
   }
 
-  /** In a group, returns what sendAgain() would do with these messages of yours, or with those that members may lack. */
+  /** Returns what sendAgain() would do with these messages of yours, or with those that members may lack. */
   async offerAgain(ids?: string[]): Promise<CopyOffer> {
     return this.#owner.call('offerAgain', this.id, ids && checkMessageIds(ids))
   }
 
   /**
-   * In a group, silently sends the `ids` of an offer. It throws NotAuthorized if the offer lacks a newcomer.
-   *
-   * In a direct conversation, sends the messages that `info.toSendAgain` counts. They keep their ids, except those of
-   * a predecessor: an id belongs to its conversation, so these are posted as copies.
+   * In a group, silently sends copies of the `ids` of an offer. In a direct conversation, sends copies of the messages
+   * that `info.toSendAgain` counts. It throws NotAuthorized at the first message since which somebody has joined.
    */
   async sendAgain(offer?: Pick<CopyOffer, 'ids' | 'newcomers'>): Promise<void> {
-    if (offer && this.#info.directWith === undefined) {
-      await Promise.all(checkCopies(offer).map(copy => this.#change({ kind: 'sendAgain', end: 0, copy })))
-      return
-    }
-    if (!this.#info.direct) throw new CatbirdError('InvalidRequest', 'in a group, pass the result of offerAgain()')
-    const { messageCount: end, replaces } = this.#info
-    if (replaces !== undefined) {
-      await postAgain(this, await this.#owner.call('lackedInPredecessors', this.id))
-      await this.#owner.call('skipSendAgain', replaces).catch(ignore('ConvoNotFound'))
-    }
-    await this.#change({ kind: 'sendAgain', end })
+    const isGroup = this.#info.directWith === undefined
+    if (!offer && !this.#info.direct)
+      throw new CatbirdError('InvalidRequest', 'in a group, pass the result of offerAgain()')
+    const chosen = offer && isGroup ? Promise.resolve({ ids: checkMessageIds(offer.ids) }) : this.offerAgain()
+    await this.#change(chosen.then(({ ids }) => ({ kind: 'sendAgain' as const, ids })))
   }
 
-  /** Ends the offer in `info.toSendAgain` or `info.mayLack` on this device, or in a group only for these messages. */
+  /** Ends the offer in `info.toSendAgain` or `info.mayLack` on this device, or only for these messages. */
   async skipSendAgain(ids?: string[]): Promise<void> {
     // As the handler of a click, it gets an event.
     await this.#owner.call('skipSendAgain', this.id, Array.isArray(ids) ? checkMessageIds(ids) : undefined)
@@ -755,4 +747,10 @@ export class Conversation {
     const dids = this.#owner.handles.toDids(accounts, MAX_ADDED + this.#info.members.length)
     return this.#change(dids instanceof Promise ? dids.then(toIntent) : toIntent(dids))
   }
+}
+
+function checkMessageIds(ids: string[]): string[] {
+  if (!Array.isArray(ids) || ids.length > MAX_AT_ONCE)
+    throw new CatbirdError('InvalidRequest', `ids must be a list of at most ${String(MAX_AT_ONCE)} messages`)
+  return [...new Set(ids.map(id => checkMessageId(id)))]
 }

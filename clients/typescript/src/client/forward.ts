@@ -40,25 +40,17 @@ export async function copyOf(
 interface Chat {
   entry(id: string): Promise<MessageEntry | undefined>
   downloadBytes(file: Attachment): Promise<Binary>
-  post(draft: Draft, options?: { id: string }): Promise<string>
-}
-
-/** Posts copies of messages of a predecessor. Repeating the call after a crash doubles none. */
-export async function postAgain(chat: Chat, messages: { id: string; expiresIn?: number }[]): Promise<void> {
-  for (const { id, expiresIn } of messages) {
-    const copy = await repetitionOf(await chat.entry(id), file => chat.downloadBytes(file))
-    if (copy) await chat.post({ ...copy, expiresIn }, { id: `again/${id}` })
-  }
+  post(draft: Draft): Promise<string>
 }
 
 /** Posts the present content of an own message, for the time that it has left. */
 export async function postAnew(chat: Chat, id: string): Promise<string> {
   const entry = await chat.entry(id)
   if (entry && !entry.own) throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
-  const copy = await repetitionOf(entry, file => chat.downloadBytes(file))
-  if (!copy) throw new CatbirdError('MessageNotFound', 'the message or its files are gone')
+  const draft = await repetitionOf(entry, file => chat.downloadBytes(file))
+  if (!draft) throw new CatbirdError('MessageNotFound', 'the message or its files are gone')
   const expiresIn = entry?.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined
-  return chat.post({ ...copy, expiresIn })
+  return chat.post({ ...draft, expiresIn })
 }
 
 /** Returns a draft that says a message again, without the files that are gone. */

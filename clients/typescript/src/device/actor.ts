@@ -4,14 +4,14 @@ import { backoff, Deferred, Task, within } from '../base/async.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import { Messages, type MessagesView } from '../messages/messages.js'
 import type { Loss } from '../mls/header.js'
-import type { ArchivedConversation, ArchivedOffer, Covered, Unconfirmed } from '../model/types.js'
+import type { ArchivedConversation, Covered, Unconfirmed } from '../model/types.js'
 import { encodeProfile, withHash } from '../protection/profile.js'
 import type { Host } from '../send/host.js'
 import { previewWelcome, type Listed } from '../send/invitation.js'
 import { deleteByNotices } from '../send/lastdeletions.js'
-import { settleLacks } from '../messages/audience.js'
+import { settleLacks } from '../catchup/audience.js'
+import { findOwn } from '../catchup/resend.js'
 import { noteImported } from '../messages/coverage.js'
-import { forgetLacked, importOffer } from '../messages/delivery.js'
 import { continuesHistory, predecessorOf, shownBefore } from '../state/chain.js'
 import { importStamps, mayHaveMissed, noteImport } from '../state/review.js'
 import type { OutboxRequests } from '../state/outbox.js'
@@ -315,23 +315,11 @@ export class Actor {
     return this.#ensure(current => importStamps(current, messages))
   }
 
-  /** Takes over what the exporting device would offer to send again. */
-  async importOffer(offer: ArchivedOffer): Promise<void> {
-    const { delivery, info } = this.state.current
-    const position = (delivery?.unanswered ?? info.messageCount) - 1
-    const last = position < 0 ? undefined : await this.messages.read(position)
-    const isAnswered = last !== undefined && Date.parse(last.createdAt) > offer.asOf
-    await this.#ensure(current => importOffer(current, offer, isAnswered))
-  }
-
-  skipSendAgain(): Promise<void> {
-    return this.#ensure(current => [forgetLacked(current), settleLacks(current)])
-  }
-
-  async skipCopies(ids: string[]): Promise<void> {
+  async skipSendAgain(ids?: string[]): Promise<void> {
     const positions: number[] = []
-    for (const id of ids) positions.push(...((await this.messages.index?.findCopyable(id))?.versions ?? []))
-    await this.#ensure(current => settleLacks(current, positions))
+    for (const id of ids ?? [])
+      positions.push(...((await this.messages.index?.read(history => findOwn(history, id)))?.versions ?? []))
+    await this.#ensure(current => settleLacks(current, ids && positions))
   }
 
   /** An archive may have brought messages that were deleted since it was made. With `hasMore`, it goes on. */

@@ -123,10 +123,7 @@ function ofConversations({ context, actors, directs, listing, people, timelines 
       return readPreview(context, actor.state.stored, knownSeq)
     },
     approve: (convoId, shown) => actors.get(convoId).approve(shown),
-    async skipSendAgain(convoId, ids) {
-      if (ids) return actors.get(convoId).skipCopies(ids)
-      for (const id of timelines.withPredecessors(convoId)) await actors.get(id).skipSendAgain()
-    },
+    skipSendAgain: (convoId, ids) => actors.get(convoId).skipSendAgain(ids),
     inviter: convoId => actors.get(convoId).inviter(),
     markRead: (convoId, seq, seen) => timelines.markRead(convoId, seq, seen),
     typing(convoId) {
@@ -163,14 +160,12 @@ function ofTimelines(components: Components): Handlers<TimelineOperations> {
     setTimer: (convoId, changeId, seconds) => timelines.setTimer(convoId, changeId, seconds),
     offerAgain: (convoId, ids) => timelines.offerAgain(convoId, ids),
     invitees: convoId => timelines.invitees(convoId),
-    joinedWithout: (convoId, id) => timelines.joinedWithout(convoId, id),
     hasAllVotes: async (convoId, id) => timelines.hasAllVotes(convoId, id, await actors.get(convoId).readToEnd()),
     needsBackup: convoId => timelines.needsBackup(convoId),
     messagesOf: (convoId, did) => timelines.messagesOf(convoId, did),
     departures: convoId => timelines.departures(convoId),
     erasedPins: convoId => timelines.erasedPins(convoId),
     newcomers: (convoId, id) => timelines.newcomers(convoId, id),
-    lackedInPredecessors: convoId => timelines.lackedInPredecessors(convoId),
     timeline(convoId, query) {
       actors.noteShown(convoId)
       return timelines.slice(convoId, query)

@@ -21,7 +21,6 @@ export async function importMessages(
   await timelines.import(conversation.id, messages)
   const actor = actors.get(conversation.id)
   await actor.keepStamps(messages)
-  if (conversation.offer) await actor.importOffer(conversation.offer)
   await actor.noteImported(conversation.covers ?? spanOf(messages), conversation.gaps)
   const hasMore = conversation.covers?.length === 0 && !conversation.gaps
   for (const heir of timelines.withSuccessors(conversation.id).map(id => actors.get(id))) {

@@ -1,6 +1,5 @@
 import type { Source } from '../content/fold.js'
 import { withType } from '../content/legacy.js'
-import { idOf } from '../content/meaning.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { Records } from '../store/store.js'
 import { marksOf } from './copies.js'
@@ -34,14 +33,6 @@ export class Contents {
     const item = items[offset]
     if (!item || item.erased) return
     await this.#replace(position, items.with(offset, { ...item, data: new Uint8Array(), erased: why }))
-  }
-
-  /** Removes the `missedBy` of an imported message, and returns its id. */
-  async noteDelivered({ position, offset = 0 }: Location): Promise<string | undefined> {
-    const items = await this.imported(position)
-    const item = items[offset]
-    if (item?.missedBy) await this.#replace(position, items.with(offset, { ...item, missedBy: undefined }))
-    return item && idOf(item, this.messages.state.id)
   }
 
   imported(page: number): Promise<Item[]> {

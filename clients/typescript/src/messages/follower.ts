@@ -2,14 +2,12 @@ import type { WorkerContext } from '../account/context.js'
 import { Task } from '../base/async.js'
 import { CatbirdError } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
-import type { LastMessage } from '../model/types.js'
+import type { LastMessage, Summary } from '../model/types.js'
 import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import { countPending } from '../state/unsent.js'
 import { headKey, HEADS } from '../store/heads.js'
 import { BATCH, History } from './history.js'
-import { lacksIn } from './audience.js'
-import { countToSendAgain } from './lacked.js'
 import { isOwnErased } from './indexer.js'
 import { openMentionsIn } from './mentions.js'
 import type { MessagesView } from './messages.js'
@@ -53,6 +51,7 @@ export class Follower {
     private readonly context: WorkerContext,
     private readonly outboxOf: (convoId: string) => Pick<OutboxRequests, 'discard'>,
     private readonly lastMessageOf: (history: History) => Promise<LastMessage | undefined>,
+    private readonly offerOf: (history: History) => Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>>,
   ) {
     this.#cache = new Cache(context.records)
   }
@@ -221,7 +220,6 @@ export class Follower {
     history.changed = false
     const { activeAt } = history.rows.progress
     const lastMessage = await this.lastMessageOf(history)
-    const mayLack = lacksIn(history.state.current).map(({ did }) => did)
     const mentions: string[] = []
     for (const owner of history.chain()) mentions.unshift(...(await openMentionsIn(owner)).map(({ row }) => row.id))
     const unsent = history.chain().reduce((sum, owner) => sum + countPending(owner.snapshot), 0)
@@ -229,8 +227,7 @@ export class Follower {
       lastMessage,
       unsent: unsent > 0 ? unsent : undefined,
       unreadMentions: mentions.length > 0 ? mentions : undefined,
-      mayLack: mayLack.length > 0 ? mayLack : undefined,
-      toSendAgain: await countToSendAgain(history),
+      ...(await this.offerOf(history)),
       unread: history.chain().reduce((sum, owner) => sum + countUnread(owner.rows.progress.reading), 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
     })

@@ -3,7 +3,7 @@ import type { Source } from '../content/fold.js'
 import type { KeptFiles } from '../files/kept.js'
 import type { Progress as UploadProgress } from '../files/uploader.js'
 import type { MessageSummary, Setting } from '../model/types.js'
-import { haveSameLinks, predecessorOf, shownAfter, shownBefore } from '../state/chain.js'
+import { haveSameLinks, shownAfter, shownBefore } from '../state/chain.js'
 import { countersOf } from './blocks.js'
 import { Events } from './events.js'
 import { gapsOf, gapVersion, type Cleared } from './gaps.js'
@@ -217,10 +217,8 @@ export class History {
       !haveSameLinks(before, snapshot) ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
-      snapshot.delivery !== before.delivery ||
-      snapshot.offered !== before.offered ||
+      snapshot.redelivered !== before.redelivered ||
       snapshot.audience !== before.audience ||
-      (info.direct && predecessorOf(snapshot) !== undefined && snapshot.group?.epoch !== before.group?.epoch) ||
       info.members.length !== before.info.members.length ||
       (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews

@@ -24,6 +24,7 @@ import { isForEarlierMembers } from './earlier.js'
 import { holdFiles } from './files.js'
 import { compareSettings, timerIn } from './timers.js'
 import type { History } from './history.js'
+import type { Location } from './messages.js'
 import { followEdit, noteMention } from './mentions.js'
 import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js'
 import { listFor } from './runs.js'
@@ -31,7 +32,7 @@ import { arrive, leave } from './unread.js'
 
 /** A receipt counts for this many messages. */
 export const MAX_RECEIPT = 100
-const MAX_COPIES = 10
+const MAX_REPETITIONS = 10
 
 /** A message or a reaction that still has its content. It has no `position` if it is imported or in a predecessor. */
 export type Deletable = {
@@ -63,7 +64,7 @@ export const summaryOf = (
 })
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
-  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent } = item
+  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed } = item
   const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
   const { text: _text, files, read, custom: _custom, ...meaning } = whole
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
@@ -77,6 +78,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     id,
     alias,
     firstSent,
+    typed,
     seq,
     createdAt,
     sender,
@@ -114,7 +116,7 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
   const { id, sender, kind, target } = fact
   const source = { seq: fact.seq, at: fact.createdAt, ...place }
   const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
-  const known = await findKnown(history, fact)
+  const known = await findKnown(history, fact, place)
   const isNew = !known || known.row.kind === 'awaited'
   if (known && 'erased' in known.row && known.row.erased) {
     history.erase([source], known.row.erased)
@@ -124,7 +126,9 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     await holdFiles(history, fact.uploads, place)
     if (isNew)
       await appendMessage(history, fact, { kind: 'message', id, sender, source, replyTo: fact.replyTo, expiresAt })
-    else addCopy(history, known, source)
+    else if (await differs(history, known, fact, place))
+      await apply(history, known, { kind: 'edit', id, sender, source })
+    else addRepetition(history, known, source)
   } else if (kind === 'timer') {
     if (source.offset === undefined) addTimer(history, fact)
   } else {
@@ -140,13 +144,30 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
 }
 
 /** Returns the row of a message that the device already has, possibly from release 0.2 or with other uploads. */
-async function findKnown(history: History, { id, alias }: Fact) {
+async function findKnown(history: History, fact: Fact, place: Location) {
+  const { id, alias } = fact
   const { rows } = history
   const known = await rows.find(id)
   const other = alias === undefined || (known && known.row.kind !== 'awaited') ? undefined : await rows.find(alias)
-  if (other?.row.kind !== 'message') return known
+  if (other?.row.kind !== 'message' || (await differs(history, other, fact, place))) return known
   // Two messages with the same time have the same alias of release 0.2.
   return other.row.id === alias || alias !== legacyIdOf(history, other.row) ? other : known
+}
+
+/**
+ * Reports whether a message says something else than the one whose id it has. Only the id of a typed message follows
+ * from its content. If the device merged the two, only newcomers would see the second.
+ */
+async function differs({ contents }: History, { row }: Found, fact: Fact, place: Location): Promise<boolean> {
+  if (row.kind !== 'message' || (fact.typed && row.id === fact.id)) return false
+  const [first, second] = [await contents.read(row.source), await contents.read(place)]
+  return first !== undefined && second !== undefined && !first.erased && !second.erased && said(first) !== said(second)
+}
+
+/** Leaves out what differs if the same draft is uploaded twice. */
+function said(item: Item): string {
+  const { text, custom, files } = meaningOf(item)
+  return JSON.stringify([text, custom, files.map(({ name, type, size }) => [name, type, size])])
 }
 
 type Identity = Pick<MessageRow, 'id' | 'sender' | 'source'>
@@ -230,11 +251,11 @@ async function appendMessage(history: History, fact: Fact, row: MessageRow): Pro
   history.rows.append(await listFor(history.rows, time), row)
 }
 
-function addCopy(history: History, found: Found, source: Source): void {
+function addRepetition(history: History, found: Found, source: Source): void {
   const { row } = found
   if (row.kind !== 'message' || sameSource(row.source, source)) return
   const { copies = [] } = row
-  if (copies.length >= MAX_COPIES) history.erase([source], 'cleared')
+  if (copies.length >= MAX_REPETITIONS) history.erase([source], 'cleared')
   else history.rows.put({ ...found, row: { ...row, copies: [...copies, source] } })
 }
 

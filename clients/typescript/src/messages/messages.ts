@@ -10,10 +10,7 @@ import type { Item, Snapshot } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State, StateView, Watcher } from '../state/state.js'
 import type { Write } from '../store/store.js'
-import { settleLacks } from './audience.js'
-import { noteAnswer, settleLacked } from './delivery.js'
 import { addedGaps, gapsOf, MAX_GAPS, toGap } from './gaps.js'
-import { lackedExcept } from './offered.js'
 import { Pages } from './pages.js'
 import type { Index } from './queries.js'
 import { entryBefore, noteTimer, withTimer } from './timers.js'
@@ -70,7 +67,6 @@ export class Messages implements Watcher {
     return [
       patchMessages({ info: { messageCount: messageCount + 1 } }),
       noteDeletion(current, message, self),
-      noteAnswer(current, message, self),
       message.stamped && noteStamped(current, messageCount),
       noteTimer(current, message, self),
     ]
@@ -82,12 +78,6 @@ export class Messages implements Watcher {
     const { creator, info } = this.#state.current
     // Release 0.2 has only plain groups, whose creator can delete the messages of others.
     return item !== stored && item.sender === creator && !info.direct ? { ...item, byAdmin: true } : item
-  }
-
-  /** Only a step can call it. An imported message is gone once the history is cleared. */
-  async readAt(location: Location): Promise<Item | undefined> {
-    if (location.offset === undefined) return this.read(location.position)
-    return this.index && this.#state.mailbox.wait(this.index.readImported(location))
   }
 
   /** Returns the messages from a position on, as an app sees them. */
@@ -125,22 +115,15 @@ export class Messages implements Watcher {
   }
 
   /** Notes that the members with a leaf have got a message after all. The caller stores the patch. */
-  async noteSentAgain(position: number, offset?: number): Promise<Patch> {
+  async noteSentAgain(position: number): Promise<Patch> {
     const state = this.#state
     state.mailbox.checkWriter()
-    if (offset !== undefined) {
-      const id = this.index && (await state.mailbox.wait(this.index.noteDelivered({ position, offset })))
-      return settleLacked(state.current, 0, lackedExcept(state.current, id ?? ''))
-    }
     const { missedBy, partlyMissedBy, ...message } = await this.read(position)
+    if (!(missedBy ?? partlyMissedBy)) return []
     const { directWith, unreachable = [] } = state.current.info
     const still = missedBy?.filter(did => did !== directWith && unreachable.includes(did))
-    if (missedBy ?? partlyMissedBy)
-      await this.#pages.replace(position, still?.length ? { ...message, missedBy: still } : message)
-    return [
-      settleLacked(state.current, position + 1, lackedExcept(state.current, idOf(message, state.id))),
-      settleLacks(state.current, [position], unreachable),
-    ]
+    await this.#pages.replace(position, still?.length ? { ...message, missedBy: still } : message)
+    return patchMessages({ redelivered: (state.current.redelivered ?? 0) + 1 })
   }
 
   async written(before: Snapshot, after: Snapshot, news: News): Promise<() => Write[]> {

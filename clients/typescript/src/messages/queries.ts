@@ -1,11 +1,8 @@
 import { sentAt } from '../content/meaning.js'
-import type { Item, Snapshot } from '../state/snapshot.js'
-import { findCopyable } from './copyoffer.js'
+import type { Snapshot } from '../state/snapshot.js'
 import type { Follower } from './follower.js'
 import type { History } from './history.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
-import { ownNamed } from './lacked.js'
-import type { Location } from './messages.js'
 
 /** What the task of a conversation asks its index. Each answer waits until the index has all stored messages. */
 export class Index {
@@ -20,25 +17,12 @@ export class Index {
 
   /** Resolves when the stored messages have had their effects, such as erasing others. */
   caughtUp(): Promise<void> {
-    return this.#own(() => undefined)
+    return this.follower.read(this.history, () => undefined, 1)
   }
 
-  /** Finds those of the account's messages that may be sent again, oldest first. */
-  findOwn(ids: string[]): Promise<Location[]> {
-    return this.#own(async () => (await ownNamed(this.history, ids)).map(row => row.source))
-  }
-
-  findCopyable(id: string): ReturnType<typeof findCopyable> {
-    return this.follower.read(this.history, () => findCopyable(this.history, id))
-  }
-
-  readImported(location: Location): Promise<Item | undefined> {
-    return this.#own(() => this.history.contents.read(location))
-  }
-
-  /** Removes the `missedBy` of an imported message, and returns its id. */
-  noteDelivered(location: Location): Promise<string | undefined> {
-    return this.#own(() => this.history.contents.noteDelivered(location))
+  /** Runs `work` on the index of the conversation and its predecessors. */
+  read<T>(work: (history: History) => Promise<T>): Promise<T> {
+    return this.follower.read(this.history, () => work(this.history))
   }
 
   /** Looks for these ids in the conversation and its predecessors. */
@@ -61,9 +45,5 @@ export class Index {
 
   #locate(id: string) {
     return this.follower.read(this.history, () => locate(this.history, id))
-  }
-
-  #own<T>(work: () => T | Promise<T>): Promise<T> {
-    return this.follower.read(this.history, work, 1)
   }
 }

@@ -15,9 +15,10 @@ import { startNotices } from './startnotices.js'
 import { startRosters } from './startrosters.js'
 import { emptySnapshot, type Mark, type Pending, type Snapshot } from '../state/snapshot.js'
 import { toVersion4 } from './version4.js'
+import { toVersion6 } from './version6.js'
 
 /** The migration at index i converts version i + 1. */
-const migrations = [splitConversations, toVersion3, toVersion4, toVersion5]
+const migrations = [splitConversations, toVersion3, toVersion4, toVersion5, toVersion6]
 
 const STORE_VERSION = migrations.length + 1
 /** The first version with transactions, and with the record "migrated", which says how far the migrations have come. */

@@ -1,9 +1,10 @@
 // Part of the migration to version 3. Earlier versions have not recorded which direct messages are unanswered.
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
-import { MAX_OFFERED } from '../messages/delivery.js'
 import { fromParts, toParts } from '../state/layout.js'
 import { Pages as Messages } from '../messages/pages.js'
+
+const MAX_OFFERED = 500
 
 export async function startDelivery(records: Records, self: string): Promise<void> {
   for (const id of (await records.get<string[]>('conversations')) ?? []) {
@@ -21,6 +22,6 @@ export async function startDelivery(records: Records, self: string): Promise<voi
       if (sender !== self && !late) break
     }
     const delivery = { unanswered, lacked: [], sentAgain: 0 }
-    if (unanswered < messageCount) await parts.save(toParts({ ...snapshot, delivery }, group))
+    if (unanswered < messageCount) await parts.save(toParts(Object.assign(snapshot, { delivery }), group))
   }
 }

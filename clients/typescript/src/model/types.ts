@@ -400,15 +400,18 @@ export type Summary = Pick<
   'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading' | 'unsent'
 >
 
-/** Up to 20 of the account's messages in a group, and who would get them. Show it before `sendAgain()`. */
+/** The account's messages that members' new devices may lack: up to 20 in a group. Show it before `sendAgain()`. */
 export interface CopyOffer {
-  /** Those that can be sent as they are, oldest first. */
+  /** Those that `sendAgain()` can send, oldest first. Nobody has joined since. */
   ids: string[]
-  /** Those that can only be posted as new messages: they are edited, imported or too old, or have ten copies. */
+  /**
+   * Those that can only be posted as new messages: somebody has joined since, or they are imported, too old, or
+   * have ten copies. No poll is among them.
+   */
   anew: string[]
   /** The members whose new devices may lack one. */
   mayLack: string[]
-  /** The members who have joined since one was sent, and would read it for the first time. */
+  /** The members who have joined since one of `anew`, and would read it if it were posted again. */
   newcomers: string[]
 }
 
@@ -422,19 +425,6 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   covers?: Covered[]
   /** What it lacks, and why. */
   gaps?: Omit<Gap, 'position'>[]
-  offer?: ArchivedOffer
-}
-
-/** The account's messages and edits that the other account of a direct conversation may lack, by their ids. */
-export interface ArchivedOffer {
-  /** Those since the other account's last message. */
-  unanswered: string[]
-  /** Those that were unanswered when a new device of that account joined. */
-  lacked: string[]
-  /** The starts of the signature keys that the other account had in the group. */
-  devices?: string[]
-  /** The time of the last entry that the exporting device had read. */
-  asOf: number
 }
 
 /** A setting of the timer for disappearing messages. That with the highest `order` wins. */
@@ -489,8 +479,8 @@ export type Intent =
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
-  /** `end` is the number of stored messages when the user asked. A group gets one `copy`, and no other `newcomers` may. */
-  | { kind: 'sendAgain'; end: number; copy?: { id: string; newcomers: string[] } }
+  /** `ids` are the messages that remain, and `sent` the positions of the first one's versions that are sent. */
+  | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
   | { kind: 'updateKeys' }
   /** With `urgent`, it overtakes the messages that wait, which then fail. */
   | { kind: 'leave'; urgent?: true }

@@ -3,16 +3,15 @@ import type { Entry } from '../api/api.js'
 import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
+import { noteAudience, settleLacks } from '../catchup/audience.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
-import { noteAudience } from '../messages/audience.js'
 import { duplicateKey } from '../messages/copies.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
 import { charterOf } from '../protection/extension.js'
 import { decodeStamped } from '../protection/notice.js'
 import { matchProfile } from '../protection/profile.js'
-import { noteLeaves } from '../messages/delivery.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
 import { noteGaps, noteEarlier, noteGapAt } from '../messages/gaps.js'
 import { entered, forgetSenders } from '../messages/heard.js'
@@ -127,18 +126,19 @@ export class Entries {
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
     if (pending.position !== undefined)
-      patch.push(await context.messages.noteSentAgain(pending.position, pending.offset))
+      patch.push(
+        await this.#noteCopy(pending.position),
+        queue.copying(state.current, pending.completes, pending.position),
+      )
     const change = this.outbox.find(pending.completes)
-    // In a direct conversation, sendAgain() stays in the outbox for its next message.
-    const stays = change?.kind === 'sendAgain' && !change.copy
+    // sendAgain() stays in the outbox for its next copy.
+    const stays = change?.kind === 'sendAgain'
     await (change && !stays ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
 
   /** Returns the patch that records which own messages the new leaves of the next epoch lack. */
-  async noteLeaves(next: Group): Promise<Patch> {
-    const isRejected = async (leaf: Leaf) => (await this.trust.checkSender(leaf)) === false
-    const audience = await noteAudience(this.context.messages, next, isRejected)
-    return [audience, noteLeaves(this.state.current, next, this.state.self)]
+  noteLeaves(next: Group): Promise<Patch> {
+    return noteAudience(this.context.messages, next, async leaf => (await this.trust.checkSender(leaf)) === false)
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
@@ -248,8 +248,8 @@ export class Entries {
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
       if (result?.kind !== 'application') return []
-      // Any member can reuse an id, and the entry's sender is only the server's word.
-      if (result.sender.did === entry.sender) {
+      // Any member can reuse an id, also for other content, and the entry's sender is only the server's word.
+      if (result.sender.did === entry.sender && (await this.#isDuplicate(entry, id, header, result.data))) {
         const sentAgain = header?.isSentAgain && (await this.#noteSentAgain(result.sender, header))
         return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header), sentAgain]
       }
@@ -296,10 +296,17 @@ export class Entries {
     const { messageCount } = state.current.info
     for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
       const item = await this.context.messages.read(position)
-      if (item.sender === sender.did && item.id === messageId) return this.context.messages.noteSentAgain(position)
+      if (item.sender === sender.did && item.id === messageId) return this.#noteCopy(position)
       if (!item.late && Date.parse(item.createdAt) < mayRepeatSince) break
     }
     return []
+  }
+
+  /** Returns the patch for a message of which the members with a leaf have got a copy. */
+  async #noteCopy(position: number): Promise<Patch> {
+    const delivered = await this.context.messages.noteSentAgain(position)
+    const { current } = this.state
+    return [delivered, settleLacks(current, [position], current.info.unreachable)]
   }
 
   /** Returns the fields of a typed message that was sent in the current epoch. */
@@ -323,16 +330,16 @@ export class Entries {
 
   async #deliver(sender: Leaf, item: Item): Promise<Patch> {
     const { context, state } = this
-    // Only a copy of this device's store can have sent with its key. The copy may have used more keys than the log shows.
-    const fromCopy =
+    // Only a clone of this device's store can have sent with its key, and may have used more keys than the log shows.
+    const fromClone =
       nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
-    const trusted = fromCopy || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
+    const trusted = fromClone || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
     if (trusted === false) return noteGapAt('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted || !this.holds.admits(sender.did)) return this.holds.add(sender, item)
     if (item.byAdmin && !this.guard.upholdsAdmin(item.sender)) delete item.byAdmin
     await this.holds.noteStored(item)
-    return [await context.messages.write(item), fromCopy && keysMayBeUsed(state.current)]
+    return [await context.messages.write(item), fromClone && keysMayBeUsed(state.current)]
   }
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {
@@ -344,15 +351,16 @@ export class Entries {
       : noteGapAt('keysLost', entry)
   }
 
-  /** A repetition is also of no concern to a device that is newer than the original. */
-  async #isDuplicate({ sender }: Entry, id: string, header?: Header): Promise<boolean> {
+  /** A repetition is also of no concern to a device that is newer than the original. Without `data`, the ids decide. */
+  async #isDuplicate({ sender }: Entry, id: string, header?: Header, data?: Uint8Array): Promise<boolean> {
     if (!header?.isSentAgain && (header?.firstSent ?? Infinity) < this.context.registration.since) return true
     const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))
-    const since = header?.firstSent ?? header?.mayRepeatSince
-    if (since !== undefined && (await this.#repetitions.has(keys, since))) return true
     const list = this.state.current.duplicates
     if (this.#duplicates.list !== list) this.#duplicates = { list, set: new Set(list) }
-    return keys.some(key => this.#duplicates.set.has(key))
+    const isListed = keys.some(key => this.#duplicates.set.has(key))
+    if (isListed && !data) return true
+    const since = isListed ? 0 : (header?.firstSent ?? header?.mayRepeatSince)
+    return since !== undefined && this.#repetitions.has(keys, since, data && { sender, data })
   }
 
   #process(group: Group, message: Uint8Array): Promise<Processed | undefined> {

@@ -1,14 +1,21 @@
+import { contentId, roomUri } from '../content/mimi.js'
 import { keyOf } from '../messages/copies.js'
 import type { MessagesView } from '../messages/messages.js'
 import type { Item } from '../state/snapshot.js'
 import type { Holds } from '../trust/holds.js'
 import { MAX_COMPARED } from './rewind.js'
 
-/** The keys of the held messages and of the stored ones from `position` on. No earlier one is newer than `olderThan`. */
-type Known = { keys: Set<string>; position: number; olderThan: number }
+/** Stands for the content of an erased message without a type. Whatever else has its id is erased too. */
+const ANY = ''
 
 /**
- * Recognizes a message that its sender has repeated after a restore, however often and for whatever reason.
+ * The hashes of the held messages and of the stored ones from `position` on, by their keys. No earlier one is newer
+ * than `olderThan`.
+ */
+type Known = { hashes: Map<string, string[]>; count: number; position: number; olderThan: number }
+
+/**
+ * Recognizes a message that its sender has repeated, however often and for whatever reason.
  *
  * It reads the stored messages backwards when the first repetition arrives, and only as far as the original.
  */
@@ -22,25 +29,44 @@ export class Repetitions {
 
   /** Must be called for each message that is stored or held. */
   add(message: Item): void {
-    if (this.#known && this.#known.keys.add(keyOf(message)).size > 3 * MAX_COMPARED) this.#known = undefined
+    if (this.#known && this.#note(this.#known, message) > 3 * MAX_COMPARED) this.#known = undefined
   }
 
-  /** Reports whether the device has a message with one of the keys. It looks for those sent at `since` or later. */
-  async has(keys: string[], since: number): Promise<boolean> {
+  /**
+   * Reports whether the device has a message with one of the keys, and with the same `content` if that is known. A
+   * sender chooses its keys freely. It looks for messages that were sent at `since` or later.
+   */
+  async has(keys: string[], since: number, content?: Pick<Item, 'sender' | 'data'>): Promise<boolean> {
     const known = (this.#known ??= await this.#start())
+    const wanted = content && this.#hashOf(content)
+    const isSame = (hash: string) => wanted === undefined || hash === wanted || hash === ANY
+    const isFound = () => keys.some(key => known.hashes.get(key)?.some(isSame))
     const oldest = Math.max(0, this.messages.state.current.info.messageCount - MAX_COMPARED)
-    while (known.position > oldest && known.olderThan >= since) {
+    while (!isFound() && known.position > oldest && known.olderThan >= since) {
       const message = await this.messages.read(known.position - 1)
       known.position--
-      known.keys.add(keyOf(message))
+      this.#note(known, message)
       if (!message.late) known.olderThan = Date.parse(message.createdAt)
     }
-    return keys.some(key => known.keys.has(key))
+    return isFound()
+  }
+
+  #hashOf({ sender, data }: Pick<Item, 'sender' | 'data'>): string {
+    return contentId(data, sender, roomUri(this.messages.state.id))
+  }
+
+  /** Returns the number of known messages. */
+  #note(known: Known, message: Item): number {
+    const hash = message.erased ? ((message.typed && message.messageId) ?? ANY) : this.#hashOf(message)
+    const key = keyOf(message)
+    known.hashes.set(key, [...(known.hashes.get(key) ?? []), hash])
+    return ++known.count
   }
 
   async #start(): Promise<Known> {
-    const keys = new Set<string>()
-    for await (const held of this.holds.messages()) keys.add(keyOf(held))
-    return { keys, position: this.messages.state.current.info.messageCount, olderThan: Infinity }
+    const position = this.messages.state.current.info.messageCount
+    const known: Known = { hashes: new Map(), count: 0, position, olderThan: Infinity }
+    for await (const held of this.holds.messages()) this.#note(known, held)
+    return known
   }
 }

@@ -4,10 +4,11 @@ import type { Task } from '../base/async.js'
 import { randomId, toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
+import { settleLacks } from '../catchup/audience.js'
+import { nextCopy } from '../catchup/resend.js'
 import { meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
 import { uploadsIn } from '../files/ref.js'
-import type { Location } from '../messages/messages.js'
 import type { Commit, CommitOptions, Group, Leaf } from '../mls/engine.js'
 import {
   encodeJoins,
@@ -32,7 +33,6 @@ import { NO_LOG } from '../protection/rosterlog.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Notices } from '../receive/notices.js'
 import type { Stamps } from '../receive/stamps.js'
-import { settleLacked } from '../messages/delivery.js'
 import { couldAllRead, keysUsed, readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Outbox } from '../state/outbox.js'
@@ -48,7 +48,6 @@ import { isWithdrawn, secondsLeft } from '../state/typed.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 import type { AddBack } from './addback.js'
-import { copyToSend, isWorthSending, nextToSendAgain } from './again.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
 import * as membership from '../state/membership.js'
@@ -360,33 +359,31 @@ export class Requests {
     await this.#encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn }, expiresIn)
   }
 
-  /** Prepares the next message, or finishes the change. Devices that have the message recognize it by its id. */
+  /** Prepares the next copy, or finishes the change. Devices that have the message recognize it by its id. */
   async #sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
     const { context, state } = this
-    const { copy } = change
-    const location = await (copy
-      ? copyToSend(context, this.parts.notices, copy)
-      : nextToSendAgain(context, state, change.end))
-    if (!location) {
-      await this.parts.outbox.finish(change, settleLacked(state.current, change.end))
+    if (change.ids.length === 0) {
+      await this.parts.outbox.finish(change)
       return
     }
-    if (!copy && !group.peers.some(leaf => leaf.did === state.current.info.directWith))
+    const next = await nextCopy(context, this.parts.notices, change)
+    const { current } = state
+    const { directWith, unreachable } = current.info
+    if ('settled' in next)
+      return state.update(settleLacks(current, next.settled, unreachable), queue.copying(current, change.key))
+    if (directWith !== undefined && !group.peers.some(leaf => leaf.did === directWith))
       throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
-    const item = await this.context.messages.readAt(location)
-    // A request may have run in the meantime.
-    const isWorthIt = item !== undefined && isWorthSending(state, item, context.signer.did)
-    if (copy && !isWorthIt) await this.parts.outbox.finish(change)
-    if (!isWorthIt || this.parts.guard.objection('message')) return
+    if (this.parts.guard.objection('message')) return
+    const { item, position } = next
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
     // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
-    const sending = item.typed && { attachments, silent: kind === 'edit' || copy !== undefined, expiresIn }
+    const sending = item.typed && { attachments, silent: kind === 'edit' || directWith === undefined, expiresIn }
     await this.#encrypt(group, change, item.data, sending, expiresIn, {
-      ...location,
+      position,
       header: concat([id, encodeSentAgain()]),
     })
   }
@@ -397,7 +394,7 @@ export class Requests {
     data: Uint8Array,
     sending?: Sending,
     expiresIn?: number,
-    again?: Location & { header: Uint8Array },
+    again?: { position: number; header: Uint8Array },
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
     const { stamps } = this.parts
@@ -423,7 +420,7 @@ export class Requests {
     const missed = this.parts.roster.leafless(group)
     const partly = minus(accountsOf(this.parts.roster.absent(group)), [this.context.signer.did, ...missed])
     const pending: Pending = {
-      ...{ request, message, completes: key, position: again?.position, offset: again?.offset },
+      ...{ request, message, completes: key, position: again?.position },
       ...(missed.length > 0 && { missedBy: missed }),
       ...(partly.length > 0 && { partlyMissedBy: partly }),
     }

@@ -4,7 +4,6 @@ import { backoff } from '../base/async.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
 import { meaningOf } from '../content/meaning.js'
 import { uploadsIn } from '../files/ref.js'
-import type { Location } from '../messages/messages.js'
 import type { Sending } from '../model/types.js'
 import type { Entries } from '../receive/entries.js'
 import { deleteIfAllowed, type Erasures } from '../receive/erasures.js'
@@ -102,7 +101,7 @@ export class Submitter {
     }
   }
 
-  async #send({ request, message, completes, position, offset }: Pending): Promise<Outcome> {
+  async #send({ request, message, completes, position }: Pending): Promise<Outcome> {
     const { api, signer } = this.context
     if (request.method !== 'send' && request.method !== 'sendMessage') {
       await ensureEvicted(this.context, this.state.id, this.outbox.find(completes))
@@ -114,16 +113,15 @@ export class Submitter {
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const sending = request.method === 'send' ? request.sending : undefined
     const change = this.outbox.find(completes)
-    const again = position === undefined ? undefined : { position, offset }
     const { seq, receivedAt: createdAt } = await (sending
-      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change : again)
+      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change.position : position)
       : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }
   }
 
-  /** `repeated` is a message that is sent again. */
-  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: Location) {
+  /** `repeated` is the position of a message that is sent again. */
+  async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: number) {
     const { api } = this.context
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
     // The account may have lost the right since the original.
@@ -142,8 +140,8 @@ export class Submitter {
       return await send(api.session.features.includes('attachments') ? attachments : [])
     } catch (error) {
       if (!hasCode(error, 'UploadNotFound') || repeated === undefined) throw error
-      const item = await this.context.messages.readAt(repeated)
-      const files = item ? uploadsIn(meaningOf(item, 0).files, this.state.id) : []
+      const item = await this.context.messages.read(repeated)
+      const files = uploadsIn(meaningOf(item, 0).files, this.state.id)
       return send(await this.context.wait(({ uploader }) => uploader.renew(files)))
     }
   }

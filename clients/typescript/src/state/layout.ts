@@ -38,7 +38,6 @@ const LARGE = [
   'unlisted',
   'observed',
   'profile',
-  'offered',
   'audience',
 ] as const
 const IN_INFO = ['members', 'gaps', 'unconfirmed']

@@ -1,6 +1,6 @@
-// The types of the snapshot's fields whose rules are in messages/.
+// The types of the snapshot's fields whose rules are in messages/ and catchup/.
 import type { Join } from '../mls/header.js'
-import type { ArchivedOffer, Gap, Setting } from '../model/types.js'
+import type { Gap, Setting } from '../model/types.js'
 import type { Earlier } from '../protection/link.js'
 
 /** Entries that the device could not read, or with `archived`, a gap of an archive. */
@@ -74,25 +74,9 @@ export interface Timer extends Setting {
   unproven?: true
 }
 
-/** The account's messages that the other account of a direct conversation may lack, by their positions. */
-export interface Delivery {
-  /** The first one since the other account's last message. */
-  unanswered?: number
-  /** Those that were unanswered when a new device of that account joined. */
-  lacked: [start: number, end: number][]
-  /** Rises when a message was sent again, so that timelines read its `missedBy` again. */
-  sentAgain: number
-}
-
-/** It has `devices` only from an import until the device can compare them with the group. */
-export interface Offered extends ArchivedOffer {
-  /** The messageCount when `lacked` last grew. */
-  position: number
-}
-
-/** Who of a group was there for which messages. A later state of the group cannot tell, and the server may lie. */
+/** Who was there for which messages. A later state of the group cannot tell, and the server may lie. */
 export interface Audience {
-  /** Where the memberships began that are newer than the device's first message. */
+  /** Where the memberships began that are newer than the device's own. */
   joined: [did: string, position: number, seq: number][]
   /** The starts of the keys that have lost their leaves while their accounts stayed. */
   dropped: [key: string, position: number][]

@@ -2,7 +2,18 @@
 // the folder that owns the group may import it. Other folders get finished patches from the owner, and combine them.
 import type { ConversationInfo } from '../model/types.js'
 import type { Write } from '../store/store.js'
-import type { Evidence, Keys, Membership, Messages, Noted, Position, Queue, Snapshot, Trails } from './snapshot.js'
+import type {
+  Catchup,
+  Evidence,
+  Keys,
+  Membership,
+  Messages,
+  Noted,
+  Position,
+  Queue,
+  Snapshot,
+  Trails,
+} from './snapshot.js'
 import type { Turnover } from './turnover.js'
 
 declare const opaque: unique symbol
@@ -44,6 +55,7 @@ export const patchQueue: Patcher<keyof Queue> = seal
 export const patchEvidence: Patcher<keyof Evidence, 'held' | 'acceptedFrom'> = seal
 export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal
 export const patchMessages: Patcher<keyof Messages, 'messageCount'> = seal
+export const patchCatchup: Patcher<keyof Catchup> = seal
 
 /** Writes or deletes records that the snapshot refers to. */
 export const withWrites = (...writes: Write[]) => seal({ writes })

@@ -40,6 +40,18 @@ export function mayBeLost({ outbox, pending, trail }: Snapshot, until = Infinity
 export const evicting = ({ outbox }: Snapshot, { key }: Queued, eviction: Queued['eviction']) =>
   patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, eviction } : change)) })
 
+/** Notes that sendAgain() has sent the version at `position` of its first message, or else that it is done with it. */
+export function copying({ outbox }: Snapshot, key: string | undefined, position?: number): Patch {
+  const advance = (change: Queued): Queued => {
+    if (change.key !== key || change.kind !== 'sendAgain') return change
+    const { ids, sent = [] } = change
+    return position === undefined
+      ? { ...change, ids: ids.slice(1), sent: [] }
+      : { ...change, sent: [...sent, position] }
+  }
+  return patchQueue({ outbox: outbox.map(advance) })
+}
+
 /** Repeats changes that the server has lost, before or after the others. They replace those with the same key. */
 export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | 'last'): Patch {
   const others = redo.filter(old => !changes.some(({ key }) => key === old.key))

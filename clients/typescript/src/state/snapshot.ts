@@ -10,7 +10,7 @@ import type { Stamped } from '../protection/notice.js'
 import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { RosterLog } from '../protection/rosterlog.js'
-import type { Audience, Deletion, Delivery, Heard, Hole, Missing, Offered, Timer, Trail } from './messagefields.js'
+import type { Audience, Deletion, Heard, Hole, Missing, Timer, Trail } from './messagefields.js'
 import type { Rename } from './renames.js'
 import type { Review, Stamp } from './review.js'
 
@@ -66,9 +66,8 @@ export interface Pending {
   /** For a message, the members who cannot read it. */
   missedBy?: string[]
   partlyMissedBy?: string[]
-  /** For sendAgain(), the position of the message, or the page and the offset of an imported one. */
+  /** For a copy, the position of the message. */
   position?: number
-  offset?: number
 }
 
 /** Identifies an entry of the log, even after a restore, when the server uses its seq again. */
@@ -287,7 +286,7 @@ export interface Membership {
   locked?: boolean
 }
 
-/** What follows from the stored and imported messages. `messages/` owns it: see gaps, coverage, timers and delivery. */
+/** What follows from the stored and imported messages. `messages/` owns it: see gaps, coverage and timers. */
 export interface Messages {
   /** What the device or an archive could not read. It says where and why, which nothing else does afterwards. */
   missing?: readonly Missing[]
@@ -295,14 +294,26 @@ export interface Messages {
   timers?: readonly Timer[]
   /** The parts of the log that archives have filled. */
   imported?: readonly Covered[]
-  delivery?: Delivery
-  offered?: Offered
+  /** Rises when a copy has changed a stored message's `missedBy`, so that timelines read that again. */
+  redelivered?: number
+}
+
+/** `catchup/` owns it. */
+export interface Catchup {
   audience?: Audience
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */
 export type Snapshot = Readonly<
-  Position & Keys & Trails & Noted & Queue & Evidence & Membership & Messages & { info: Readonly<ConversationInfo> }
+  Position &
+    Keys &
+    Trails &
+    Noted &
+    Queue &
+    Evidence &
+    Membership &
+    Messages &
+    Catchup & { info: Readonly<ConversationInfo> }
 >
 
 export function emptySnapshot(id: string): Snapshot {

@@ -6,7 +6,6 @@ import { compose, composeTimer, type Composed } from '../content/compose.js'
 import type { MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
-import { joinedSinceLastCopy } from '../messages/unserved.js'
 import type { NewDevice } from '../model/types.js'
 import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
@@ -22,10 +21,10 @@ import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
-import { offerCopies } from '../messages/copyoffer.js'
-import { hasIrreplaceable } from '../messages/irreplaceable.js'
-import { lackedInPredecessors } from '../messages/lacked.js'
-import { inviteesOf, joinedAtIn, newcomersSince } from './newcomers.js'
+import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
+import { offerAgain, summarizeOffer } from '../catchup/resend.js'
+import { hasIrreplaceable } from '../catchup/irreplaceable.js'
+import { inviteesOf, joinedAtIn, listedMembers } from './listed.js'
 import { Passages } from './passages.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
@@ -68,7 +67,7 @@ export class Timelines {
     private readonly outboxOf: (convoId: string) => OutboxRequests,
     private readonly readReceipts: boolean,
   ) {
-    this.follower = new Follower(context, outboxOf, lastMessageOf)
+    this.follower = new Follower(context, outboxOf, lastMessageOf, summarizeOffer)
     this.passages = new Passages(context, this.follower.histories, work => this.follower.exclusive(work))
     this.cursors = new Cursors(
       context.records,
@@ -124,12 +123,10 @@ export class Timelines {
     const history = this.#history(convoId)
     const message = await this.follower.read(history, () => new View(history).find(id))
     if (!message) throw notFound(id)
-    return newcomersSince(this.context, history, message)
-  }
-
-  joinedWithout(convoId: string, id: string): Promise<string[]> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => joinedSinceLastCopy(history, id))
+    const original = await this.follower.read(history, () => findOriginal(history, message.row.id))
+    if (!original) return [] // It is still in the outbox.
+    const listed = original.isWitnessed ? undefined : await listedMembers(this.context, original.owner)
+    return newcomersSince(history, original, listed)
   }
 
   /** A closed poll needs no `hasReadAll`, because its votes come before its closing. */
@@ -176,23 +173,7 @@ export class Timelines {
 
   offerAgain(convoId: string, ids?: string[]) {
     const history = this.#history(convoId)
-    return this.follower.read(history, () => offerCopies(history, ids))
-  }
-
-  async lackedInPredecessors(convoId: string) {
-    const history = this.#history(convoId)
-    const rows = await this.follower.read(history, () => lackedInPredecessors(history))
-    const now = this.context.api.session.now()
-    return rows.map(({ id, expiresAt }) => ({
-      id,
-      expiresIn: expiresAt && Math.max(1, Math.ceil((expiresAt - now) / 1000)),
-    }))
-  }
-
-  withPredecessors(convoId: string): string[] {
-    return this.#history(convoId)
-      .chain()
-      .map(({ id }) => id)
+    return this.follower.read(history, () => offerAgain(history, ids))
   }
 
   withSuccessors(convoId: string): string[] {

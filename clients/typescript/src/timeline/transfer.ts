@@ -11,7 +11,6 @@ import type { Item } from '../state/snapshot.js'
 import { put } from '../store/store.js'
 import type { History } from '../messages/history.js'
 import { locate } from '../messages/indexer.js'
-import { exportOffer } from '../messages/lacked.js'
 import type { Archived, ArchivedPage, Outline } from './types.js'
 
 const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
@@ -102,7 +101,7 @@ async function closingOf(history: History, leftOut?: Covered): Promise<Outline['
   const profile = shownProfile(state.current, did)
   const gaps = gapsOf(snapshot, cleared).slice(-MAX_GAPS).map(toGap)
   const covers = coverageOf(snapshot, clearedTo, leftOut ? [leftOut] : [])
-  return { covers, gaps, offer: await exportOffer(history), ...(profile?.hash && { profile: profile.bytes }) }
+  return { covers, gaps, ...(profile?.hash && { profile: profile.bytes }) }
 }
 
 /** Returns what a part of an archive of release 0.3 is taken to cover. */

@@ -137,7 +137,7 @@ export interface ArchivedPage {
 export interface Outline {
   activeAt: number
   blocks: Block[]
-  closing: Pick<ArchivedConversation, 'profile' | 'covers' | 'gaps' | 'offer'>
+  closing: Pick<ArchivedConversation, 'profile' | 'covers' | 'gaps'>
 }
 
 /** The place of a row. It is void once the history has been cleared, which starts a new generation. */
@@ -235,7 +235,6 @@ export interface TimelineOperations {
   setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
   newcomers(convoId: string, id: string): Promise<string[]>
   offerAgain(convoId: string, ids?: string[]): Promise<CopyOffer>
-  joinedWithout(convoId: string, id: string): Promise<string[]>
   hasAllVotes(convoId: string, id: string): Promise<boolean>
   needsBackup(convoId: string): Promise<boolean>
   messagesOf(convoId: string, did: string): Promise<string[]>
@@ -243,8 +242,6 @@ export interface TimelineOperations {
   /** Returns the pins whose messages were deleted or have expired. */
   erasedPins(convoId: string): Promise<string[]>
   invitees(convoId: string): Promise<string[]>
-  /** Returns the predecessors' messages that `info.toSendAgain` counts, with the seconds that they have left. */
-  lackedInPredecessors(convoId: string): Promise<{ id: string; expiresIn?: number }[]>
   timeline(convoId: string, query: Query): Promise<Slice>
   entry(convoId: string, id: string): Promise<MessageEntry | undefined>
   /** Skips the conversations in `busy`. After undefined, an event `info` says when to ask again. */

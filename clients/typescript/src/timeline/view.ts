@@ -7,8 +7,7 @@ import { byArrival, pollOf, readPoll, type Poll } from '../content/poll.js'
 import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
-import { lackingAny } from '../messages/audience.js'
-import { positionsOf } from '../messages/copyoffer.js'
+import { isDirect, lackingAny, versionsOf } from '../catchup/audience.js'
 import { gapId, gapsOf, toGap } from '../messages/gaps.js'
 import type { LastMessage } from '../model/types.js'
 import { currentName, firstName } from '../state/renames.js'
@@ -264,8 +263,8 @@ export class View {
       change?.key,
       change?.error,
       message.pendingChange,
-      row.sender === owner.did && owner.state.current.delivery?.sentAgain,
-      row.sender === owner.did && lackingAny(owner.state.current, positionsOf(row)),
+      row.sender === owner.did && owner.state.current.redelivered,
+      row.sender === owner.did && lackingAny(owner.state.current, versionsOf(row)),
       row.id.slice(0, 16),
       this.#progressOf(message),
     ])
@@ -326,7 +325,7 @@ async function missesOf({
   const all = (field: 'missedBy' | 'partlyMissedBy') => [...new Set(versions.flatMap(item => item?.[field] ?? []))]
   const missedBy = all('missedBy')
   const partlyMissedBy = all('partlyMissedBy').filter(did => !missedBy.includes(did))
-  const mayLack = lackingAny(owner.state.current, positionsOf(row))
+  const mayLack = isDirect(owner.state.current) ? [] : lackingAny(owner.state.current, versionsOf(row))
   return {
     ...(mayLack.length > 0 && { mayLack }),
     ...(missedBy.length > 0 && { missedBy }),

@@ -49,7 +49,7 @@ describe('the simulation with a dishonest server', () => {
 })
 
 describe('a dishonest server’s trick', () => {
-  const inShortRun = ['inviterIsInTheRecord', 'addedAccountIsInTheRoster', 'copyNamesItsNewcomers', 'linkIsOfAnAdmin']
+  const inShortRun = ['inviterIsInTheRecord', 'addedAccountIsInTheRoster', 'copyReachesNoNewcomer', 'linkIsOfAnAdmin']
   for (const [name, [edit, trick]] of Object.entries(TRICKS)) {
     async function works({ Catbird }: typeof client): Promise<boolean> {
       const world = new World(1, Catbird)

@@ -192,12 +192,12 @@ export const TRICKS: Record<string, [Edit, (scene: Scene) => Promise<boolean>]> 
   ],
 
   // This server says that everybody has been there from the start.
-  copyNamesItsNewcomers: [
-    ['send/again.ts', 'dids.length > 0', 'false'],
+  copyReachesNoNewcomer: [
+    ['catchup/resend.ts', 'dids.length > 0', 'false'],
     s => copies(s, () => s.chat.add(s.mallory.did)),
   ],
   copyIsNotDeleted: [
-    ['send/again.ts', 'noticed.length > 0', 'false'],
+    ['catchup/resend.ts', 'noticed.length > 0', 'false'],
     s =>
       copies(s, async target => {
         const notice = await signNotice(engine, s.bob.signer, s.chat.id, { kind: 'deletion', target })
@@ -206,7 +206,7 @@ export const TRICKS: Record<string, [Edit, (scene: Scene) => Promise<boolean>]> 
       }),
   ],
   offerNeedsAGenuineLeaf: [
-    ['messages/audience.ts', '!(await isRejected(leaf))', 'true'],
+    ['catchup/audience.ts', '!(await isRejected(leaf))', 'true'],
     async ({ world, chat, convo }) => {
       await chat.post(SECRET)
       const signer = await forge(world.bob)

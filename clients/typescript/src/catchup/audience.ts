@@ -1,35 +1,39 @@
-// Records which members of a group may lack the account's messages, and which have joined after them.
+// Records who has joined after which message, and which members may lack the account's messages.
 // A device that has lost its store stays listed, so only an answer shows that a message has arrived.
 import { toBase64 } from '../base/bytes.js'
+import type { MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
+import type { MessagesView } from '../messages/messages.js'
 import type { Group, Leaf } from '../mls/engine.js'
 import { shortKey } from '../mls/header.js'
 import { both, minus } from '../protection/extension.js'
 import { readersOf } from '../state/epochs.js'
+import { listedIn } from '../state/info.js'
 import type { Audience } from '../state/messagefields.js'
-import { patchMessages, type Patch } from '../state/patch.js'
+import { patchCatchup, type Patch } from '../state/patch.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
-import type { MessagesView } from './messages.js'
-import { MAX_OFFERED } from './offered.js'
 
-/** How far an offer reaches back. Receivers recognize a copy among twice as many messages. */
-export const REACH = { ms: 14 * 86_400_000, messages: 5000 }
+/** How many messages and edits an account can be recorded to lack. */
+export const MAX_LACKED = 500
+/** How many messages an offer in a group has. */
+export const MAX_AT_ONCE = 20
 const MAX_ACCOUNTS = 250
+
+/**
+ * How far an offer reaches back, how many messages it has, and how many copies a message can have. Receivers recognize
+ * a copy among 10,000 messages, and a deletion must find each one on the server.
+ */
+const GROUP = { ms: 14 * 86_400_000, messages: 5000, atOnce: MAX_AT_ONCE, copies: 10 }
+const DIRECT = { ms: Infinity, messages: 2 * MAX_LACKED, atOnce: MAX_LACKED, copies: Infinity }
 
 type Lack = Audience['lacking'][number]
 
-/** Release 0.5 has recorded only since when an account has had a leaf without a break. */
-const audienceIn = ({ audience, entered, seq }: Snapshot): Audience =>
-  audience ?? {
-    joined: entered.flatMap(([did, position]) => (position > 0 ? [[did, position, seq]] : [])),
-    dropped: [],
-    lacking: [],
-  }
+export const isDirect = ({ info }: Snapshot) => info.directWith !== undefined
 
-/** Returns the members who have joined after a stored message. One that was held is stored later than it was sent. */
-export const joinedAfter = (snapshot: Snapshot, position: number, { late, seq }: Item): string[] =>
-  audienceIn(snapshot).joined.flatMap(([did, from, after]) => (position < from || (late && seq <= after) ? [did] : []))
+export const limitsOf = (snapshot: Snapshot) => (isDirect(snapshot) ? DIRECT : GROUP)
+
+export const audienceIn = ({ audience }: Snapshot): Audience => audience ?? { joined: [], dropped: [], lacking: [] }
 
 /** Leaves out the accounts that a copy would not reach now. */
 export function lacksIn({ audience, info }: Snapshot): Lack[] {
@@ -37,6 +41,12 @@ export function lacksIn({ audience, info }: Snapshot): Lack[] {
   const reached = minus(info.members, [...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])])
   return audience.lacking.filter(({ did }) => reached.includes(did))
 }
+
+/** Returns the positions of a message and of its latest edit, where its own conversation has stored them. */
+export const versionsOf = ({ source, edits = [] }: MessageRow): number[] =>
+  [source, ...edits.filter(edit => edit.queued === undefined).slice(-1)].flatMap(({ position, offset, convoId }) =>
+    (offset ?? convoId) === undefined ? [position] : [],
+  )
 
 /** Returns the members who may lack one of the messages at these positions. */
 export const lackingAny = (snapshot: Snapshot, wanted: number[]): string[] =>
@@ -49,22 +59,24 @@ export function settleLacks({ audience }: Snapshot, settled?: number[], except: 
     const positions = lack.positions.filter(at => except.includes(lack.did) || settled?.includes(at) === false)
     return positions.length > 0 ? [{ ...lack, positions }] : []
   })
-  return patchMessages({ audience: { ...audience, lacking } })
+  return patchCatchup({ audience: { ...audience, lacking } })
 }
 
-const isNews = (item: Item) =>
-  item.typed && !item.erased && item.firstSent === undefined && ['message', 'edit'].includes(meaningOf(item, 0).kind)
+/** A copy in a group is silent, which only a typed message can be. Nobody knows who was there for a copy's original. */
+export const mayBeCopied = (snapshot: Snapshot, item: Item) =>
+  (item.typed ?? isDirect(snapshot)) && item.id !== undefined && !item.erased && item.firstSent === undefined
 
 /** Finds the own messages from the position `start` on that follow the account's last one. */
 async function unansweredBy(messages: MessagesView, did: string, start: number): Promise<Lack> {
   const { state } = messages
-  const end = state.current.info.messageCount
+  const [end, limits] = [state.current.info.messageCount, limitsOf(state.current)]
   const lack: Lack = { did, positions: [], at: 0 }
-  for (let position = end - 1; position >= Math.max(start, end - REACH.messages); position--) {
+  for (let position = end - 1; position >= Math.max(start, end - limits.messages); position--) {
     const item = await messages.read(position)
     const at = Date.parse(item.createdAt)
-    if (!item.late && (item.sender === did || at < state.now() - REACH.ms)) break
-    if (item.sender !== state.self || !isNews(item)) continue
+    if (!item.late && (item.sender === did || at < state.now() - limits.ms)) break
+    if (item.sender !== state.self || !mayBeCopied(state.current, item)) continue
+    if (!['message', 'edit'].includes(meaningOf(item, 0).kind)) continue
     lack.positions.unshift(position)
     lack.at = Math.max(lack.at, at)
   }
@@ -73,11 +85,19 @@ async function unansweredBy(messages: MessagesView, did: string, start: number):
 
 function withLack(all: Lack[], { did, positions, at }: Lack): Lack[] {
   const known = all.find(lack => lack.did === did)
-  const merged = [...new Set([...(known?.positions ?? []), ...positions])].sort((a, b) => a - b).slice(-MAX_OFFERED)
+  const merged = [...new Set([...(known?.positions ?? []), ...positions])].sort((a, b) => a - b).slice(-MAX_LACKED)
   return [...all.filter(lack => lack !== known), { did, positions: merged, at }].slice(-MAX_ACCOUNTS)
 }
 
-/** Returns the patch for the next epoch of a group. */
+/** Returns the other members before and after an epoch. A plain group shows none who is without a device. */
+function membersAround(current: Snapshot, next: Group, self: string): [before: string[], after: string[]] {
+  const { group, info } = current
+  const seen = group ? accountsIn(group, self) : readersOf(current).map(([did]) => did)
+  if (info.directWith === undefined) return [seen, minus(accountsIn(next, self), [self])]
+  return [group?.extension ? seen : listedIn(current), [info.directWith]]
+}
+
+/** Returns the patch for the next epoch. */
 export async function noteAudience(
   messages: MessagesView,
   next: Group,
@@ -86,12 +106,13 @@ export async function noteAudience(
   const { current, self } = messages.state
   const { group, info, seq } = current
   // A notification has no index, and offers nothing.
-  if (info.directWith !== undefined || info.messageCount === 0 || !messages.index) return []
-  if (next.peers === group?.peers && current.audience?.lacking.length === 0) return []
-  const [before, readers, members] = [audienceIn(current), readersOf(current), minus(accountsIn(next, self), [self])]
-  const staying = new Set(both(members, group ? accountsIn(group, self) : readers.map(([did]) => did)))
+  if ((!group && info.messageCount === 0) || !messages.index) return []
+  const before = audienceIn(current)
+  if (next.peers === group?.peers && before.lacking.length === 0 && !isDirect(current)) return []
+  const [earlier, members] = membersAround(current, next, self)
+  const staying = new Set(both(members, earlier))
   const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)
-  const had = new Set(readers.flatMap(([, , keys = []]) => keys.map(([key]) => key)))
+  const had = new Set(readersOf(current).flatMap(([, , keys = []]) => keys.map(([key]) => key)))
   const has = new Set(next.peers.map(keyOf))
 
   const joined = before.joined.filter(([did]) => staying.has(did))
@@ -99,7 +120,8 @@ export async function noteAudience(
   const dropped = new Map(before.dropped)
   for (const leaf of group?.peers ?? [])
     if (staying.has(leaf.did) && !has.has(keyOf(leaf))) dropped.set(shortKey(leaf), info.messageCount)
-  let lacking = before.lacking.filter(({ did, at }) => staying.has(did) && at > messages.state.now() - REACH.ms)
+  const oldest = messages.state.now() - limitsOf(current).ms
+  let lacking = before.lacking.filter(({ did, at }) => staying.has(did) && at > oldest)
   for (const leaf of next.peers.filter(leaf => staying.has(leaf.did) && !had.has(keyOf(leaf)))) {
     const start = Math.max(joined.find(([did]) => did === leaf.did)?.[1] ?? 0, dropped.get(shortKey(leaf)) ?? 0)
     dropped.delete(shortKey(leaf))
@@ -107,5 +129,5 @@ export async function noteAudience(
     if (lack.positions.length > 0 && !(await isRejected(leaf))) lacking = withLack(lacking, lack)
   }
   const audience = { joined, dropped: [...dropped].slice(-MAX_ACCOUNTS), lacking }
-  return JSON.stringify(audience) === JSON.stringify(current.audience) ? [] : patchMessages({ audience })
+  return JSON.stringify(audience) === JSON.stringify(before) ? [] : patchCatchup({ audience })
 }

@@ -1,0 +1,51 @@
+// Says who has joined since a message. An edit or a copy is encrypted to today's members, and so to them too.
+import type { MessageRow } from '../content/fold.js'
+import { sentAt } from '../content/meaning.js'
+import type { History } from '../messages/history.js'
+import { locate } from '../messages/indexer.js'
+import { minus } from '../protection/extension.js'
+import { readersOf } from '../state/epochs.js'
+import type { Item } from '../state/snapshot.js'
+import { accountsIn } from '../state/turnover.js'
+import { audienceIn } from './audience.js'
+
+/** The first version of a message, in the conversation or a predecessor. */
+export interface Original {
+  owner: History
+  row: MessageRow
+  item: Item
+  /** Whether the device was in the group when the message was first sent, and so has seen who has joined since. */
+  isWitnessed: boolean
+}
+
+export async function findOriginal(history: History, id: string): Promise<Original | undefined> {
+  const { owner, row } = (await locate(history, id)) ?? {}
+  if (!owner || row?.kind !== 'message') return undefined
+  const item = await owner.contents.read(row.source)
+  return item && { owner, row, item, isWitnessed: row.source.offset === undefined && item.firstSent === undefined }
+}
+
+function membersOf({ state: { current }, did }: History): string[] {
+  if (current.group) return accountsIn(current.group, did)
+  return current.readers.length > 0 ? readersOf(current).map(([reader]) => reader) : current.info.members
+}
+
+/**
+ * Returns the members who have joined since a message, by the device's own record. If the device has not witnessed the
+ * message, every member counts, unless the server's list is given. That list can add to the record, but hides nobody.
+ */
+export function newcomersSince(
+  history: History,
+  { owner, row, item, isWitnessed }: Original,
+  listed?: readonly { did: string; joinedAt: string }[],
+): string[] {
+  const { position, offset } = row.source
+  // A message that was held is stored later than it was sent.
+  const isBefore = (from: number, seq: number) =>
+    offset === undefined ? position < from || (item.late === true && item.seq <= seq) : item.seq <= seq
+  const seen = audienceIn(owner.state.current).joined.flatMap(([did, from, seq]) => (isBefore(from, seq) ? [did] : []))
+  const earlier = isWitnessed
+    ? membersOf(owner)
+    : (listed ?? []).flatMap(({ did, joinedAt }) => (Date.parse(joinedAt) <= sentAt(item) ? [did] : []))
+  return minus(membersOf(history), [history.did, ...minus(earlier, seen)])
+}

@@ -1,0 +1,119 @@
+// Decides which of the account's messages it can send again for a member's new device. A direct conversation is a
+// group of two. A copy never reaches a new reader: nobody may have joined since its message.
+import { CatbirdError } from '../base/errors.js'
+import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
+import { summarize } from '../content/summary.js'
+import type { History } from '../messages/history.js'
+import type { TaskContext } from '../messages/taskcontext.js'
+import type { CopyOffer, Summary } from '../model/types.js'
+import { union } from '../protection/extension.js'
+import type { Item, Queued } from '../state/snapshot.js'
+import { isDirect, lackingAny, lacksIn, limitsOf, mayBeCopied, versionsOf } from './audience.js'
+import { findOriginal, newcomersSince } from './newcomers.js'
+
+/** Describes an own message that still shows. */
+export async function findOwn(history: History, id: string) {
+  const original = await findOriginal(history, id)
+  if (!original) return undefined
+  const { owner, row, item } = original
+  if (row.sender !== history.did || row.erased || history.isOverdue(row)) return undefined
+  const { state } = history
+  const limits = limitsOf(state.current)
+  const versions = owner === history ? versionsOf(row) : []
+  const isWitnessed = owner === history && original.isWitnessed
+  const isFit =
+    isWitnessed &&
+    mayBeCopied(state.current, item) &&
+    // Otherwise the latest edit is imported, and the first version alone would show an outdated text.
+    versions.length === (row.edits?.length ? 2 : 1) &&
+    Date.parse(row.source.at) > state.now() - limits.ms &&
+    state.current.info.messageCount - row.source.position <= limits.messages &&
+    (limits.copies === Infinity || ((await history.contents.marksOf(row.source)) ?? []).length <= limits.copies)
+  return { id: row.id, item, versions, isWitnessed, isFit, newcomers: newcomersSince(history, original) }
+}
+
+/** Yields the ids of the messages that a member may lack, newest first. */
+async function* lackedIds({ state, messages, id }: History): AsyncGenerator<string, void> {
+  const positions = new Set(lacksIn(state.current).flatMap(lack => lack.positions))
+  const limits = limitsOf(state.current)
+  for (const position of [...positions].sort((a, b) => b - a)) {
+    if (state.current.info.messageCount - position > limits.messages) return
+    const item = await messages.read(position)
+    if (Date.parse(item.createdAt) < state.now() - limits.ms) return
+    if (!item.erased) yield meaningOf(item, 0).target ?? idOf(item, id)
+  }
+}
+
+/** Returns the offer for these messages, or for the newest ones that a member may lack. */
+export async function offerAgain(history: History, wanted?: string[], most?: number): Promise<CopyOffer> {
+  const { current } = history.state
+  const offer: CopyOffer = { ids: [], anew: [], mayLack: [], newcomers: [] }
+  for await (const id of wanted?.toReversed() ?? lackedIds(history)) {
+    const own = await findOwn(history, id)
+    if (!own || offer.ids.includes(own.id) || offer.anew.includes(own.id)) continue
+    const lacking = lackingAny(current, own.versions)
+    if (!wanted && (lacking.length === 0 || !own.isWitnessed)) continue
+    if (own.isFit && own.newcomers.length === 0) offer.ids.unshift(own.id)
+    // A poll that is posted anew would start without its votes.
+    else if (summarize(meaningOf(own.item)).poll) continue
+    else offer.anew.unshift(own.id)
+    offer.mayLack = union(offer.mayLack, lacking)
+    offer.newcomers = union(offer.newcomers, own.newcomers)
+    if (offer.ids.length + offer.anew.length === (most ?? limitsOf(current).atOnce)) break
+  }
+  return offer
+}
+
+/** Returns what `info` shows of the offer. */
+export async function summarizeOffer(history: History): Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>> {
+  const { current } = history.state
+  const nothing = { toSendAgain: undefined, mayLack: undefined }
+  if (!isDirect(current)) {
+    const { mayLack } = await offerAgain(history, undefined, 1)
+    return mayLack.length > 0 ? { ...nothing, mayLack: lacksIn(current).map(({ did }) => did) } : nothing
+  }
+  if (current.outbox.some(({ kind }) => kind === 'sendAgain')) return nothing
+  const { ids } = await offerAgain(history)
+  return ids.length > 0 ? { ...nothing, toSendAgain: ids.length } : nothing
+}
+
+interface Notices {
+  findDeleted(messages: Map<string, { typed: boolean }>): Promise<string[]>
+}
+
+/** The device may have missed the deletion, or be holding it. */
+async function wasDeleted({ api, messages }: TaskContext, notices: Notices, id: string, item: Item): Promise<boolean> {
+  const query = { convoId: messages.state.id, sinceSeq: item.seq - 1, limit: 1, markRead: false, deleted: true }
+  const { deleted = [] } = await api.call('getMessages', query)
+  if (deleted.some(({ seq, createdAt }) => seq === item.seq && createdAt === item.createdAt)) return true
+  const noticed = await notices.findDeleted(new Map([[id, { typed: item.typed === true }]]))
+  return noticed.length > 0
+}
+
+/**
+ * Returns the next version of the change's first message, or else the versions that need not be sent any more. Call it
+ * right before encrypting: it throws NotAuthorized if somebody in the present group has joined since the message.
+ */
+export async function nextCopy(
+  context: TaskContext,
+  notices: Notices,
+  { ids: [id = ''], sent = [] }: Extract<Queued, { kind: 'sendAgain' }>,
+): Promise<{ position: number; item: Item } | { settled: number[] }> {
+  const { messages } = context
+  const { state } = messages
+  // This also applies the deletions that the log has had.
+  const own = await context.wait(async () => messages.index?.read(history => findOwn(history, id)))
+  if (!own?.isWitnessed) return { settled: [] }
+  const dids = own.newcomers
+  if (dids.length > 0)
+    throw new CatbirdError('NotAuthorized', 'somebody has joined since the message, and would read it', { dids })
+  // An edit follows its message, even if that has now reached the limit of copies.
+  if (!own.isFit && sent.length === 0) return { settled: [] }
+  const done = { settled: own.versions }
+  const position = own.versions.find(version => !sent.includes(version))
+  if (position === undefined || (await wasDeleted(context, notices, own.id, await messages.read(position)))) return done
+  // A request may have run in the meantime.
+  const item = await messages.read(position)
+  const isDoomed = state.current.outbox.some(change => change.kind === 'send' && change.typed?.deletes === own.id)
+  return item.erased || isDoomed || hasExpired(meaningOf(item, 0), state.now()) ? done : { position, item }
+}
