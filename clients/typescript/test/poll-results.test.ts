@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { newPoll, readPoll, totalsOf, type Conversation } from '@catbird/client'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
-import { joined, open, pair, texts, until, type Client } from './support/clients.js'
+import { identity, joined, open, pair, texts, until, type Client } from './support/clients.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { LONG } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
@@ -130,6 +130,20 @@ test('a device with all votes does not believe a false count, and one without na
   await aliceChat.edit(poll, `${DAYS.text}\n\n7 × Saturday\n1 × Sunday`)
   await settle(aliceChat, bobChat, chat)
   assert.deepEqual([await shown(bobChat, poll), await shown(chat, poll)], [own(0, 1), authors(7, 1)])
+})
+
+test('a held message keeps a device from counting only the polls before it', async t => {
+  const { bob, aliceChat, bobChat, id } = await pair(t)
+  const verify: typeof identity.verify = (device, ...more) =>
+    device.did === bob.did ? Promise.reject(new Error('unreachable')) : identity.verify(device, ...more)
+  const carol = await open(t, { identity: { ...identity, verify } })
+  await aliceChat.add(carol.did)
+  const chat = await joined(carol, id)
+  const earlier = await aliceChat.post(DAYS)
+  await bobChat.post('held')
+  const later = await aliceChat.post(DAYS)
+  await settle(aliceChat, chat)
+  assert.deepEqual([chat.info.held, await chat.hasAllVotes(earlier), await chat.hasAllVotes(later)], [1, false, true])
 })
 
 test('release 0.6 shows a closing as text, and its edits of a closed poll change nothing', async t => {

@@ -1,9 +1,10 @@
 // Tests the index with imported messages, which can have any sender, content and order.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Catbird } from '@catbird/client'
+import { newPoll, type Catbird } from '@catbird/client'
 import { toUtf8 } from '../src/base/bytes.js'
 import { emptyPart } from '../src/content/compose.js'
+import { customPart } from '../src/content/custom.js'
 import { contentId, Disposition, encodeContent, encodeReceipt, newContent } from '../src/content/mimi.js'
 import { roomUri, textPart, type Content, type Part } from '../src/content/mimi.js'
 import type { Archived } from '../src/timeline/types.js'
@@ -38,14 +39,19 @@ async function exportAll(client: Catbird, id: string): Promise<Archived[]> {
   return all
 }
 
-/** Returns messages that refer to each other, some of them without the right to. */
-function story(convoId: string): Archived[] {
+function script(convoId: string) {
   const all: Archived[] = []
   const say = (sender: string, part: Part, fields: Partial<Content> = {}, byAdmin?: true) => {
     const data = encodeContent(newContent(sender, convoId, { ...fields, part }))
     all.push({ ...stamp(all.length + 1, sender), data, typed: true, byAdmin })
     return contentId(data, sender, roomUri(convoId))
   }
+  return { all, say }
+}
+
+/** Returns messages that refer to each other, some of them without the right to. */
+function story(convoId: string): Archived[] {
+  const { all, say } = script(convoId)
   const nothing = emptyPart(Disposition.render)
   const kept = say(ANN, textPart('one'))
   say(ANN, textPart('two'), { replaces: kept })
@@ -89,6 +95,30 @@ test('references have the same effect in any order, and need the right to', asyn
   const { status, unread, messageCount, name } = client.conversation('c0').info
   assert.deepEqual([status, unread, messageCount, name], ['removed', 0, 0, 'Old'])
   assert(!Buffer.concat((await exportAll(client, 'c0')).map(({ data }) => data)).includes('riddle'))
+})
+
+test('a poll is the same in any order, and only the voter can withdraw a vote', async t => {
+  const client = await open(t)
+  for (const id of ['forward', 'backward']) {
+    const { all, say } = script(id)
+    const { text, custom } = newPoll({ question: 'Day?', options: ['Sat', 'Sun'], single: true })
+    const poll = say(ANN, customPart(custom, textPart(text)))
+    const vote = (sender: string, emoji: string) =>
+      say(sender, textPart(emoji, Disposition.reaction), { inReplyTo: poll })
+    const nothing = emptyPart(Disposition.reaction)
+    vote(BEN, '1️⃣')
+    say(ANN, nothing, { replaces: vote(BEN, '2️⃣'), inReplyTo: poll }, true)
+    const hers = vote(ANN, '1️⃣')
+    say(ANN, textPart(`${text}\n\n1 × Sat\n1 × Sun`), { replaces: poll })
+    say(ANN, nothing, { replaces: hers, inReplyTo: poll })
+    for (const message of id === 'forward' ? all : all.toReversed()) await importInto(client, id, [message])
+    const { options = [], closed } = (await client.conversation(id).entry(poll))?.poll ?? {}
+    assert.deepEqual(
+      options.map(option => option.voters),
+      [[], [BEN]],
+    )
+    assert.deepEqual(closed, { totals: [1, 1], late: [ANN], unverifiable: true })
+  }
 })
 
 test('a timeline pages both ways in a bounded window, and history can be imported again and cleared', async t => {

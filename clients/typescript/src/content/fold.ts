@@ -143,7 +143,8 @@ export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<Messa
 
 /** Removes a reaction that was taken back, or a reaction or an edit that has expired. */
 export function withdraw<Row extends MessageRow | AwaitedRow>(row: Row, id: string, source: Source): Row {
-  if (row.kind === 'awaited') return { ...row, references: row.references.filter(other => other.id !== id) }
+  if (row.kind === 'awaited')
+    return { ...row, references: row.references.filter(other => other.id !== id || other.kind === 'withdrawal') }
   return {
     ...row,
     reactions: row.reactions?.filter(reaction => reaction.id !== id),
