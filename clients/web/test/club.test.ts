@@ -128,12 +128,27 @@ test('what a club does', async t => {
     await look(bob, 'pins')
   })
 
-  await step('a pin goes with its timer, and a closed or malformed poll is text', async () => {
+  await step('a closed poll has one count, and tells a voter who was offline', async () => {
+    await bob.context().setOffline(true)
+    await option(bob, 'Any day').click()
+    await becomes(() => option(bob, 'Any day').isChecked(), true)
     await press(alice, 'Close poll')
     await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
     await button(alice, 'Edit anyway').click()
-    await message(bob, /Result:\s2 × Tue.*\s0 × Any day/).waitFor()
-    await message(bob, 'The poll is closed').waitFor()
+    await message(alice, 'Tap it for the result').locator('time').waitFor()
+    await bob.context().setOffline(false)
+    await bob.getByText('Your last change came too late').waitFor()
+    for (const page of [alice, bob]) {
+      await page.getByText('Some names may be missing').waitFor()
+      await becomes(totals(page), ['0', '2'])
+      assert.ok(await option(page, 'Any day').isDisabled())
+      assert.equal(await message(page, 'This poll is closed').locator('.reactions').count(), 0)
+      assert.equal(await page.getByText('2 ×').count(), 0)
+    }
+    await look(bob, 'poll-closed')
+  })
+
+  await step('a pin goes with its timer, and a malformed poll is text', async () => {
     await alice.evaluate(async id => {
       const chat = me.conversation(id)
       await chat.post({ text: 'Odd\n1️⃣ alone', custom: { type: 'blue.catbird.poll', value: 1 } })

@@ -1,4 +1,4 @@
-import { readPoll, summarize, type Conversation, type MessageEntry } from '@catbird/client'
+import { summarize, type Conversation, type MessageEntry } from '@catbird/client'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { draftOf, type Draft } from '../drafts/draft.js'
 import { wordPoll } from '../drafts/poll.js'
@@ -80,7 +80,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const editLast = () => {
     const last = viewport.timeline?.entries.findLast(
       (entry): entry is MessageEntry =>
-        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '' && !readPoll(entry),
+        entry.kind === 'message' && entry.own && entry.status !== 'failed' && entry.text !== '' && !entry.poll,
     )
     if (last && !viewport.timeline?.hasNewer) draft.edit(last)
   }

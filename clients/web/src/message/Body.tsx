@@ -1,4 +1,4 @@
-import { readPoll, type Conversation, type MessageEntry } from '@catbird/client'
+import type { Conversation, MessageEntry } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { Files } from '../media/Files.js'
 import type { Slide } from '../media/gallery.js'
@@ -51,8 +51,7 @@ function Content({ chat, entry, query, stubs = 1, onExpand }: Props) {
     )
   if (entry.deleted) return <p class="message-text absent">{t('This message was deleted.')}</p>
   if (entry.unsupported) return <p class="message-text absent">{t('This app cannot show this message.')}</p>
-  const poll = readPoll(entry)
-  if (poll) return <Poll chat={chat} entry={entry} poll={poll} query={query} />
+  if (entry.poll) return <Poll chat={chat} entry={entry} poll={entry.poll} query={query} />
   const mentions = entry.mentions?.filter(did => chat.info.members.includes(did))
   return entry.text ? <Text mentions={mentions} text={entry.text} query={query} onExpand={onExpand} /> : null
 }

@@ -1,4 +1,4 @@
-import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
+import { mayPost, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import type { Slide } from '../media/gallery.js'
 import { Name } from '../people/Name.js'
@@ -241,8 +241,8 @@ function Meta({ entry, shortfall }: { entry: MessageEntry; shortfall: Shortfall 
   )
   return (
     <small class="meta">
-      {reactionWaits && <span>{readPoll(entry) ? t('Sending your vote…') : t('Sending your reaction…')} ·</span>}
-      {entry.edited && !entry.deleted && <span>{t('edited')} ·</span>}
+      {reactionWaits && <span>{entry.poll ? t('Sending your vote…') : t('Sending your reaction…')} ·</span>}
+      {entry.edited && !entry.deleted && !entry.poll && <span>{t('edited')} ·</span>}
       {firstSentAt && <span>{t('first sent {date}', { date: shortTime(firstSentAt) })} ·</span>}
       {expiresAt && mark(t('Disappears on {date}', { date: formatMoment(expiresAt) }), 'clock')}
       {status === 'pending' ? (

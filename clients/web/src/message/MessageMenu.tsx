@@ -1,4 +1,4 @@
-import { mayPost, readPoll, type Conversation, type MessageEntry } from '@catbird/client'
+import { mayPost, type Conversation, type MessageEntry } from '@catbird/client'
 import { draftOf } from '../drafts/draft.js'
 import { EmojiDialog } from '../emoji/EmojiDialog.js'
 import { isVoice } from '../media/downloads.js'
@@ -109,7 +109,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
           {t('Copy text')}
         </MenuItem>
       )}
-      {writable && posts && entry.own && !entry.unsupported && !readPoll(entry) && (
+      {writable && posts && entry.own && !entry.unsupported && !entry.poll && (
         <MenuItem
           icon="edit"
           onClick={() => {

@@ -1,4 +1,4 @@
-import { countVotes, type Conversation, type MessageEntry, type Poll as Content } from '@catbird/client'
+import { totalsOf, type Conversation, type MessageEntry, type Poll as Content } from '@catbird/client'
 import { mayEdit } from '../drafts/newcomers.js'
 import { NameList } from '../people/NameList.js'
 import { canWrite } from '../session/rights.js'
@@ -17,24 +17,24 @@ interface Props {
   query?: string
 }
 
-/** An open poll. It shows totals only while the device has every vote. */
+/** An open or a closed poll, with one count at most. */
 export function Poll({ chat, entry, poll, query }: Props) {
-  const { me } = useSession()
+  const { me, shortNameOf } = useSession()
   const info = useInfo(chat)
+  const { closed } = poll
   useEvents(me, 'online')
   const { value: hasAll } = useLoaded(
     () => chat.hasAllVotes(entry.id),
-    [entry.id, info.status, info.held, JSON.stringify(info.gaps)],
+    [entry, me.online, info.status, info.held, info.loading, JSON.stringify(info.gaps)],
   )
-  const counts = hasAll && me.online
+  const count = hasAll === undefined ? undefined : totalsOf(poll, hasAll)
   const voted = new Set(poll.options.flatMap(({ voters }) => voters))
   const silent = info.members.filter(did => !voted.has(did))
-  const isOpen = canWrite(info) && entry.status !== 'failed'
+  const isOpen = !closed && canWrite(info) && entry.status !== 'failed'
   const close = async () => {
-    const text = t('The count is added to the poll, and voting ends. You cannot undo this.')
+    const text = t('Voting ends for everybody. You cannot undo this.')
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
-    const isKnownToAll = (await chat.joinedWithout(entry.id)).length === 0
-    if (!isKnownToAll && !(await mayEdit(chat, { entry, text: countVotes(poll) }))) return
+    if (!(await mayEdit(chat, { entry, text: '' }))) return
     await chat.closePoll(entry.id, t('Result:'))
     // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
     await chat.post({ text: t('The poll is closed. Tap it for the result.'), replyTo: entry.id })
@@ -44,7 +44,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
       <p class="message-text" dir="auto">
         <Words text={poll.question} query={query} />
       </p>
-      <small>{poll.single ? t('Choose one.') : t('Choose one or more.')}</small>
+      <small>{closed ? t('This poll is closed.') : poll.single ? t('Choose one.') : t('Choose one or more.')}</small>
       {poll.options.map(({ emoji, text, voters }, i) => (
         <div key={emoji} class="poll-option">
           <label class="choice">
@@ -60,23 +60,27 @@ export function Poll({ chat, entry, poll, query }: Props) {
             <bdi>
               {emoji} <Words text={text} query={query} />
             </bdi>
-            {counts && <b>{voters.length}</b>}
+            {count && <b>{count.totals[i]}</b>}
           </label>
-          {counts && <progress aria-hidden value={voters.length} max={voted.size || 1} />}
+          {count && <progress aria-hidden value={count.totals[i]} max={Math.max(voted.size, ...count.totals, 1)} />}
           <small>
             <NameList dids={voters} />
           </small>
         </div>
       ))}
-      <small>
-        {hasAll === false || !me.online
-          ? t('This device may lack some votes, so it shows no totals.')
-          : counts &&
-            (silent.length > 0
-              ? rich('No answer yet: {names}', { names: <NameList dids={silent} /> })
-              : t('Everybody has answered.'))}
-      </small>
-      {counts && isOpen && entry.own && <button onClick={() => void close().catch(toast)}>{t('Close poll')}</button>}
+      {!count && hasAll === false && <small>{t('This device may lack some votes, so it shows no totals.')}</small>}
+      {count?.byAuthor && (
+        <small>{t('{name} counted the votes. Some names may be missing.', { name: shortNameOf(entry.sender) })}</small>
+      )}
+      {count && !closed && (
+        <small>
+          {silent.length > 0
+            ? rich('No answer yet: {names}', { names: <NameList dids={silent} /> })
+            : t('Everybody has answered.')}
+        </small>
+      )}
+      {closed?.late.includes(me.did) && <small>{t('Your last change came too late, so it does not count.')}</small>}
+      {isOpen && entry.own && me.online && <button onClick={() => void close().catch(toast)}>{t('Close poll')}</button>}
     </div>
   )
 }

@@ -1,4 +1,4 @@
-import { readPoll, type Conversation, type MessageEntry } from '@catbird/client'
+import { emojiKey, type Conversation, type MessageEntry } from '@catbird/client'
 import { NameList } from '../people/NameList.js'
 import { useEntries } from '../session/entries.js'
 import { canWrite } from '../session/rights.js'
@@ -7,7 +7,7 @@ import { useShell } from '../session/shell.js'
 import { formatList } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { isTouch, useLoaded } from '../ui/hooks.js'
+import { isTouch } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 
 const MAX_REACTIONS = 24
@@ -17,17 +17,18 @@ interface Props {
   entry: MessageEntry
 }
 
-const isSame = (a: string, b: string) => a.replaceAll('\ufe0f', '') === b.replaceAll('\ufe0f', '')
+const isSame = (a: string, b: string) => emojiKey(a) === emojiKey(b)
 const optionOf = (entry: MessageEntry, emoji: string) =>
-  readPoll(entry)?.options.findIndex(option => isSame(option.emoji, emoji)) ?? -1
+  entry.poll?.options.findIndex(option => isSame(option.emoji, emoji)) ?? -1
 
-/** Leaves out the votes, which an open poll shows itself. */
+/** Leaves out the votes, which a poll shows itself. */
 export const reactionsTo = (entry: MessageEntry) => entry.reactions.filter(({ emoji }) => optionOf(entry, emoji) < 0)
 
 export function toggleReaction(chat: Conversation, did: string, entry: MessageEntry, emoji: string): void {
   const isSet = entry.reactions.some(other => isSame(other.emoji, emoji) && other.senders.includes(did))
   const option = optionOf(entry, emoji)
-  if (option >= 0) chat.vote(entry.id, option, !isSet).catch(toast)
+  if (option >= 0 && entry.poll?.closed) toast(t('This poll is closed.'))
+  else if (option >= 0) chat.vote(entry.id, option, !isSet).catch(toast)
   else (isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
 }
 
@@ -35,12 +36,7 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
 export function Reactions({ chat, entry, writable }: Props & { writable: boolean }) {
   const { me, shortNameOf } = useSession()
   const { show } = useShell()
-  // The votes of a closed poll are reactions. A part of them would contradict its result.
-  const isClosedPoll = entry.edited && entry.custom?.type === 'blue.catbird.poll'
-  const { value: hasAll } = useLoaded(async () => isClosedPoll && chat.hasAllVotes(entry.id), [isClosedPoll])
-  const reactions = reactionsTo(entry)
-    .filter(({ emoji }) => !isClosedPoll || hasAll === true || !/\u20e3|🔟/u.test(emoji))
-    .slice(0, MAX_REACTIONS)
+  const reactions = reactionsTo(entry).slice(0, MAX_REACTIONS)
   if (reactions.length === 0) return null
   return (
     <div class="reactions">

@@ -1,8 +1,5 @@
 // What the user may do in a conversation. The client and the server enforce it; this only hides what would fail.
-import { maySetTimer, type ConversationInfo, type Policy } from '@catbird/client'
-
-/** The policy of a conversation that is not protected. */
-const PLAIN: Policy = { add: 'members', remove: 'admins', profile: 'admins' }
+import { may as roleMay, maySetTimer, type ConversationInfo, type Policy } from '@catbird/client'
 
 const SMALL_GROUP = 12
 
@@ -29,9 +26,7 @@ export const isInvitation = (info: ConversationInfo): boolean => !info.accepted 
 
 export function may(info: ConversationInfo, did: string, action: keyof Policy): boolean {
   if (info.direct || !info.accepted || !isMember(info)) return false
-  if (action !== 'remove' && !canWrite(info)) return false
-  if (action === 'profile' && !info.protected) return false
-  return (info.policy ?? PLAIN)[action] === 'members' || info.admins.includes(did)
+  return (action === 'remove' || canWrite(info)) && roleMay(info, did, action)
 }
 
 export const mayPin = (info: ConversationInfo, did: string): boolean =>
