@@ -83,7 +83,7 @@ test('a phone', async t => {
     await list(alice).waitFor()
   })
 
-  await t.test('people become chips', async () => {
+  await t.test('known people are ticked, and others become chips', async () => {
     await button(alice, 'Back').tap()
     await button(alice, 'New group').tap()
     await submit(alice, 'People', 'bo')
@@ -91,8 +91,11 @@ test('a phone', async t => {
     await alice.locator('.chip.danger').getByText('nobody').waitFor()
     await screenshots(alice, 'chips')
     await button(alice, 'Remove nobody').tap()
+    await alice.keyboard.type('somebody,')
     await alice.keyboard.press('Backspace')
-    await becomes(() => alice.locator('.chip bdi').allInnerTexts(), ['bob'])
+    await alice.getByRole('checkbox', { name: 'carol' }).uncheck()
+    await alice.getByText('1 person chosen').waitFor()
+    assert.ok(await alice.getByRole('checkbox', { name: 'bob' }).isChecked())
   })
 
   await t.test('our own links open in place, also when they are damaged', async () => {
@@ -240,7 +243,7 @@ test('a phone', async t => {
     await button(alice, 'Remove from group').tap()
     await dialog(alice, 'Remove').waitFor()
     await screenshots(alice, 'remove-spammer')
-    await button(alice, 'Remove, and delete their last 5 messages for everybody').tap()
+    await button(alice, 'Remove, and delete their 5 messages for everybody').tap()
     for (const page of [alice, bob]) {
       await message(page, '5 messages were deleted.').waitFor()
       assert.equal(await log(page).getByRole('article').filter({ hasText: 'carol' }).count(), 1)

@@ -179,7 +179,7 @@ test('an invitation link', async t => {
     await press(alice, 'Leave')
     const leaving = dialog(alice, 'Leave this conversation?')
     await leaving.getByText('1 person still waits').waitFor()
-    await leaving.getByLabel('Who takes over?').selectOption('bob')
+    await leaving.getByLabel('Who takes over?').selectOption('Bob Lindqvist (@bob)')
     await screenshots(alice, 'leave-successor')
     await button(leaving, 'Leave').click()
     await leaving.waitFor({ state: 'detached' })

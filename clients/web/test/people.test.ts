@@ -124,7 +124,7 @@ test('people', async t => {
       /^Bob Lindqvist\s@bob$/,
     )
     await message(alice, 'No, I am Bob').getByText('Bob Lindqvist @carol').waitFor()
-    await row(alice, 'carol: No, I am Bob').waitFor()
+    await row(alice, 'carol (Bob Lindqvist): No, I am Bob').waitFor()
     await screenshots(alice, 'names')
     await button(alice, 'Details').click()
     await dialog(alice, 'Details').getByText('Bob Lindqvist @carol').waitFor()
@@ -212,6 +212,9 @@ test('an impostor', async t => {
     await row(alice, 'It is me').locator('img').waitFor()
     await alice.evaluate(async () => (await me.direct('bob')).post('Was that you?'))
     await row(alice, 'Was that you?').locator('img').waitFor()
-    assert.deepEqual(await list(alice).locator('li strong').allInnerTexts(), ['bob', handle])
+    assert.deepEqual(await list(alice).locator('li strong').allInnerTexts(), [
+      'bob (Bob Lindqvist)',
+      `${handle} (B\u043eb Lindqvist)`,
+    ])
   })
 })

@@ -7,6 +7,7 @@ import { deviceName } from '../src/text/format.js'
 import { wordAlert } from '../src/notifications/alert.js'
 import { noteDevices } from '../src/text/devicenames.js'
 import type { Session } from '../src/session/session.js'
+import { wordName } from '../src/text/names.js'
 import { titleOf } from '../src/session/titles.js'
 
 const did = 'did:plc:ewvi7nxzyoun6zhxrhs64oiz'
@@ -22,6 +23,12 @@ test('a notification starts with the name, unless another person has one that lo
   const titleBeside = (displayName: string) =>
     wordAlert(content, dana, { ...shown, people: [dana, { did: 'other', displayName }] }).title
   assert.deepEqual(['Erin', 'Dаna'].map(titleBeside), ['Dana in Climbing', 'dana.test (Dana) in Climbing'])
+})
+
+test('a notification has the name of somebody who is mentioned', () => {
+  const people = [{ did, handle: 'dana.test', displayName: 'Dana' }]
+  const mention = { ...content, text: 'Ask @dana.test', mentions: [did] }
+  assert.equal(wordAlert(mention, { did: 'other' }, { ...shown, people }).body, 'Ask @Dana')
 })
 
 test('a notification says what kind of files a message has', () => {
@@ -43,7 +50,8 @@ test('a name from right to left is isolated from the words around it', () => {
   const [name, isolated] = ['דנה 2', '\u2068דנה 2\u2069']
   const person = { did, handle: 'dana.test', displayName: name }
   assert.equal(wordAlert({ ...content, name }, person, shown).title, `dana.test (${isolated}) in ${isolated}`)
-  const session = { me: { did: 'me' }, personOf: () => person, shortNameOf: () => name } as unknown as Session
+  const nameOf = () => wordName(person, { standIn: '', withHandle: true })
+  const session = { me: { did: 'me' }, nameOf, shortNameOf: () => name } as unknown as Session
   const title = (info: Partial<ConversationInfo>) => titleOf({ name: '', ...info } as ConversationInfo, session)
   assert.equal(title({ directWith: did }), `${isolated} (@dana.test)`)
   assert.equal(title({ members: ['a', 'b'] }), `${isolated}, ${isolated}`)

@@ -42,8 +42,9 @@ function useArrivals(chat: Conversation): MessageEntry[] {
 
 /** Keeps its first words, because a screen reader would announce each change. */
 function Arrival({ entry, name }: { entry: MessageEntry; name: string }) {
+  const { withNames } = useSession()
   const text = useMemo(() => {
-    const summary = summarize(entry)
+    const summary = withNames(summarize(entry))
     const words = wordSummary(summary, SPOKEN_LINES)
     const hasCaption = summary.files > 0 && summary.text.trim() !== ''
     const message = hasCaption

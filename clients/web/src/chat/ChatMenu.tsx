@@ -1,13 +1,14 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useNeedsUser } from '../join/attention.js'
+import { askToBlock } from '../session/block.js'
 import { isMember } from '../session/rights.js'
-import { useInfo } from '../session/session.js'
+import { useInfo, useSession } from '../session/session.js'
 import { sentences, t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
-/** The button in a conversation's header that mutes and archives it. */
+/** The button in a conversation's header that mutes and archives it, and blocks. */
 export function ChatMenu({
   chat,
   onDetails,
@@ -17,7 +18,9 @@ export function ChatMenu({
   onDetails: () => void
   onArchived: () => void
 }) {
+  const session = useSession()
   const info = useInfo(chat)
+  const { directWith } = info
   const [anchor, setAnchor] = useState<Element>()
   const needsUser = useNeedsUser()
   if (!info.accepted || !isMember(info)) return null
@@ -34,6 +37,9 @@ export function ChatMenu({
       ),
     )
     onArchived()
+  }
+  const block = async (did: string) => {
+    if (await askToBlock(session, chat, did)) onArchived()
   }
   return (
     <>
@@ -73,6 +79,11 @@ export function ChatMenu({
           <MenuItem icon="archive" onClick={() => void (info.archived ? chat.unarchive() : archive()).catch(toast)}>
             {info.archived ? t('Unarchive') : t('Archive')}
           </MenuItem>
+          {directWith && (
+            <MenuItem icon="block" danger onClick={() => void block(directWith).catch(toast)}>
+              {t('Block')}
+            </MenuItem>
+          )}
         </Menu>
       )}
     </>

@@ -3,6 +3,7 @@ import type { Conversation, ConversationInfo, Policy, Unconfirmed } from '@catbi
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { GroupName } from '../join/Join.js'
+import { byName } from '../people/find.js'
 import { Name } from '../people/Name.js'
 import { useDismissals, useDismissed } from '../session/dismissed.js'
 import { canWrite, may, mayChangeTimer } from '../session/rights.js'
@@ -55,8 +56,8 @@ function Question({ choices, children, ...bar }: QuestionProps) {
 
 /** A question about who belongs has no `max`, because a stranger could hide among many members. */
 function Names({ dids, max = Infinity }: { dids: string[]; max?: number }) {
-  const { nameOf } = useSession()
-  const names = dids.slice(0, max).map(did => <bdi key={did}>{nameOf(did)}</bdi>)
+  const session = useSession()
+  const names = byName(dids.slice(0, max), session).map(did => <bdi key={did}>{session.nameOf(did)}</bdi>)
   return <b>{richList(dids.length > max ? [...names, countOthers(dids.length - max)] : names)}</b>
 }
 

@@ -1,6 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useRequestsFor } from '../join/requests.js'
+import { usePeopleSearch } from '../people/PeopleSearch.js'
 import { may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
@@ -28,6 +29,7 @@ export function LeaveDialog({
   const unfit = [me.did, ...invitees, ...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])]
   const candidates = isOnlyAdmin ? info.members.filter(did => !unfit.includes(did)) : []
   const chosen = candidates.find(did => did === successor || candidates.length === 1)
+  const { found, field } = usePeopleSearch(candidates)
   const leave = async () => {
     if (chosen) await chat.appoint(chosen)
     await chat.leave()
@@ -57,6 +59,7 @@ export function LeaveDialog({
         {waiting === 0 && may(info, me.did, 'add') && (
           <p>{t('If you have shared an invitation link, it stops working.')}</p>
         )}
+        {field}
         {candidates.length > 0 && (
           <label class="field">
             {t('You are the only admin. Who takes over?')}
@@ -70,7 +73,7 @@ export function LeaveDialog({
               <option value="" disabled>
                 {t('Choose a member')}
               </option>
-              {candidates.map(did => (
+              {[...(chosen && !found.includes(chosen) ? [chosen] : []), ...found].map(did => (
                 <option key={did} value={did}>
                   {nameOf(did)}
                 </option>

@@ -2,27 +2,26 @@ import type { Catbird, Conversation } from '@catbird/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { AddForm } from '../join/AddForm.js'
 import { mindsDelivery } from '../message/Copies.js'
+import { byName, findPeople } from '../people/find.js'
+import { SearchField, SHORT_LIST } from '../people/PeopleSearch.js'
 import { Face, Who } from '../people/Person.js'
 import { PersonDialog } from '../people/PersonDialog.js'
 import { mayRemove, removeMember } from '../people/removal.js'
 import { SafetyDialog } from '../people/SafetyDialog.js'
 import { navigate, routeOf } from '../platform/route.js'
-import { openDirect } from '../session/block.js'
+import { askToBlock, openDirect } from '../session/block.js'
 import { canWrite, isAbandoned, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { countMembers } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
-import { MAX_QUERY_LENGTH, search } from '../text/words.js'
 import { useLoaded } from '../ui/hooks.js'
-import { confirm, Icon, toast } from '../ui/index.js'
+import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
-/** A longer list starts short, because each name costs a lookup and pushes the group's controls down. */
+/** A longer list starts short, because it pushes the group's controls down. */
 const WHOLE_LIST = 30
-/** A longer list can be searched. */
-const SHORT_LIST = 10
 /** No event says that somebody has accepted, so the open list asks this often. */
 const INVITEES_MS = 30_000
 
@@ -34,7 +33,8 @@ async function awaitNames(me: Catbird, dids: string[]): Promise<true> {
 }
 
 export function Members({ chat }: { chat: Conversation }) {
-  const { me, nameOf, personOf } = useSession()
+  const session = useSession()
+  const { me, shortNameOf, handleOf } = session
   const { show } = useShell()
   const info = useInfo(chat)
   const [shown, setShown] = useState(info.members.length > WHOLE_LIST ? SHORT_LIST : WHOLE_LIST)
@@ -56,11 +56,10 @@ export function Members({ chat }: { chat: Conversation }) {
     }
   }, [chat, info.members])
 
+  const all = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])]
   const rank = (did: string) => (did === me.did ? 0 : info.admins.includes(did) ? 1 : 2)
-  const members = [...new Set([...info.members, ...(info.directWith ? [info.directWith] : [])])].sort(
-    (a, b) => rank(a) - rank(b),
-  )
-  const wanted = query.trim().replace(/^@/, '')
+  const members = byName(all, session).sort((a, b) => rank(a) - rank(b))
+  const wanted = query.trim()
   const showsReach = mindsDelivery(info, me.did) || isAbandoned(info)
   const badgesOf = (did: string) =>
     [
@@ -72,8 +71,7 @@ export function Members({ chat }: { chat: Conversation }) {
       blocked.includes(did) && t('Blocked'),
       !info.members.includes(did) && t('Left'),
     ].filter(Boolean)
-  const titleOf = (did: string) => [personOf(did).displayName, nameOf(did), ...badgesOf(did)].join(' ')
-  const found = members.includes(wanted) ? [wanted] : wanted ? search(members, titleOf, wanted) : members
+  const found = findPeople(members, wanted, session, did => badgesOf(did).join(' '))
   const { value: hasNames } = useLoaded(async () => wanted !== '' && awaitNames(me, members), [wanted === ''])
   const hasMenu = (did: string) => did !== me.did || (mayGovern(info, did) && info.admins.length > 1)
   return (
@@ -82,21 +80,11 @@ export function Members({ chat }: { chat: Conversation }) {
         {isMember(info) ? countMembers(info.members.length) : t('Members when it ended')}
       </h3>
       {(members.length > SHORT_LIST || query) && (
-        <input
-          type="search"
-          dir="auto"
-          aria-label={t('Find a member')}
-          placeholder={t('Find a member')}
-          maxLength={MAX_QUERY_LENGTH}
-          value={query}
-          onInput={event => {
-            setQuery(event.currentTarget.value)
-          }}
-        />
+        <SearchField label={t('Find a member')} value={query} onChange={setQuery} />
       )}
       {wanted && found.length === 0 && (
         <p class="muted" role="status">
-          {!hasNames || members.some(did => nameOf(did) === PENDING) ? t('Searching…') : t('No member was found.')}
+          {!hasNames || members.some(did => handleOf(did) === PENDING) ? t('Searching…') : t('No member was found.')}
         </p>
       )}
       <ul class="members">
@@ -119,7 +107,7 @@ export function Members({ chat }: { chat: Conversation }) {
             {hasMenu(did) && (
               <button
                 class="icon-button"
-                aria-label={t('Actions for {name}', { name: nameOf(did) })}
+                aria-label={t('Actions for {name}', { name: shortNameOf(did) })}
                 aria-haspopup="menu"
                 onClick={event => {
                   setMenu({ did, anchor: event.currentTarget })
@@ -143,7 +131,7 @@ export function Members({ chat }: { chat: Conversation }) {
       {may(info, me.did, 'add') && <AddForm chat={chat} />}
       {menu && (
         <Menu
-          label={t('Actions for {name}', { name: nameOf(menu.did) })}
+          label={t('Actions for {name}', { name: shortNameOf(menu.did) })}
           anchor={menu.anchor}
           onClose={() => {
             setMenu(undefined)
@@ -183,7 +171,7 @@ interface ItemsProps {
 
 function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: ItemsProps) {
   const session = useSession()
-  const { me, nameOf } = session
+  const { me } = session
   const { info } = chat
   const [isOther, isAdmin, isBlocked] = [did !== me.did, info.admins.includes(did), blocked.includes(did)]
   const start = (action: () => Promise<void>) => () => void action().catch(toast)
@@ -193,12 +181,7 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
   }
   const remove = () => removeMember(session, chat, did, onRemove)
   const block = async () => {
-    const text = info.direct
-      ? t('You leave this conversation, and they cannot invite you again.')
-      : t('They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.')
-    if (!(await confirm({ title: t('Block {name}?', { name: nameOf(did) }), text, action: t('Block') }))) return
-    await me.block(did)
-    onBlocked([...blocked, did])
+    if (await askToBlock(session, chat, did)) onBlocked([...blocked, did])
   }
   const unblock = async () => {
     await me.unblock(did)

@@ -1,9 +1,9 @@
 import { readJoinLink, routeInLink, type Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { inviteTyped } from '../join/invite.js'
+import { inviteTyped, MAX_FOUNDERS } from '../join/invite.js'
 import { LinkDialog } from '../join/LinkDialog.js'
 import { AccountsInput } from '../people/AccountsInput.js'
-import { Suggestions, useSuggestions } from '../people/Suggestions.js'
+import { Suggestions } from '../people/Suggestions.js'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { resolveTyped } from '../session/resolve.js'
@@ -48,14 +48,15 @@ export function NewDirect() {
           value={typed}
           onChange={setTyped}
         />
-        <Suggestions found={useSuggestions(typed)} onPick={setTyped} />
+        <Suggestions typed={typed} onPick={setTyped} />
       </Form>
     </Dialog>
   )
 }
 
 export function NewGroup() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { hide, show } = useShell()
   const action = useAction()
   const [name, setName] = useState('')
@@ -63,7 +64,10 @@ export function NewGroup() {
   async function submit(signal: AbortSignal, withLink = false) {
     let chat: Conversation | undefined
     const create = async (members: string[]) => (chat = await me.create({ name: name.trim(), members }))
-    const { foundAny, reasons } = await inviteTyped(me, accounts, dids => chat?.add(...dids) ?? create(dids))
+    // The first members get no line, so one about the rest would read as if only those were added.
+    const fits = accounts.length <= MAX_FOUNDERS
+    const invite = async (dids: string[]) => (!chat && fits ? create(dids) : (chat ?? (await create([]))).add(...dids))
+    const { foundAny, reasons } = await inviteTyped(session, accounts, invite, fits ? MAX_FOUNDERS : undefined)
     if (!foundAny && reasons.length > 0) throw new Error(reasons.join(' '))
     const created = chat ?? (await create([]))
     if (signal.aborted) return

@@ -57,11 +57,11 @@ function LockOut() {
 
 /** The requests of the device's links end with them, so this is the last chance to see who has asked. */
 function Waiting({ dids }: { dids: string[] }) {
-  const { nameOf } = useSession()
+  const { shortNameOf } = useSession()
   return (
     <p>
       {t('These people are waiting to join, and may need a new link: {names}.', {
-        names: formatList(dids.map(nameOf)),
+        names: formatList(dids.map(shortNameOf)),
       })}
     </p>
   )

@@ -68,7 +68,7 @@ function Preview({ info, draft }: { info: ConversationInfo; draft?: string }) {
     )
   if (info.unconfirmed && info.held > 0) return <Status text={t('Check the members to continue')} />
   if (!last || isInvitation(info)) return <Status text={statusOf(info, session)} />
-  const text = wordSummary(last)
+  const text = wordSummary(session.withNames(last))
   if (last.sender === session.me.did) return <Line label={t('You')} text={text} />
   return <Line label={info.direct ? undefined : session.shortNameOf(last.sender)} text={text} />
 }

@@ -1,31 +1,38 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { AccountsInput } from '../people/AccountsInput.js'
+import { barredFrom } from '../people/removal.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
+import { formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
-import { inviteTyped } from './invite.js'
+import { inviteTyped, wereRemoved } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
 
 /** Adds people to a group, by their handles or with a link. */
 export function AddForm({ chat }: { chat: Conversation }) {
-  const { me } = useSession()
+  const session = useSession()
+  const { me, nameOf } = session
   const { show } = useShell()
   const [accounts, setAccounts] = useState<string[]>([])
   const { busy, run } = useAction(toast)
   const add = async () => {
     const added: string[] = []
-    const { foundAny, missing, reasons } = await inviteTyped(me, accounts, dids => {
+    const [barred, refused] = [await barredFrom(chat, me.did), new Set<string>()]
+    const { foundAny, missing, reasons } = await inviteTyped(session, accounts, async wanted => {
+      for (const did of wanted) if (barred.includes(did)) refused.add(did)
+      const dids = wanted.filter(did => !refused.has(did))
       added.push(...dids.filter(did => !chat.info.members.includes(did)))
-      return chat.add(...dids)
+      if (dids.length > 0) await chat.add(...dids)
     })
     if (!foundAny) throw new Error(reasons.join(' '))
-    if (missing.length + added.length === 0)
+    if (missing.length + added.length + refused.size === 0)
       throw new Error(accounts.length > 1 ? t('They are members already.') : t('This account is a member already.'))
     setAccounts(missing)
     if (missing.length > 0) show(<LinkDialog chat={chat} leftOut={reasons} />)
+    if (refused.size > 0) toast(wereRemoved({ names: formatList([...refused].map(nameOf)), count: refused.size }))
   }
   return (
     <>

@@ -1,11 +1,17 @@
-import { inviteEach, type Catbird } from '@catbird/client'
+import { inviteEach } from '@catbird/client'
 import { NOT_FOUND } from '../session/resolve.js'
+import type { Session } from '../session/session.js'
 import { codeOf } from '../text/errors.js'
 import { formatList } from '../text/format.js'
 import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
 
+/** As many as can be the first members of a group. */
+export const MAX_FOUNDERS = 99
+/** Each costs a lookup. The DIDs of the checklist do not. */
 const MAX_TYPED = 99
+
+const isDid = (account: string) => account.startsWith('did:')
 
 export interface Outcome {
   /** Whether any of the names belongs to an account. */
@@ -24,6 +30,8 @@ const cannotLookUp: Reason = who =>
   t('{names} {count, plural, one {cannot} other {cannot}} be looked up at the moment. Try again later.', who)
 export const cannotAdd: Reason = who =>
   t('{names} {count, plural, one {cannot} other {cannot}} be added at the moment. Try again later.', who)
+export const wereRemoved: Reason = who =>
+  t('{names} {count, plural, one {was} other {were}} removed from this group. Only an admin can undo that.', who)
 
 function reasonFor(error: unknown): Reason {
   const code = codeOf(error) ?? ''
@@ -34,11 +42,12 @@ function reasonFor(error: unknown): Reason {
 
 /** Calls `invite` with the accounts that can be reached, and describes the others. */
 export async function inviteTyped(
-  me: Catbird,
+  { me, nameOf }: Session,
   typed: string[],
   invite: (dids: string[]) => Promise<unknown>,
+  batchSize?: number,
 ): Promise<Outcome> {
-  if (typed.length > MAX_TYPED)
+  if (typed.filter(name => !isDid(name)).length > MAX_TYPED)
     throw new Error(t('Invite at most {max} people at once, and add more later.', { max: MAX_TYPED }))
   const errors = new Map<string, unknown>()
   const dids = await Promise.all(
@@ -48,14 +57,17 @@ export async function inviteTyped(
   const failures = await inviteEach(
     dids.flatMap(did => (did && did !== me.did ? did : [])),
     invite,
+    batchSize,
   )
   for (const [i, name] of typed.entries())
     if (failures.has(dids[i] ?? '')) errors.set(name, failures.get(dids[i] ?? ''))
   const missing = [...new Set(typed)].filter(name => errors.has(name))
   const kindOf = (name: string) => reasonFor(errors.get(name))
+  const label = (name: string) =>
+    isDid(name) && kindOf(name) !== notFound ? nameOf(name) : t('“{name}”', { name: isolate(name) })
   const reasons = missing.map(name => {
     const alike = missing.filter(other => kindOf(other) === kindOf(name))
-    const names = formatList(alike.map(other => t('“{name}”', { name: isolate(other) })))
+    const names = formatList(alike.map(label))
     return kindOf(name)({ names, count: alike.length })
   })
   return { foundAny, missing, reasons: [...new Set(reasons)] }

@@ -71,7 +71,7 @@ interface Props {
 }
 
 export function Message({ chat, entry, first, named, writable, query, stubs, actions }: Props) {
-  const { me, nameOf, shortNameOf } = useSession()
+  const { me, personOf, shortNameOf } = useSession()
   const { show } = useShell()
   const { own, sender, replyTo, deleted } = entry
   const shortfall = shortfallOf(entry, chat.info, me.did)
@@ -134,7 +134,11 @@ export function Message({ chat, entry, first, named, writable, query, stubs, act
             style={{ '--hue': hue?.toString() }}
             onClick={showsSender ? showPerson : undefined}
           >
-            {showsSender && shortNameOf(sender) === nameOf(sender) ? <Who did={sender} /> : <Name did={sender} short />}
+            {showsSender && shortNameOf(sender) !== personOf(sender).displayName ? (
+              <Who did={sender} />
+            ) : (
+              <Name did={sender} short />
+            )}
           </div>
           {entry.forwarded && (
             <small class="forwarded">

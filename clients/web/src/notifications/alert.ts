@@ -2,6 +2,7 @@
 import type { MessageSummary, Person } from '@catbird/client'
 import { countUnread } from '../text/format.js'
 import { lookOf } from '../text/lookalike.js'
+import { withNames, wordName } from '../text/names.js'
 import { wordSummary } from '../text/summary.js'
 import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
@@ -43,12 +44,12 @@ interface Content extends MessageSummary {
 
 export const countNew = (unread: number): string => (unread > 1 ? countUnread(unread) : t('New message'))
 
-function nameIn({ did, handle = t('Somebody'), displayName }: Person, people?: Person[]): string {
-  if (!displayName) return handle
-  const look = lookOf(displayName)
-  const isUnique = people?.every(other => other.did === did || lookOf(other.displayName ?? '') !== look)
-  // Anybody can choose any name, and a long title is cut off. So in doubt the handle comes first.
-  return isUnique ? isolate(displayName) : `${handle} (${isolate(displayName)})`
+/** Without the other people, any name may have a twin. */
+function nameIn(person: Person, people?: Person[]): string {
+  const look = lookOf(person.displayName ?? '')
+  const hasTwin = people?.some(other => other.did !== person.did && lookOf(other.displayName ?? '') === look) ?? true
+  const name = wordName(person, { standIn: t('Somebody'), hasTwin })
+  return hasTwin ? name : isolate(name)
 }
 
 export function wordAlert(
@@ -70,8 +71,13 @@ export function wordAlert(
     return { title: 'Catbird', body: direct ? t('Somebody wants to chat with you') : t('New invitation'), once: true }
   const title = direct || !name.trim() ? who : t('{name} in {group}', { name: who, group: isolate(name) })
   if (hideText || (!text.trim() && files === 0)) return { title, body: countNew(unread) }
+  const named = withNames(
+    content,
+    did => people?.find(person => person.did === did),
+    person => nameIn(person, people),
+  )
   // A closed app cannot take a notification back in time.
-  const message = expiresAt ? t('Disappearing message') : wordSummary(content)
+  const message = expiresAt ? t('Disappearing message') : wordSummary(named)
   // The end of a long text is cut off too.
   return { title, body: unread > 1 ? t('({count, number} new) {message}', { count: unread, message }) : message }
 }

@@ -1,44 +1,61 @@
 import { useId, useRef, useState } from 'preact/hooks'
 import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
+import { lookOf } from '../text/lookalike.js'
 import { t } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
 import { useLoaded } from '../ui/hooks.js'
 import { Avatar, Icon } from '../ui/index.js'
+import { Checklist } from './Checklist.js'
+import { byName, findPeople } from './find.js'
 import { Face } from './Person.js'
-import { Suggestions, useSuggestions } from './Suggestions.js'
+import { useKnownPeople } from './Suggestions.js'
 
 interface Props {
-  /** Handles, DIDs or profile URLs, as the user has typed them. */
+  /** The DIDs of known people, and the handles or profile URLs of others as the user has typed them. */
   value: string[]
   onChange: (accounts: string[]) => void
   label?: string
-  /** The accounts not to suggest. */
+  /** The members of the group, who are not offered. With them, the list waits until the field is used. */
   members?: readonly string[]
 }
 
+const COMMA = /[,;、，；]/
 const split = (text: string) => text.split(/[\s,;、，；]+/).filter(Boolean)
 
-/** A labeled field in which each account becomes a chip. `value` includes what the user is still typing. */
-export function AccountsInput({ value, onChange, label = t('People'), members = [] }: Props) {
+/**
+ * A checklist of known people, below a field that searches it. Any other account in the field becomes a chip.
+ * `value` includes what the user is still typing.
+ */
+export function AccountsInput({ value, onChange, label = t('People'), members }: Props) {
+  const session = useSession()
   const [typed, setTyped] = useState('')
-  const [isUsed, setUsed] = useState(false)
+  const [isUsed, setUsed] = useState(!members)
   const field = useRef<HTMLInputElement>(null)
   const id = useId()
   const words = split(typed)
   const text = value.slice(value.length - words.length).join() === words.join() ? typed : ''
-  const chips = value.slice(0, value.length - split(text).length)
-  const found = useSuggestions(isUsed ? text : undefined, [...members, ...chips])
+  const chosen = value.slice(0, value.length - split(text).length)
+  const everybody = useKnownPeople()
+  const known = isUsed ? everybody.filter(did => !members?.includes(did)) : []
+  const chips = chosen.filter(account => !known.includes(account))
+  const found = findPeople(byName(known, session), text, session)
+  const didOf = (account: string) =>
+    known.find(did => session.personOf(did).handle === account.replace(/^[@＠]/, '').toLowerCase()) ?? account
+  /** In a pasted list, a whole name stands for the only known person who has it. */
+  const accountsIn = (item: string) => {
+    const named = known.filter(did => lookOf(session.personOf(did).displayName ?? '') === lookOf(item))
+    return named.length === 1 && lookOf(item) !== '' && !/[.:]\S/.test(item) ? named : split(item)
+  }
   const change = (accounts: string[], rest = '') => {
     setTyped(rest)
-    onChange([...new Set(accounts), ...split(rest)])
-    field.current?.focus()
+    onChange([...new Set(accounts.map(didOf)), ...split(rest)])
   }
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.isComposing) return
     const only = found.length === 1 && !/[.:]/.test(text) ? found[0] : undefined
-    if (event.key === 'Enter' && text.trim()) change(only ? [...chips, only.handle] : value)
-    else if (event.key === 'Backspace' && !text && !event.repeat) change(chips.slice(0, -1))
+    if (event.key === 'Enter' && text.trim()) change(only ? [...chosen, only] : value)
+    else if (event.key === 'Backspace' && !text && !event.repeat) change(chosen.filter(one => one !== chips.at(-1)))
     else return
     event.preventDefault()
   }
@@ -53,9 +70,10 @@ export function AccountsInput({ value, onChange, label = t('People'), members = 
               account={account}
               onRemove={() => {
                 change(
-                  chips.filter(other => other !== account),
+                  chosen.filter(other => other !== account),
                   text,
                 )
+                field.current?.focus()
               }}
             />
           ))}
@@ -74,17 +92,12 @@ export function AccountsInput({ value, onChange, label = t('People'), members = 
             onInput={({ currentTarget: { value: next } }) => {
               // A name can have spaces, so only a comma or the space after a handle ends an account.
               const [, ended = '', rest = next] = /^(.*(?:[,;、，；]|[.:]\S+\s))\s*(.*)$/.exec(next) ?? []
-              change([...chips, ...split(ended)], rest)
+              change([...chosen, ...ended.split(COMMA).flatMap(accountsIn)], rest)
             }}
           />
         </div>
       </div>
-      <Suggestions
-        found={found}
-        onPick={handle => {
-          change([...chips, handle])
-        }}
-      />
+      {known.length > 0 && <Checklist found={found} chosen={chosen} members={members ?? []} onChange={change} />}
     </>
   )
 }

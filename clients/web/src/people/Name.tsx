@@ -1,7 +1,7 @@
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
 
-/** The handle of an account, or with `short` its display name. It cannot change the direction of the text around it. */
+/** The name and handle of an account, or with `short` its name. It cannot change the direction of the text around it. */
 export function Name({ did, short }: { did: string; short?: boolean }) {
   const { me, nameOf, shortNameOf } = useSession()
   return <bdi>{did === me.did ? t('You') : short ? shortNameOf(did) : nameOf(did)}</bdi>

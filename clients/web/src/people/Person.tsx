@@ -25,7 +25,7 @@ export function ChatName({ info }: { info: ConversationInfo }) {
 
 /** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */
 export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
-  const { nameOf, personOf } = useSession()
+  const { handleOf, personOf } = useSession()
   const { displayName } = personOf(did)
   return (
     <span class={stacked ? 'who stacked' : 'who'}>
@@ -34,7 +34,7 @@ export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
           <bdi class="ellipsis">{displayName}</bdi> <Handle did={did} />
         </>
       ) : (
-        <bdi>{nameOf(did)}</bdi>
+        <bdi>{handleOf(did)}</bdi>
       )}
     </span>
   )
@@ -42,7 +42,7 @@ export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
 
 /** The handle that belongs beside a display name. Without such a name, it is already shown in its place. */
 export function Handle({ did }: { did?: string }) {
-  const { nameOf, personOf } = useSession()
+  const { handleOf, personOf } = useSession()
   const { handle, displayName } = did ? personOf(did) : {}
-  return did && displayName ? <bdi class="handle">{handle ? `@${handle}` : nameOf(did)}</bdi> : null
+  return did && displayName ? <bdi class="handle">{handle ? `@${handle}` : handleOf(did)}</bdi> : null
 }

@@ -1,6 +1,7 @@
 import type { Conversation } from '@catbird/client'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
+import { mayGovern } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
@@ -8,7 +9,7 @@ import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog, toast } from '../ui/index.js'
 import { Face, Who } from './Person.js'
-import { mayRemove, removeMember } from './removal.js'
+import { deleteMessages, mayRemove, removeMember } from './removal.js'
 
 /** Somebody who has written in a group. */
 export function PersonDialog({ chat, did }: { chat: Conversation; did: string }) {
@@ -21,11 +22,16 @@ export function PersonDialog({ chat, did }: { chat: Conversation; did: string })
     hide()
     navigate(routeOf(direct.id))
   }
-  const remove = mayRemove(chat, session.me.did, did) && (
-    <button type="button" class="danger" onClick={() => void removeMember(session, chat, did, hide).catch(toast)}>
-      {t('Remove from group')}
+  const danger = (label: string, ask: typeof removeMember) => (
+    <button type="button" class="danger" onClick={() => void ask(session, chat, did, hide).catch(toast)}>
+      {label}
     </button>
   )
+  const remove = mayRemove(chat, session.me.did, did)
+    ? danger(t('Remove from group'), removeMember)
+    : !members.includes(did) &&
+      mayGovern(chat.info, session.me.did) &&
+      danger(t('Delete their messages'), deleteMessages)
   return (
     <Dialog
       title={admins.includes(did) ? t('Admin') : members.includes(did) ? t('Member') : t('Former member')}

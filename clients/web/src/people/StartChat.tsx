@@ -13,10 +13,10 @@ import { Face, Who } from './Person.js'
 
 /** The page of a link that starts a chat. Any site can open it, so it does nothing until the user clicks. */
 export function StartChat({ account, onBack }: { account: string; onBack: () => void }) {
-  const { me, nameOf } = useSession()
+  const { me, nameOf, handleOf } = useSession()
   const action = useAction()
   const isDid = account.startsWith('did:')
-  const isOwn = account === me.did || account === nameOf(me.did)
+  const isOwn = account === me.did || account === handleOf(me.did)
   async function start(signal: AbortSignal) {
     const did = await resolveTyped(me, account)
     const chat = await openDirect(me, did).catch((cause: unknown) => {

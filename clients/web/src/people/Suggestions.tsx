@@ -1,36 +1,30 @@
+import { contactsIn } from '../session/names.js'
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
-import { hasWords } from '../text/words.js'
+import { byName, findPeople } from './find.js'
 import { Face, Who } from './Person.js'
 
 const MAX_SHOWN = 5
-/** Each one costs a lookup. */
-const MAX_SEARCHED = 200
+/** Each one whose name the device has yet to store costs a lookup. */
+const MAX_KNOWN = 500
 
-type Found = { did: string; handle: string }[]
-
-/**
- * Returns the people with whom the user shares a conversation, the most recent first. `typed` is a part of a name or a
- * handle, and `without` has the DIDs and handles to leave out.
- */
-export function useSuggestions(typed: string | undefined, without: readonly string[] = []): Found {
-  const { me, personOf } = useSession()
-  if (typed === undefined) return []
-  const known = me
-    .inbox()
-    .flatMap(({ info }) => (info.accepted ? info.members.filter(did => !info.unconfirmed?.members.includes(did)) : []))
-  const wanted = typed.trim().replace(/^@/, '')
-  return [...new Set(known)]
-    .filter(did => did !== me.did && !without.includes(did))
-    .slice(0, MAX_SEARCHED)
-    .flatMap(did => {
-      const { handle, displayName = '' } = personOf(did)
-      const isNew = handle !== undefined && handle !== wanted && !without.includes(handle)
-      return isNew && (!wanted || hasWords(`${displayName} ${handle}`, wanted)) ? { did, handle } : []
-    })
+/** Returns the people with whom the user shares a conversation, those of the most recent ones first. */
+export function useKnownPeople(): string[] {
+  const { me } = useSession()
+  const dids = new Set(me.inbox().flatMap(({ info }) => contactsIn(info)))
+  dids.delete(me.did)
+  return [...dids].slice(0, MAX_KNOWN)
 }
 
-export function Suggestions({ found, onPick }: { found: Found; onPick: (handle: string) => void }) {
+/** The known people who match a part of a name or a handle, or the most recent ones. */
+export function Suggestions({ typed, onPick }: { typed: string; onPick: (handle: string) => void }) {
+  const session = useSession()
+  const known = useKnownPeople()
+  const candidates = byName(typed.trim() ? known : known.slice(0, MAX_SHOWN), session)
+  const found = findPeople(candidates, typed, session).flatMap(did => {
+    const { handle } = session.personOf(did)
+    return handle === undefined || handle === typed ? [] : { did, handle }
+  })
   if (found.length === 0) return null
   return (
     <ul class="suggestions" aria-label={t('Suggestions')}>

@@ -5,25 +5,8 @@ import type { Session } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { confirm, toast } from '../ui/index.js'
 
-const MAX_SEARCHED = 2000
-/** The outbox holds 100 changes. */
-const BATCH = 50
-
 export const mayRemove = ({ info }: Conversation, self: string, did: string): boolean =>
   may(info, self, 'remove') && info.members.includes(did) && (!info.admins.includes(did) || info.admins.includes(self))
-
-async function recentMessagesOf(chat: Conversation, did: string): Promise<string[]> {
-  const timeline = await chat.timeline({ limit: MAX_SEARCHED })
-  timeline.close()
-  return timeline.entries.flatMap(entry =>
-    entry.kind === 'message' && entry.sender === did && !entry.deleted ? entry.id : [],
-  )
-}
-
-async function deleteAll(chat: Conversation, did: string): Promise<void> {
-  const ids = await recentMessagesOf(chat, did) // More may have arrived since the question.
-  while (ids.length > 0) await Promise.all(ids.splice(-BATCH).map(id => chat.delete(id)))
-}
 
 /** Asks, and removes the member. */
 export async function removeMember(
@@ -32,10 +15,10 @@ export async function removeMember(
   did: string,
   onConfirmed: () => void,
 ): Promise<void> {
-  const count = chat.info.admins.includes(me.did) ? (await recentMessagesOf(chat, did)).length : 0
-  const remove = () => {
+  const count = chat.info.admins.includes(me.did) ? (await chat.messagesOf(did)).length : 0
+  const remove = (deleteMessages = false) => {
     onConfirmed()
-    return chat.remove(did)
+    return chat.remove(did, { deleteMessages })
   }
   const confirmed = await confirm({
     title: t('Remove {name}?', { name: nameOf(did) }),
@@ -46,12 +29,34 @@ export async function removeMember(
     instead:
       count > 0
         ? [
-            t('Remove, and delete {count, plural, one {their message} other {their last # messages}} for everybody', {
+            t('Remove, and delete {count, plural, one {their message} other {their # messages}} for everybody', {
               count,
             }),
-            () => void Promise.all([remove(), deleteAll(chat, did)]).catch(toast),
+            () => void remove(true).catch(toast),
           ]
         : undefined,
   })
   if (confirmed) await remove()
+}
+
+/** Asks, and deletes what a former member has written. */
+export async function deleteMessages(
+  { nameOf }: Session,
+  chat: Conversation,
+  did: string,
+  onConfirmed: () => void,
+): Promise<void> {
+  const count = (await chat.messagesOf(did)).length
+  if (count === 0) throw new Error(t('Their messages are deleted already.'))
+  const title = t('Delete the messages of {name}?', { name: nameOf(did) })
+  const text = t('{count, plural, one {# message is} other {# messages are}} deleted for everybody.', { count })
+  if (!(await confirm({ title, text, action: t('Delete') }))) return
+  onConfirmed()
+  await chat.deleteMessagesOf(did)
+}
+
+/** Returns the former members whom the user must not bring back, because only an admin undoes a removal. */
+export async function barredFrom(chat: Conversation, self: string): Promise<string[]> {
+  const departures = chat.info.admins.includes(self) ? [] : await chat.departures()
+  return departures.flatMap(({ did, by = did }) => (by === did ? [] : did))
 }

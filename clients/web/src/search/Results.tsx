@@ -5,15 +5,18 @@ import { ChatName, Who } from '../people/Person.js'
 import { useRefresh } from '../platform/refresh.js'
 import { routeOf } from '../platform/route.js'
 import { showResult } from '../session/jump.js'
+import { contactsIn } from '../session/names.js'
 import { useSession } from '../session/session.js'
 import { describe } from '../text/errors.js'
 import { shortTime } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { Marked } from '../ui/Marked.js'
+import { Marked, matchesIn } from '../ui/Marked.js'
 import { Finder, MAX_RESULTS, type Result } from './finder.js'
 
 /** A search starts when the user has stopped typing for this long. */
 const DELAY_MS = 150
+/** The mentions of this many people are found by name. Each can cost a lookup. */
+const MAX_NAMED = 500
 
 function statusOf({ state, results, failure }: Finder): string {
   if (failure !== undefined) return describe(failure)
@@ -28,9 +31,15 @@ function statusOf({ state, results, failure }: Finder): string {
 
 /** The messages that match, in one conversation or in all. */
 export function Results({ chat, query }: { chat?: Conversation; query: string }) {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const refresh = useRefresh()
-  const finder = useMemo(() => new Finder(me, chat, query, refresh), [me, chat, query])
+  const contacts = new Set((chat ? [chat] : me.inbox()).flatMap(({ info }) => contactsIn(info)))
+  const people = [...contacts].slice(0, MAX_NAMED).map(session.personOf)
+  // A name that arrives late starts the search again, if the query has a part of it.
+  const named = people.filter(({ displayName = '' }) => matchesIn(displayName, query).length > 0)
+  const namedKey = named.map(({ handle }) => handle).join()
+  const finder = useMemo(() => new Finder(session, named, chat, query, refresh), [me, chat, query, namedKey])
   useEffect(() => {
     let stop: (() => void) | undefined
     const timer = setTimeout(() => (stop = finder.start()), DELAY_MS)

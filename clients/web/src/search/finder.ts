@@ -1,5 +1,6 @@
 // The results of one search, as far as the user has asked for them.
-import type { Catbird, Conversation, MessageEntry, SearchResult } from '@catbird/client'
+import type { Conversation, MessageEntry, Person, SearchResult } from '@catbird/client'
+import type { Session } from '../session/session.js'
 import { plain } from '../text/text.js'
 import { around, matchesIn } from '../ui/Marked.js'
 
@@ -23,18 +24,19 @@ export class Finder {
   #reviewing = false
 
   constructor(
-    private readonly me: Catbird,
+    private readonly session: Pick<Session, 'me' | 'withNames'>,
+    people: Person[],
     private readonly chat: Conversation | undefined,
     private readonly query: string,
     private readonly onChange: () => void,
   ) {
-    this.#stream = (chat ?? me).search(query, { signal: this.#controller.signal })
+    this.#stream = (chat ?? session.me).search(query, { people, signal: this.#controller.signal })
   }
 
   /** Returns a function that stops. */
   start(): () => void {
     const review = (chat: Conversation) => void this.#review(chat)
-    const stops = [this.me.on('timeline', review), this.me.on('forgotten', review)]
+    const stops = [this.session.me.on('timeline', review), this.session.me.on('forgotten', review)]
     void this.more()
     return () => {
       this.#controller.abort()
@@ -82,8 +84,10 @@ export class Finder {
     this.#reviewing = false
   }
 
-  #toResult(chat: Conversation, { id, key, sender, at, text, files }: MessageEntry): Result | undefined {
-    for (const candidate of [text, ...files.map(({ name }) => name)]) {
+  #toResult(chat: Conversation, entry: MessageEntry): Result | undefined {
+    const { id, key, sender, at, text, files } = entry
+    // The text as it was written still has the handles that the user may have searched for.
+    for (const candidate of [this.session.withNames(entry).text, text, ...files.map(({ name }) => name)]) {
       const [match] = matchesIn(candidate, this.query)
       if (match) return { chat, id, key, sender, at, excerpt: plain(around(candidate, match)) }
     }

@@ -1,6 +1,7 @@
 import type { Catbird, ConversationInfo, Person } from '@catbird/client'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { lookOf } from '../text/lookalike.js'
+import { withNames, wordName } from '../text/names.js'
 import { PENDING, unknownName } from '../text/unknown.js'
 import type { Account } from './account.js'
 import { keepNames, keptNames } from './kept.js'
@@ -20,6 +21,10 @@ interface Entry {
   lookup?: 'running' | 'done'
   /** Whether a lookup has ended, with or without a result. */
   wasAsked?: boolean
+  /** Whether it is in an accepted conversation. The client looks up the profiles of only those. */
+  isContact?: boolean
+  /** For anybody else, the name that the user's own PDS has. It is only ever shown with the handle. */
+  stranger?: { name?: string }
 }
 
 /** The accounts that the app has shown. */
@@ -40,27 +45,38 @@ class Names {
   }
 
   get(did: string): Person {
+    return this.#entry(did).person
+  }
+
+  /** Looking up a stranger whom a message mentions would show it the user's address. */
+  mentioned(did: string): Person | undefined {
+    return this.#known.has(did) || this.#isContact(did) ? this.get(did) : undefined
+  }
+
+  #entry(did: string): Entry {
     if (this.#known.size >= MAX_NAMES) this.#known.clear()
     const entry: Entry = this.#known.get(did) ?? { person: { did }, staleAt: 0 }
     this.#known.set(did, entry)
     if (entry.staleAt < Date.now()) {
       entry.staleAt = Date.now() + ASK_AGAIN_MS
-      this.#load(entry).catch(() => undefined) // The app shows what it has.
+      entry.isContact = this.#isContact(did)
+      void this.#load(entry)
     }
-    if (!entry.lookup) void this.#lookUpHandle(entry)
-    return entry.person
+    return entry
   }
 
-  name(did: string): string {
-    return this.get(did).handle ?? (this.#known.get(did)?.wasAsked ? unknownName(did) : PENDING)
+  handle(did: string): string {
+    const { person, wasAsked } = this.#entry(did)
+    return person.handle ?? (wasAsked ? unknownName(did) : PENDING)
   }
 
-  /** Returns the display name, unless another account has one that looks the same. */
-  shortName(did: string): string {
-    const { displayName } = this.get(did)
-    const look = this.#known.get(did)?.look
-    const isTwin = (other: Entry) => other.person.did !== did && other.look === look
-    return displayName === undefined || [...this.#known.values()].some(isTwin) ? this.name(did) : displayName
+  name(did: string, withHandle: boolean): string {
+    const entry = this.#entry(did)
+    const claimed = withHandle && !entry.person.displayName ? this.#strangerName(entry) : undefined
+    const look = claimed ? lookOf(claimed) : entry.look
+    const hasTwin = look !== undefined && [...this.#known.values()].some(one => one !== entry && one.look === look)
+    const person = claimed ? { ...entry.person, displayName: claimed } : entry.person
+    return wordName(person, { standIn: this.handle(did), hasTwin, withHandle })
   }
 
   update({ did, ...change }: Person): void {
@@ -93,10 +109,31 @@ class Names {
     this.onChange()
   }
 
-  /** The stored handle serves until a lookup answers. It is not renewed once the account is no longer a contact. */
+  #isContact(did: string): boolean {
+    return did === this.me.did || this.me.conversations().some(({ info }) => contactsIn(info).includes(did))
+  }
+
+  /** The client renews the stored handle of a contact. That of anybody else serves until a lookup answers. */
   async #load(entry: Entry): Promise<void> {
-    const { did, handle, displayName, picture } = await this.me.person(entry.person.did)
-    this.update({ did, displayName, picture, ...(entry.lookup !== 'done' && handle && { handle }) })
+    const stored = await this.me.person(entry.person.did).catch(() => undefined) // The app shows what it has.
+    if (stored) {
+      const { did, handle, displayName, picture } = stored
+      this.update({ did, displayName, picture, ...(entry.lookup !== 'done' && handle && { handle }) })
+    }
+    if (entry.isContact && stored?.handle) entry.wasAsked = true
+    else if (!entry.lookup) await this.#lookUpHandle(entry)
+  }
+
+  #strangerName(entry: Entry): string | undefined {
+    if (!entry.isContact && !entry.stranger) {
+      entry.stranger = {}
+      const show = (name?: string) => {
+        entry.stranger = { name }
+        if (name) this.onChange()
+      }
+      this.me.strangerName(entry.person.did).then(show, () => undefined) // The handle serves alone.
+    }
+    return entry.stranger?.name
   }
 
   /** Only a timer repeats it: a stranger who hosts its handle must not see when the user opens its request. */
@@ -109,12 +146,18 @@ class Names {
     } catch {
       setTimeout(() => {
         entry.lookup = undefined
-        this.onChange()
+        this.doubt([did])
       }, RETRY_MS)
     }
     entry.wasAsked = true
     if (!entry.person.handle) this.onChange()
   }
+}
+
+/** Returns the people whom the user has chosen to talk to in a conversation. */
+export function contactsIn({ accepted, members, directWith, unconfirmed }: ConversationInfo): string[] {
+  const all = !accepted ? [] : directWith && !members.includes(directWith) ? [...members, directWith] : members
+  return unconfirmed ? all.filter(did => !unconfirmed.members.includes(did)) : all
 }
 
 function isSamePicture({ picture: a }: Person, { picture: b }: Person): boolean {
@@ -160,8 +203,15 @@ export function useNamedSession(me: Catbird, account: Account): Session {
   return useMemo(
     () => ({
       me,
-      nameOf: did => names.name(did),
-      shortNameOf: did => names.shortName(did),
+      nameOf: did => names.name(did, true),
+      shortNameOf: did => names.name(did, false),
+      handleOf: did => names.handle(did),
+      withNames: content =>
+        withNames(
+          content,
+          did => names.mentioned(did),
+          ({ did }) => names.name(did, false),
+        ),
       personOf: did => names.get(did),
     }),
     [names, version],

@@ -2,14 +2,19 @@ import type { Catbird, Conversation, ConversationInfo, Person } from '@catbird/c
 import { createContext } from 'preact'
 import { useContext, useLayoutEffect } from 'preact/hooks'
 import { useRefresh } from '../platform/refresh.js'
+import type { Mentioning } from '../text/names.js'
 
 /** The open client, and the names of accounts. */
 export interface Session {
   me: Catbird
-  /** Returns the handle, or words that stand in for it. It never returns the DID. */
+  /** Returns the name with the handle, for strangers and for questions. It never returns the DID. */
   nameOf: (did: string) => string
-  /** Returns the display name, or else `nameOf`. Use it only where the handle is one tap away, and in no question. */
+  /** Like `nameOf`, but has the handle only if the name is missing or looks like another. Use it in no question. */
   shortNameOf: (did: string) => string
+  /** Returns the handle, or words that stand in for it. */
+  handleOf: (did: string) => string
+  /** Returns a message or a summary whose text has the names of those whom it mentions. */
+  withNames: <T extends Mentioning>(content: T) => T
   personOf: (did: string) => Person
 }
 

@@ -7,14 +7,12 @@ const NAMED_MEMBERS = 3
 
 /** Returns the title of a conversation. That of a direct one always has the handle, which nobody can choose. */
 export function titleOf(info: ConversationInfo, session: Session): string {
-  const person = info.directWith ? session.personOf(info.directWith) : undefined
-  if (!person?.displayName) return shortTitleOf(info, session)
-  return `${isolate(person.displayName)} (${person.handle ? `@${person.handle}` : session.nameOf(person.did)})`
+  return info.directWith ? session.nameOf(info.directWith) : shortTitleOf(info, session)
 }
 
 /** Like `titleOf`, for the places that show `Handle` beside it. */
-export function shortTitleOf(info: ConversationInfo, { me, nameOf, personOf, shortNameOf }: Session): string {
-  if (info.directWith) return personOf(info.directWith).displayName ?? nameOf(info.directWith)
+export function shortTitleOf(info: ConversationInfo, { me, handleOf, personOf, shortNameOf }: Session): string {
+  if (info.directWith) return personOf(info.directWith).displayName ?? handleOf(info.directWith)
   if (info.name.trim()) return plain(info.name)
   const others = info.members.filter(did => did !== me.did)
   if (others.length === 0) return t('Only you')

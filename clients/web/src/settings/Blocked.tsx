@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { usePeopleSearch } from '../people/PeopleSearch.js'
 import { resolveTyped } from '../session/resolve.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -16,6 +17,7 @@ export function Blocked() {
   const [handle, setHandle] = useState('')
   const [limit, setLimit] = useState(PAGE)
   const { value: dids, error, reload } = useLoaded(() => me.blocks(), [me])
+  const { found, field } = usePeopleSearch(dids ?? [])
   const action = useAction()
   async function block() {
     const did = await resolveTyped(me, handle)
@@ -29,9 +31,10 @@ export function Blocked() {
       <p class="muted">
         {t('They cannot invite you, and your direct chat ends. You still see their messages in groups that you share.')}
       </p>
+      {field}
       <ul class="card" aria-label={t('Blocked accounts')}>
         {!dids?.length && <li class="muted">{dids ? t('You have not blocked anybody.') : t('Loading…')}</li>}
-        {dids?.slice(0, limit).map(did => (
+        {found.slice(0, limit).map(did => (
           <li key={did}>
             <Avatar name={nameOf(did)} />
             <div>
@@ -48,7 +51,7 @@ export function Blocked() {
           </li>
         ))}
       </ul>
-      {dids && dids.length > limit && (
+      {found.length > limit && (
         <button
           onClick={() => {
             setLimit(limit + PAGE)

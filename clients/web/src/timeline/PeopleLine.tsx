@@ -1,28 +1,23 @@
 import type { VNode } from 'preact'
 import { Name } from '../people/Name.js'
+import { NameList } from '../people/NameList.js'
 import { useSession } from '../session/session.js'
-import { countOthers } from '../text/format.js'
 import { t, type Values } from '../text/translate.js'
 import { PENDING } from '../text/unknown.js'
 import { Icon } from '../ui/index.js'
-import { rich, richList } from '../ui/rich.js'
+import { rich } from '../ui/rich.js'
 import { statementsOf, type PeopleEntry, type Statement } from './lines.js'
 
 /** Each name that is shown costs a lookup. */
 const MAX_NAMES = 15
-
-function Names({ dids, max }: { dids: string[]; max: number }) {
-  const named = dids.length > max ? dids.slice(0, max - 1) : dids
-  const names = named.map(did => <Name key={did} did={did} short />)
-  return richList(named === dids ? names : [...names, countOthers(dids.length - named.length)])
-}
 
 /** The user is never one of the names, because "you" changes the grammar of a sentence. */
 function Sentence({ verb, by, dids }: Statement) {
   const { me } = useSession()
   const others = dids.filter(did => did !== me.did)
   const withYou = others.length < dids.length
-  const who = { count: others.length, names: <Names dids={others} max={MAX_NAMES - Number(withYou)} /> }
+  const max = MAX_NAMES - Number(withYou)
+  const who = { count: others.length, names: <NameList dids={others} first={others.length > max ? max - 1 : max} /> }
   if (by === undefined || verb === 'addedBefore') return withYou ? aboutYou(verb, who) : aboutOthers(verb, who)
   if (by === me.did) return verb === 'added' ? rich('You added {names}', who) : rich('You removed {names}', who)
   const both = { ...who, name: <Name did={by} short /> }

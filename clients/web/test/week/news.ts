@@ -2,13 +2,23 @@
 import type { Finding } from './judge.js'
 import { personIn, type Viewer } from './lines.js'
 import type { Notice, Row } from './screen.js'
-import type { Chat, Said } from './truth.js'
+import type { Chat, Said, Truth } from './truth.js'
 
 /** Returns when a chat was last on any screen of the viewer. */
 export type LastOpen = (chat: Chat) => number
 
 /** Returns the messages that may be the last one. There are several if they were written at the same time. */
 const newest = (messages: Said[]) => messages.filter(said => !messages.some(({ start }) => start > said.end))
+
+const labelsOf = (person: string, { names }: Truth) =>
+  [...names].flatMap(([label, named]) => (named === person ? [label] : []))
+
+/** Returns a text as the list and notifications show it: with the names of those whom it mentions. */
+const withNames = (text: string, truth: Truth) =>
+  text.replace(/@([\w.-]*\w)/g, (typed, handle: string) => {
+    const name = labelsOf(truth.names.get(handle) ?? '', truth).at(-1)
+    return name ? `@${name}` : typed
+  })
 
 /** Returns the messages of others that the person cannot have seen. */
 const unseen = (chat: Chat, { truth, device }: Viewer, lastOpen: LastOpen) =>
@@ -46,7 +56,8 @@ export function judgeList(rows: Row[], viewer: Viewer, lastOpen: LastOpen): Find
     if (!isTitleOf(chat, row.title, viewer)) wrong(`the title ${row.title}`)
     const last = newest(truth.messagesFor(device, chat))
     const isShown = (said: Said) =>
-      truth.currentVersions(device, said).includes(row.text) && personIn(row.sender || row.title, viewer) === said.by
+      truth.currentVersions(device, said).some(text => withNames(text, truth) === row.text) &&
+      personIn(row.sender || row.title, viewer) === said.by
     if (last.length > 0 && !last.some(isShown)) wrong(`${row.title} ends with ${row.sender}: ${row.text}`)
     const [least, most] = [unseen(chat, viewer, lastOpen).length, mostUnread(chat, viewer)]
     if (row.unread < least || row.unread > most)
@@ -60,15 +71,15 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
   const { truth, device } = viewer
   const findings: Finding[] = []
   const since = truth.all('subscribed').find(fact => fact.device === device)?.end ?? Infinity
-  const labelsOf = (person: string) => [...truth.names].flatMap(([label, named]) => (named === person ? [label] : []))
   const isAbout = ({ route, title, body }: Notice, said: Said) =>
     route === said.chat.route &&
     said.by !== device.person &&
-    labelsOf(said.by).some(label => title.startsWith(label)) &&
+    labelsOf(said.by, truth).some(label => title.startsWith(label)) &&
     title.endsWith(truth.nameOf(said.chat) ?? '') &&
-    (truth.timerOf(said) ? ['Disappearing message'] : truth.versionsOf(said)).includes(
-      body.replace(/^\(\d+ new\) /, ''),
-    )
+    (truth.timerOf(said)
+      ? ['Disappearing message']
+      : truth.versionsOf(said).map(text => withNames(text, truth))
+    ).includes(body.replace(/^\(\d+ new\) /, ''))
 
   for (const notice of notices) {
     const [chat, detail] = [truth.chatAt(notice.route.replace('requests/', '')), `${notice.title}: ${notice.body}`]
@@ -82,7 +93,7 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
         ? truth.needsNoAnswer(chat, device.person)
         : /asks? to join$/.test(notice.body) && truth.in(chat, 'asked').length > 0)
     if (!said && !isInvitation && !isTrue) findings.push({ kind: 'false notification', detail })
-    if (said && !notice.title.startsWith(labelsOf(said.by).at(-1)!))
+    if (said && !notice.title.startsWith(labelsOf(said.by, truth).at(-1)!))
       findings.push({ kind: 'handle for a name', detail })
   }
   for (const { chat, end } of truth.all('appointed').filter(({ who }) => who === device.person)) {

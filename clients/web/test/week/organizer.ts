@@ -6,7 +6,7 @@ import { type Chat } from './truth.js'
 import type { Account, Reader } from './reader.js'
 import { Writer } from './writer.js'
 
-type Named = { person: string; account: Pick<Account, 'handle'> }
+type Named = { person: string; account: Pick<Account, 'handle' | 'displayName'> }
 
 export class Organizer extends Writer {
   creates(chat: Chat, people: Reader[]): Promise<void> {
@@ -14,6 +14,17 @@ export class Organizer extends Writer {
       await button(page, 'New group').click()
       await page.getByLabel('Name', { exact: true }).fill(chat.name ?? '')
       await page.getByLabel('People').fill(handlesOf(people))
+      await button(page, 'Create group').click()
+    })
+  }
+
+  /** Creates a group by ticking fellow members in the checklist. */
+  picks(chat: Chat, people: Reader[]): Promise<void> {
+    return this.#start(chat, people, async page => {
+      await button(page, 'New group').click()
+      await page.getByLabel('Name', { exact: true }).fill(chat.name ?? '')
+      for (const { account } of people)
+        await page.getByRole('checkbox', { name: account.displayName ?? account.handle }).check()
       await button(page, 'Create group').click()
     })
   }
@@ -165,5 +176,5 @@ export class Organizer extends Writer {
 
 const handlesOf = (people: Named[]) => people.map(({ account }) => account.handle).join(', ')
 
-export const actionsFor = (page: Page, { person }: Named) =>
-  page.getByRole('button', { name: new RegExp(`^Actions for ${person}`, 'i') })
+export const actionsFor = (page: Page, { account }: Named) =>
+  button(page, `Actions for ${account.displayName ?? account.handle}`)

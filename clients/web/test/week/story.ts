@@ -110,7 +110,7 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
       })
       await Promise.all([kenji.accepts(club, 'よろしくお願いします'), jonas.accepts(club, 'I have four seats')])
       await carol.visits(async () => {
-        await carol.creates(trip, [bob, farid, jonas])
+        await carol.picks(trip, [bob, farid, jonas])
         await carol.says(trip, 'Eight o’clock at the station?')
       })
       await Promise.all([bob.accepts(trip, 'Fine with me'), farid.accepts(trip, 'Half past, please')])
