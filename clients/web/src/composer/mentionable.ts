@@ -1,9 +1,12 @@
 import { findMentions, type Conversation, type Person } from '@catbird/client'
+import { byName } from '../people/find.js'
 import type { Session } from '../session/session.js'
 
-/** Returns the other members whose handles are known, and looks up the rest. */
-export function mentionable({ info }: Conversation, { me, personOf }: Session): Person[] {
-  return info.members.map(did => personOf(did)).filter(({ did, handle }) => handle !== undefined && did !== me.did)
+/** Returns the other members whose handles are known, by name, and looks up the rest. */
+export function mentionable({ info }: Conversation, session: Session): Person[] {
+  return byName(info.members, session)
+    .map(did => session.personOf(did))
+    .filter(({ did, handle }) => handle !== undefined && did !== session.me.did)
 }
 
 /**

@@ -23,12 +23,8 @@ const wordsIn = (typed: string) =>
     .replace(/[^\p{L}\p{M}\p{N}\p{So}\p{Cf}.]|\.(?![\p{L}\p{N}])/gu, ' ')
     .slice(0, MAX_QUERY_LENGTH)
 
-/** The search ignores accents. This adds the other spelling of an umlaut, and the name without its gaps. */
-function spellingsOf(name: string): string {
-  const lower = name.normalize('NFD').toLowerCase()
-  const others = [lower.replace(/([aou])\u0308/g, '$1e'), lower.replace(/([aou])e/g, '$1')]
-  return [name, ...others, lower.replace(/[\s'’-]/g, '')].join(' ')
-}
+/** Adds the name without its gaps, as in ONeil. */
+const spellingsOf = (name: string) => `${name} ${name.replace(/[\s'’-]/g, '')}`
 
 /** Returns those who have every typed word in their name, handle or `more`. Equal matches keep their order. */
 export function findPeople(
