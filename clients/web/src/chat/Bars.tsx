@@ -124,9 +124,9 @@ export function AloneBar({ did }: { did: string }) {
       label={t('Left')}
       text={
         hasNew ? (
-          <>{rich('{name} has a new chat with you.', { name: <Name did={did} /> })}</>
+          <>{rich('{name} has a new chat with you.', { name: <Name did={did} short /> })}</>
         ) : (
-          <>{rich('{name} is not in this conversation.', { name: <Name did={did} /> })}</>
+          <>{rich('{name} is not in this conversation.', { name: <Name did={did} short /> })}</>
         )
       }
     >

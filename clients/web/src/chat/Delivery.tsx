@@ -26,7 +26,7 @@ export function DeliveryBar({ chat }: { chat: Conversation }) {
   )
   const text = rich(
     '{name} has a new device, which did not get {count, plural, one {# unanswered message} other {# unanswered messages}} of yours.',
-    { name: <Name did={directWith} />, count: toSendAgain },
+    { name: <Name did={directWith} short />, count: toSendAgain },
   )
   return (
     <Bar kind="missed" label={t('Missed messages')} text={text}>

@@ -14,7 +14,7 @@ const MAX_REPORTED = 50
 
 /** Says who has no device. Groups report each person until that is dismissed in one, and then only in their member lists. */
 export function NoDeviceBar({ chat }: { chat: Conversation }) {
-  const { me, nameOf } = useSession()
+  const { me, shortNameOf } = useSession()
   const { account } = useShell()
   const info = useInfo(chat)
   const isDismissed = useDismissals('noDevice')
@@ -22,7 +22,7 @@ export function NoDeviceBar({ chat }: { chat: Conversation }) {
   const dids = unreachable.slice(0, MAX_REPORTED).filter(did => direct || !isDismissed(did))
   if (dids.length === 0 || !mindsDelivery(info, me.did)) return null
   const more = dids.length + unreachable.slice(MAX_REPORTED).length - MAX_NAMED
-  const names = [...dids.slice(0, MAX_NAMED).map(nameOf), ...(more > 0 ? [countOthers(more)] : [])]
+  const names = [...dids.slice(0, MAX_NAMED).map(shortNameOf), ...(more > 0 ? [countOthers(more)] : [])]
   const dismiss = () => {
     noteDismissed(account, 'noDevice', dids)
   }

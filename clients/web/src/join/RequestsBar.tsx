@@ -79,10 +79,12 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
                 <Name did={did} />
               </b>{' '}
               {former.includes(did) && departures && (
-                <small>
-                  {pastOf(did)}
-                  {mayAdd && !mayReturn(did) && <> · {t('Only an admin can add them again.')}</>}
-                </small>
+                <>
+                  <small>{pastOf(did)}</small>
+                  {mayAdd && !mayReturn(did) && (
+                    <small class="join-note">{t('Only an admin can add them again.')}</small>
+                  )}
+                </>
               )}
             </p>
             {button(t('Refuse'), did, () => refuse(did), false)}
