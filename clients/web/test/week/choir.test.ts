@@ -93,7 +93,7 @@ stage.play({
         await visit.photograph()
         const end = truth.begin({ kind: 'signedIn', device: erin })
         await erin.account.signIn(visit.page)
-        await visit.page.getByText('alice.test invited you to “Choir”. This device cannot verify that.').waitFor()
+        await visit.page.getByText(/alice\.test\)? invited you to “Choir”\. This device cannot verify that/).waitFor()
         end()
         const written = truth.begin({ kind: 'cutOff', chat: choir, who: 'erin' }) // She has yet to accept here.
         await alice.says(choir, 'And a pencil')
