@@ -5,8 +5,8 @@
 //
 //   - Requests go only to public addresses, over HTTPS, and follow no redirect. The operator can exempt
 //     hosts; see [Guard].
-//   - Each subscription has its own bounded queue and at most one request in progress. A request that
-//     hangs gives up its slot after a second, and retries have slots of their own.
+//   - Each subscription has its own bounded queue and at most one request in progress. A host gets only
+//     a share of the open requests and of the queued pushes, and retries have slots of their own.
 //   - An endpoint is a secret. Logs name only its host.
 //
 // Queues are kept in memory. [Sender.Stop] sends what it can.

@@ -58,7 +58,7 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 		DialContext:       (&net.Dialer{Timeout: requestTimeout, Control: control}).DialContext,
 		ForceAttemptHTTP2: true, HTTP2: &http.HTTP2Config{SendPingTimeout: time.Minute},
 		TLSHandshakeTimeout: requestTimeout, MaxResponseHeaderBytes: 32 << 10, DisableCompression: true,
-		MaxIdleConns: totalSlots, MaxIdleConnsPerHost: hostSlots, IdleConnTimeout: 90 * time.Second,
+		MaxIdleConns: 2 * hostSlots, MaxIdleConnsPerHost: hostSlots, IdleConnTimeout: 90 * time.Second,
 	}
 }
 

@@ -7,14 +7,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"catbird/internal/ctxwait"
 )
 
 const (
-	// maxQueued limits the pushes of all subscriptions. Above half of it, nothing is retried, so failing
-	// endpoints leave room for the others.
-	maxQueued = 1 << 15
+	// maxQueued limits the pushes of all subscriptions. A host gets no more than it leaves free, so at most half.
+	maxQueued = 1 << 18
+	// Above crowded, nothing is retried, so failing endpoints leave room for the others.
+	crowded = maxQueued / 4 * 3
 	// maxPerQueue limits the conversations that wait for one subscription. The oldest gives way.
 	maxPerQueue = 16
 
@@ -26,125 +25,152 @@ const (
 // address identifies a subscription.
 type address struct{ did, device, endpoint string }
 
+// queue holds the pushes of one subscription. It sends one at a time, and ends when it has none.
+type queue struct {
+	to      address
+	host    string
+	waiting []*message // guarded by Sender.mu
+
+	current  *message // it waits for a slot or a retry, or is being sent
+	failures int      // since the last success
+}
+
 // enqueue adds a message to its queue, where it replaces an earlier one with its tag.
 func (s *Sender) enqueue(m *message) {
-	to := address{m.DID, m.target.Device, m.target.Endpoint}
+	to, host := address{m.DID, m.target.Device, m.target.Endpoint}, hostOf(m.target.Endpoint)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	queue, running := s.queues[to]
-	switch i := indexOf(queue, m.Tag()); {
-	case i >= 0:
-		queue = slices.Delete(queue, i, i+1)
-	case len(queue) >= maxPerQueue:
-		queue = slices.Delete(queue, 0, 1)
-		s.count(dropped, 1)
-	case s.queued >= maxQueued:
-		s.count(dropped, 1)
+	q := s.queues[to]
+	if q != nil && q.remove(m.Tag()) != nil {
+		q.waiting = append(q.waiting, m)
 		return
+	}
+	switch {
+	case q != nil && len(q.waiting) >= maxPerQueue:
+		q.waiting = append(slices.Delete(q.waiting, 0, 1), m)
+		s.count(dropped, 1)
+	case s.queuedFor[host] >= maxQueued-s.queued:
+		s.count(dropped, 1)
+	case q != nil:
+		q.waiting = append(q.waiting, m)
+		s.countQueuedLocked(host, 1)
 	default:
-		s.queued++
-	}
-	s.queues[to] = append(queue, m)
-	if !running {
-		s.running.Go(func() { s.serve(to) })
-	}
-}
-
-func indexOf(queue []*message, tag string) int {
-	return slices.IndexFunc(queue, func(m *message) bool { return m.Tag() == tag })
-}
-
-// serve sends the messages of one queue, until it is empty.
-func (s *Sender) serve(to address) {
-	failures := 0
-	for m := s.next(to, nil); m != nil; m = s.next(to, m) {
-		r := s.attempt(m, failures)
-		for r.outcome == failed {
-			if failures++; !s.pause(failures, r.retryAfter) {
-				s.count(dropped, 1+s.clear(to))
-				break
-			}
-			m = s.newest(to, m)
-			r = s.attempt(m, failures)
-		}
-		switch r.outcome {
-		case gone:
-			s.unsubscribe(to)
-			s.clear(to)
-		case sent:
-			failures = 0
-		default:
-		}
+		q = &queue{to: to, host: host, current: m}
+		s.queues[to] = q
+		s.countQueuedLocked(host, 1)
+		s.running.Add(1) // until next ends the queue
+		s.schedule(q)
 	}
 }
 
-// attempt waits for a slot and makes one request.
-func (s *Sender) attempt(m *message, failures int) result {
-	lane, host := s.first, hostOf(m.target.Endpoint)
-	if failures > 0 {
-		lane = s.retries
-	}
-	release := lane.take(s.stopped, host)
-	if release == nil {
-		return result{outcome: failed}
-	}
-	defer release()
-	r := s.post(s.stopped, m)
-	s.count(r.outcome, 1)
-	if r.err == nil || s.stopped.Err() == nil {
-		s.reporter.report(host, m.DID, r)
-	}
-	return r
-}
-
-// pause waits for the time of a retry. It returns false if there is none.
-func (s *Sender) pause(failures int, retryAfter time.Duration) bool {
-	s.mu.Lock()
-	crowded := s.queued > maxQueued/2
-	s.mu.Unlock()
-	if crowded || failures >= maxAttempts {
-		return false
-	}
-	wait := firstPause << (2 * (failures - 1))
-	ctxwait.Sleep(s.stopping, max(wait+rand.N(wait/4), retryAfter))
-	return s.stopping.Err() == nil
-}
-
-// next finishes the message done, unless it is nil, and takes the next one. If there is none, it ends the queue.
-func (s *Sender) next(to address, done *message) *message {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if done != nil {
-		s.queued--
-	}
-	queue := s.queues[to]
-	if len(queue) == 0 {
-		delete(s.queues, to)
-		return nil
-	}
-	s.queues[to] = queue[1:]
-	return queue[0]
-}
-
-// newest takes the message that has made m obsolete from the queue, or returns m.
-func (s *Sender) newest(to address, m *message) *message {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	queue := s.queues[to]
-	if i := indexOf(queue, m.Tag()); i >= 0 {
-		m = queue[i]
-		s.queues[to] = slices.Delete(queue, i, i+1)
-		s.queued--
+// remove takes the waiting message with a tag out of the queue. It returns nil if there is none.
+func (q *queue) remove(tag string) (m *message) {
+	if i := slices.IndexFunc(q.waiting, func(m *message) bool { return m.Tag() == tag }); i >= 0 {
+		m = q.waiting[i]
+		q.waiting = slices.Delete(q.waiting, i, i+1)
 	}
 	return m
 }
 
-// clear empties a queue, and returns how many messages it had.
-func (s *Sender) clear(to address) int {
+func (s *Sender) countQueuedLocked(host string, change int) {
+	s.queued += change
+	if s.queuedFor[host] += change; s.queuedFor[host] == 0 {
+		delete(s.queuedFor, host)
+	}
+}
+
+// schedule lets the current message of a queue wait for a slot.
+func (s *Sender) schedule(q *queue) {
+	l := s.first
+	if q.failures > 0 {
+		l = s.retries
+	}
+	l.run(q.host, func() { s.attempt(q) })
+}
+
+// attempt makes one request, and arranges what follows it.
+func (s *Sender) attempt(q *queue) {
+	if s.stopped.Err() != nil {
+		s.giveUp(q)
+		return
+	}
+	s.takeNewest(q)
+	r := s.post(s.stopped, q.current)
+	s.count(r.outcome, 1)
+	if r.err == nil || s.stopped.Err() == nil {
+		s.reporter.report(q.host, q.to.did, r)
+	}
+	switch r.outcome {
+	case failed:
+		s.retry(q, r.retryAfter)
+		return
+	case gone:
+		s.unsubscribe(q.to)
+		s.clear(q)
+	case sent:
+		q.failures = 0
+	default:
+	}
+	s.next(q)
+}
+
+// retry schedules the current message again after a pause, or gives the queue up.
+func (s *Sender) retry(q *queue, retryAfter time.Duration) {
+	s.mu.Lock()
+	isCrowded := s.queued > crowded
+	s.mu.Unlock()
+	if q.failures++; isCrowded || q.failures >= maxAttempts {
+		s.giveUp(q)
+		return
+	}
+	wait := firstPause << (2 * (q.failures - 1))
+	pause, cancel := context.WithTimeout(s.stopping, max(wait+rand.N(wait/4), retryAfter))
+	context.AfterFunc(pause, func() {
+		if cancel(); s.stopping.Err() != nil {
+			s.giveUp(q)
+		} else {
+			s.schedule(q)
+		}
+	})
+}
+
+func (s *Sender) giveUp(q *queue) {
+	s.count(dropped, 1+s.clear(q))
+	s.next(q)
+}
+
+// next finishes the current message, and schedules the next one. If there is none, it ends the queue.
+func (s *Sender) next(q *queue) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := len(s.queues[to])
-	s.queues[to], s.queued = nil, s.queued-n
+	s.countQueuedLocked(q.host, -1)
+	if len(q.waiting) == 0 {
+		delete(s.queues, q.to)
+		s.running.Done()
+		return
+	}
+	q.current = q.waiting[0]
+	q.waiting = slices.Delete(q.waiting, 0, 1)
+	s.schedule(q)
+}
+
+// takeNewest replaces the current message if a waiting one has made it obsolete.
+func (s *Sender) takeNewest(q *queue) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m := q.remove(q.current.Tag()); m != nil {
+		q.current = m
+		s.countQueuedLocked(q.host, -1)
+	}
+}
+
+// clear removes the waiting messages of a queue, and returns how many it had.
+func (s *Sender) clear(q *queue) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := len(q.waiting)
+	q.waiting = nil
+	s.countQueuedLocked(q.host, -n)
 	return n
 }
 

@@ -40,7 +40,7 @@ type Sender struct {
 	cfg             Config
 	public, private http.RoundTripper // for all hosts, and for the allowed ones
 	tokens          tokens
-	first, retries  *slots
+	first, retries  *lane
 	outcomes        *prometheus.CounterVec
 	reporter        *reporter
 	warnings        rate.Sometimes
@@ -50,9 +50,10 @@ type Sender struct {
 	beginStop, abort  context.CancelFunc
 	running           sync.WaitGroup
 
-	mu     sync.Mutex
-	queues map[address][]*message // each has a goroutine, and lacks the message that is being sent
-	queued int                    // including those
+	mu        sync.Mutex
+	queues    map[address]*queue
+	queued    int            // the current and the waiting messages of all queues
+	queuedFor map[string]int // the same by host
 }
 
 // message is one push to one subscription.
@@ -66,9 +67,10 @@ type message struct {
 // NewSender returns a Sender. The caller must call Stop.
 func NewSender(cfg Config) *Sender {
 	s := &Sender{
-		cfg: cfg, public: newTransport(cfg.Guard.checkAddress), private: newTransport(nil), first: newSlots(), retries: newSlots(),
-		reporter: newReporter(cfg), warnings: rate.Sometimes{Interval: time.Minute}, queues: map[address][]*message{},
+		cfg: cfg, public: newTransport(cfg.Guard.checkAddress), private: newTransport(nil), reporter: newReporter(cfg),
+		warnings: rate.Sometimes{Interval: time.Minute}, queues: map[address]*queue{}, queuedFor: map[string]int{},
 	}
+	s.first, s.retries = newLane(totalSlots, &s.running), newLane(retrySlots, &s.running)
 	s.stopped, s.abort = context.WithCancel(context.Background())
 	s.stopping, s.beginStop = context.WithCancel(s.stopped)
 	s.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{

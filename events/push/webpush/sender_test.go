@@ -36,6 +36,8 @@ type world struct {
 	t   *testing.T
 	key persistence.PushKey
 	log bytes.Buffer
+	// distance is how long each response takes.
+	distance time.Duration
 	// unanswered is used only by the goroutine of the test.
 	unanswered map[string]int
 	countErr   error
@@ -109,6 +111,9 @@ func (w *world) RoundTrip(r *http.Request) (*http.Response, error) {
 	if status == 0 {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
+	}
+	if w.distance > 0 {
+		<-time.After(w.distance)
 	}
 	return &http.Response{StatusCode: status, Header: http.Header{"Retry-After": {retryAfter}}, Body: http.NoBody}, nil
 }
@@ -189,7 +194,7 @@ func TestResponses(t *testing.T) {
 				if len(requests) != c.requests || slices.Contains(w.deleted, endpoint) != (c.outcome == gone) {
 					t.Errorf("%d requests, and deleted %v", len(requests), w.deleted)
 				}
-				if left := w.queued + len(w.queues) + len(w.first.hosts) + len(w.retries.hosts); left > 0 || strings.Contains(w.log.String(), "secret") {
+				if left := w.queued + len(w.queuedFor) + len(w.queues) + len(w.first.hosts) + len(w.retries.hosts); left > 0 || strings.Contains(w.log.String(), "secret") {
 					t.Errorf("%d entries are left, and the log is %s", left, &w.log)
 				}
 			})
@@ -235,14 +240,14 @@ func TestEndpointsThatHangDelayNobody(t *testing.T) {
 		w.after(0)
 		w.expect(sent, 1)
 
-		for i := range totalSlots {
-			w.notify(fmt.Sprintf("https://%s.example/%d", []string{"push", "a", "b", "c"}[i%4], i), "aa")
+		for i := range 2 * hostSlots {
+			w.notify(fmt.Sprint("https://slow.example/", i), "aa")
 		}
-		if open := len(w.after(0)); open != totalSlots-1 {
-			t.Errorf("%d requests have started, want the other %d slots", open, totalSlots-1)
+		if open := len(w.after(0)); open != hostSlots {
+			t.Errorf("%d requests to one host have started, want %d", open, hostSlots)
 		}
 		w.notify(endpoint, "aa")
-		w.after(slotTime)
+		w.after(0)
 		w.expect(sent, 2)
 		for i := range 30 { // while they are retried
 			w.after(time.Second)

@@ -1,0 +1,81 @@
+package webpush
+
+import "sync"
+
+const (
+	// hostSlots allows 5,000 requests a second to a service that is 100 ms away.
+	hostSlots = 512
+	// totalSlots and retrySlots bound the open requests. One host gets an eighth of each.
+	totalSlots = 8 * hostSlots
+	retrySlots = 1024
+)
+
+// lane limits concurrent requests, in total and for each host. The hosts take turns, and each one's requests start
+// in order. A request has no goroutine while it waits.
+type lane struct {
+	total, perHost int
+	running        *sync.WaitGroup
+
+	mu    sync.Mutex
+	open  int
+	hosts map[string]*host // those with open or waiting requests
+	turns []*host          // those with a waiting request and a free slot
+}
+
+type host struct {
+	name    string
+	open    int
+	waiting []func()
+	hasTurn bool
+}
+
+func newLane(total int, running *sync.WaitGroup) *lane {
+	return &lane{total: total, perHost: total * hostSlots / totalSlots, running: running, hosts: map[string]*host{}}
+}
+
+// run calls request in a goroutine as soon as there is a slot. It does not block.
+func (l *lane) run(name string, request func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.hosts[name]
+	if h == nil {
+		h = &host{name: name}
+		l.hosts[name] = h
+	}
+	h.waiting = append(h.waiting, request)
+	l.giveTurnLocked(h)
+	l.startLocked()
+}
+
+func (l *lane) giveTurnLocked(h *host) {
+	if !h.hasTurn && len(h.waiting) > 0 && h.open < l.perHost {
+		h.hasTurn, l.turns = true, append(l.turns, h)
+	}
+}
+
+func (l *lane) startLocked() {
+	for l.open < l.total && len(l.turns) > 0 {
+		h := l.turns[0]
+		request := h.waiting[0]
+		l.turns[0], h.waiting[0] = nil, nil
+		l.turns, h.waiting, h.hasTurn = l.turns[1:], h.waiting[1:], false
+		l.open++
+		h.open++
+		l.giveTurnLocked(h)
+		l.running.Go(func() {
+			defer l.release(h)
+			request()
+		})
+	}
+}
+
+func (l *lane) release(h *host) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open--
+	if h.open--; h.open == 0 && len(h.waiting) == 0 {
+		delete(l.hosts, h.name)
+	}
+	l.giveTurnLocked(h)
+	l.startLocked()
+}
