@@ -65,6 +65,13 @@ func parsePublicMessage(b []byte) (*publicMessage, error) {
 	})
 }
 
+// IsKeyUpdate reports whether b is a public commit without proposals, which only replaces its sender's keys. It does not
+// verify the commit.
+func IsKeyUpdate(b []byte) bool {
+	m, err := parsePublicMessage(b)
+	return err == nil && m.contentType == contentCommit && len(m.commit.proposals) == 0
+}
+
 // CheckPrivateMessage returns an *[Error] unless b is exactly one MLSMessage with a PrivateMessage (RFC 9420,
 // section 6.3). Only members can check more than its framing.
 func CheckPrivateMessage(b []byte) error {

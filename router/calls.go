@@ -90,6 +90,9 @@ func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io
 
 // admitCall is the part of admit that follows the authentication. It never blocks.
 func (rt *Router) admitCall(r *request, account string) error {
+	if err := rt.shed(r.class()); err != nil {
+		return err
+	}
 	if rt.accountLimiter != nil {
 		if quota := rt.accountLimiter.Take(account); !quota.OK {
 			return rateLimitError(quota)

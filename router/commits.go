@@ -2,6 +2,7 @@ package router
 
 import (
 	"catbird/conversation"
+	"catbird/mls"
 	"catbird/persistence"
 	"catbird/router/xrpc"
 )
@@ -16,6 +17,11 @@ type commitInput struct {
 
 // commit stores an MLS commit that does not change the list of members.
 func (rt *Router) commit(r *request, in *commitInput) (changeResult, error) {
+	if mls.IsKeyUpdate(in.Commit) {
+		if err := rt.shed(classOrdinary); err != nil {
+			return changeResult{}, err
+		}
+	}
 	return rt.changeGroup(r, in.ConvoID, in.IdempotencyKey, conversation.Commit{
 		Commit: in.Commit, ExpectedEpoch: in.ExpectedEpoch, GroupInfo: in.GroupInfo,
 	})

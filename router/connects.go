@@ -81,9 +81,5 @@ func (rt *Router) serveInTurn(r *request) (output any, err error) {
 		return nil, err
 	}
 	defer end()
-	// A new subscriber goes on to fetch what it has missed, so it is refused before any message is.
-	if r.endpoint.name == "subscribeEvents" && rt.config.Store.Backlog() >= backlogLimit {
-		return nil, errBacklog
-	}
 	return r.endpoint.serve(rt, r)
 }

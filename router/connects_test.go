@@ -56,16 +56,6 @@ func TestConnectsTakeTurns(t *testing.T) {
 	})
 }
 
-func TestABacklogRefusesSubscriptionsBeforeMessages(t *testing.T) {
-	backlog, now := backlogLimit, time.Now()
-	e := newEnv(t, func(c *Config) {
-		c.Store, c.Clock = backloggedStore{c.Store, &backlog}, func() time.Time { return now }
-	})
-	e.createConvo(bob)
-	e.get(bob, "subscribeEvents").want(t, conversation.Overloaded)
-	e.send(alice, 0, "text").want(t, "")
-}
-
 // slowTokenStore is a store that cannot look up access tokens in time.
 type slowTokenStore struct{ noAccessTokens }
 

@@ -59,7 +59,7 @@ func (rt *Router) admit(r *request) error {
 	if r.endpoint.name == "" {
 		return rt.limitAddress(r, nil)
 	}
-	err := rt.overload.check(r.endpoint, r.start, rt.config.Store.Backlog()) // verifying a token may need the database
+	err := rt.shed(r.class()) // verifying a token may need the database
 	if err != nil {
 		return err
 	}
