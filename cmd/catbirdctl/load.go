@@ -27,13 +27,13 @@ type loadCmd struct {
 
 	Chat bool `name:"chat" help:"Behave like a chat app: conversations are protected, all members receive each message and mark it as read, one message in 50 has a file, and members come and go. Each account gets a device named load, so use only test accounts."`
 
-	Everyday bool `name:"everyday" help:"Like --chat, but four of five accounts are away. They open the app from time to time, and fetch what they have missed. The others also send typing indicators. Of 22 operations, five are messages."`
+	Everyday bool `name:"everyday" help:"Like --chat, but four of five accounts are away. They open the app from time to time, fetch what they have missed, and half of them keep a backup. The others also send typing indicators. Of 22 operations, five are messages."`
 
 	Conversations int              `name:"conversations" default:"100" help:"Conversations to create."`
 	Members       int              `name:"members" default:"5" help:"Members of each conversation. Membership changes keep a conversation between half and twice that size."`
 	Mix           string           `name:"mix" placeholder:"OPERATION=WEIGHT,…" help:"How often to run sendMessage, commit, addMembers, leaveConvo, getEpoch, getMessages, getCommits, getConvos, updateRead, sendEphemeral and openApp. The default is mostly sendMessage and, without --chat, getMessages."`
 	Payload       workload.Payload `name:"payload" default:"random" help:"Messages and commits: random bytes, or mls for recorded ones."`
-	Size          int              `name:"size" placeholder:"BYTES" help:"Size of random messages and commits. The default is 1024."`
+	Size          int              `name:"size" placeholder:"BYTES" help:"Size of random messages and commits. The default is 1024, or 523 with --everyday."`
 	Seed          uint64           `name:"seed" default:"1" help:"Determines the sequence of operations."`
 
 	AttemptTimeout time.Duration `name:"attempt-timeout" default:"10s" help:"Timeout of one request. --timeout limits an operation with all its retries, to 30s by default."`
@@ -125,7 +125,10 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 		BaseURLs: c.URL, Conversations: c.Conversations, Members: c.Members, Mix: mix, Payload: c.Payload, MessageBytes: c.Size,
 		Clients: c.Clients, Rate: c.Rate, Duration: c.Duration, Seed: c.Seed, Timeout: t.timeout, AttemptTimeout: c.AttemptTimeout,
 		Attempts: c.Attempts, VerifyTimeout: c.VerifyTimeout, EventsFile: c.Events, Progress: progress, FollowOwner: c.FollowOwner,
-		Chat: c.Chat || c.Everyday, HTTP: &http.Client{Transport: workload.NewTransport()},
+		Chat: c.Chat || c.Everyday,
+	}
+	if !c.Everyday { // whose apps each have their own connections
+		cfg.HTTP = &http.Client{Transport: workload.NewTransport()}
 	}
 	switch accounts, err := c.accounts(); {
 	case err != nil:
@@ -138,7 +141,7 @@ func (c *loadCmd) engine(t *tool, progress func(workload.Progress)) (*workload.E
 		cfg.DIDs, cfg.Token, cfg.ServiceTokens = accounts.DIDs, accounts.Token, accounts.ServiceTokens
 	case c.JWTSecret != "":
 		cfg.Token = catbird.HS256([]byte(c.JWTSecret.Reveal()), c.Audience)
-		cfg.DIDs = simulatedAccounts(c.Conversations, c.Members)
+		cfg.DIDs, cfg.DeviceKeys = simulatedAccounts(c.Conversations, c.Members), true
 	default:
 		return nil, errNoAccounts
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// One message in filesEvery has a file of fileBytes.
+	// One message in filesEvery has a file of fileBytes, or in the everyday load of photoBytes.
 	filesEvery = 50
 	fileBytes  = 16 << 10
 	// chatDevice is the device of all accounts.
@@ -35,6 +35,7 @@ type chat struct {
 	subscribers sync.WaitGroup
 	lasting     context.Context //nolint:containedctx // the subscriptions outlast the call that opens them
 	presence    presence        // only if most accounts are away
+	bursts      bursts
 }
 
 // account is a user with one device.
@@ -44,6 +45,9 @@ type account struct {
 	lastResort *mlstest.KeyPackage
 	app        atomic.Pointer[app] // only if most accounts are away; nil while it is closed
 	worker     worker
+	backup     *backup // nil if it keeps none
+	// deviceTokens is nil unless the device starts its sessions with its own key.
+	deviceTokens catbird.TokenSource
 
 	mu       sync.Mutex
 	received map[string]int64  // the newest seq, by conversation
@@ -71,6 +75,11 @@ func (c *chat) close() {
 		c.unsubscribe()
 	}
 	c.subscribers.Wait()
+	for _, a := range c.accounts {
+		if p := a.app.Load(); p != nil {
+			p.hangUp()
+		}
+	}
 }
 
 // subscribe connects all accounts. They stay connected until [Engine.Close].
@@ -186,7 +195,11 @@ func (e *Engine) sendChatMessage(ctx context.Context, rng *rand.Rand, c *convo, 
 	o.Convo = c.ID
 	r := request{op: SendMessage, as: e.as(m.did), payload: randomPayload(rng, e.cfg.MessageBytes)}
 	if rng.IntN(filesEvery) == 0 {
-		id, err := r.as.Upload(ctx, c.ID, bytes.NewReader(randomPayload(rng, fileBytes)), fileBytes)
+		size := fileBytes
+		if e.isEveryday() {
+			size = photoBytes
+		}
+		id, err := r.as.Upload(ctx, c.ID, bytes.NewReader(randomPayload(rng, size)), int64(size))
 		if err != nil {
 			o.Op, o.DID, o.Err = SendMessage, m.did, err
 			return

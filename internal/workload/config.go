@@ -78,8 +78,15 @@ type Config struct {
 	//
 	// If Mix has OpenApp, as [EverydayMix] does, most accounts are away instead. Those who are online write,
 	// and mark messages as they arrive. The others fetch and mark them when they open the app. No client
-	// waits for readers.
+	// waits for readers. Messages come in bursts, and half of the accounts keep a backup. Each app and each worker
+	// has its own connections, unless HTTP has another transport than an [http.Transport].
 	Chat bool
+	// DeviceKeys lets those apps and workers start their sessions with their device's key. A server refuses that if
+	// the account has a PDS, which has no record of the device.
+	DeviceKeys bool
+	// PushService, if set, is the URL under which those devices subscribe to Web Push: an endpoint adds a slash and
+	// the DID. The service passes each request to [Engine.Push].
+	PushService string
 	// Subscription, if set, returns the connection over which an account sends its read marks, or nil. A mark
 	// that fails there is repeated as a request. It is called concurrently.
 	Subscription func(did string) *catbird.Events
@@ -157,7 +164,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.Conversations = cmp.Or(c.Conversations, DefaultConversations)
 	c.Members = cmp.Or(c.Members, DefaultMembers)
 	c.Payload = cmp.Or(c.Payload, Random)
-	if c.Payload == Random {
+	if c.Payload == Random && c.Mix[OpenApp] > 0 {
+		c.MessageBytes = cmp.Or(c.MessageBytes, textBytes)
+	} else if c.Payload == Random {
 		c.MessageBytes = cmp.Or(c.MessageBytes, DefaultMessageBytes)
 	}
 	if c.Rate > 0 {

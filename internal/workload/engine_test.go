@@ -36,11 +36,6 @@ func runOperations(t *testing.T, cfg workload.Config, limit int64, change ...fun
 	var engine atomic.Pointer[workload.Engine]
 	var n atomic.Int64
 	cfg.Observe = func(o workload.Operation) {
-		if o.Op == workload.SendMessage && cfg.Mix[workload.OpenApp] > 0 { // in the place of the server's webhook
-			for _, did := range cfg.DIDs[:3] {
-				engine.Load().Push(did, catbird.Notification{ConvoID: o.Convo, Seq: o.Seq})
-			}
-		}
 		if n.Add(1) >= limit {
 			engine.Load().Stop()
 		}

@@ -24,8 +24,12 @@ const (
 	PeakFactor     = 10
 )
 
-// typingBytes is the size of a sealed typing indicator.
-const typingBytes = 34
+// The sizes of what the chat app encrypts.
+const (
+	typingBytes = 34
+	textBytes   = 523 // a short text
+	photoBytes  = 200 << 10
+)
 
 // EverydayMix returns what ten daily users do in a day: each opens the app ten times, types three indicators
 // for each message, and makes 2.3 commits. It needs Config.Chat.
@@ -66,16 +70,22 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 		for _, view := range listed.Conversations {
 			err = cmp.Or(err, a.updateMembers(ctx, a.as, view.ID, view.MembersTag))
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return e.install(ctx, a)
 	})
 	if err != nil {
 		return err
 	}
-	for _, did := range e.cfg.DIDs {
-		p.away = append(p.away, e.chat.accounts[did])
+	for i, did := range e.cfg.DIDs {
+		a := e.chat.accounts[did]
+		if p.away = append(p.away, a); i%backupsOneIn == 0 {
+			a.backup = &backup{convos: map[string]backedUp{}}
+		}
 	}
 	e.chat.begin(ctx)
-	if err := e.sendMissed(ctx); err != nil {
+	if err := e.ChatInEach(ctx); err != nil { // so that the first openings fetch as much as later ones
 		return err
 	}
 	rng := rand.New(rand.NewPCG(e.cfg.Seed, 0))
@@ -88,8 +98,25 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 	return nil
 }
 
-// sendMissed sends messages before anybody is online, so that the first openings fetch as much as later ones.
-func (e *Engine) sendMissed(ctx context.Context) error {
+// install gives an account's device what the configuration asks for.
+func (e *Engine) install(ctx context.Context, a *account) error {
+	if e.cfg.DeviceKeys {
+		if err := e.storeDeviceKey(ctx, a); err != nil {
+			return err
+		}
+	}
+	if e.cfg.PushService == "" {
+		return nil
+	}
+	if err := e.subscribeToPush(ctx, a); err != nil {
+		return err
+	}
+	return e.installWorker(ctx, a)
+}
+
+// ChatInEach sends a message to each conversation of a chat. If only other conversations have members who are online,
+// one of those gets it.
+func (e *Engine) ChatInEach(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(min(createConcurrency, e.cfg.Clients))
 	for i, c := range e.convos {
@@ -124,7 +151,7 @@ func (e *Engine) openApp(ctx context.Context, rng *rand.Rand, o *Operation) {
 	if oldest := p.rotate(opened, e.connectedAccounts()); oldest != nil {
 		oldest.account.app.Store(nil)
 		e.chat.subscribers.Go(func() {
-			oldest.close()
+			e.leaveApp(oldest)
 			p.putAway(oldest.account)
 		})
 	}

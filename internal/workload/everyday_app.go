@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,9 +18,9 @@ const appConcurrency = 4
 
 // app is the chat app of an account from its start until it is closed. It has its own session and subscription.
 type app struct {
+	session
 	account *account
-	as      *catbird.Caller
-	conn    *catbird.Events
+	conn    *catbird.Events // nil until it has subscribed
 	reader  sync.WaitGroup
 
 	mu      sync.Mutex
@@ -29,41 +28,35 @@ type app struct {
 	work    sync.WaitGroup // what events have caused
 }
 
-// newSession returns a caller whose first request creates a session, at the node with this number.
-func (e *Engine) newSession(a *account, node int) (*catbird.Caller, error) {
-	cfg, first := e.clientConfig, node%len(e.cfg.BaseURLs)
-	cfg.BaseURLs = slices.Concat(cfg.BaseURLs[first:], cfg.BaseURLs[:first])
-	client, err := catbird.New(cfg)
-	if err != nil {
-		return nil, err
-	}
-	return client.As(a.as.DID()), nil
-}
-
-// startApp makes the requests with which the chat app starts, and fetches what the account has missed.
+// startApp opens the app of an account, with a new session and new connections.
 func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app, error) {
-	as, err := e.newSession(a, rng.Int())
+	s, err := e.newSession(a, rng.Int())
 	if err != nil {
 		return nil, err
 	}
-	p := &app{account: a, as: as}
-	if _, err := as.GetDeviceDetails(ctx); err != nil {
-		return nil, err
-	}
-	if err := e.connectApp(ctx, p); err != nil {
-		return nil, err
-	}
-	var requests errgroup.Group
-	requests.Go(func() error { return e.catchUp(ctx, p) })
-	requests.Go(func() error {
-		_, err := as.GetDeviceState(ctx)
-		return err
-	})
-	if err := requests.Wait(); err != nil {
+	p := &app{account: a, session: s}
+	if err := e.requestOpening(ctx, p); err != nil {
 		p.close()
 		return nil, err
 	}
 	return p, nil
+}
+
+// requestOpening makes the requests with which the chat app starts, and fetches what the account has missed.
+func (e *Engine) requestOpening(ctx context.Context, p *app) error {
+	if _, err := p.as.GetDeviceDetails(ctx); err != nil {
+		return err
+	}
+	if err := e.connectApp(ctx, p); err != nil {
+		return err
+	}
+	var requests errgroup.Group
+	requests.Go(func() error { return e.catchUp(ctx, p) })
+	requests.Go(func() error {
+		_, err := p.as.GetDeviceState(ctx)
+		return err
+	})
+	return requests.Wait()
 }
 
 // connectApp subscribes, and handles events until the app or the engine is closed.
@@ -77,7 +70,6 @@ func (e *Engine) connectApp(ctx context.Context, p *app) (err error) {
 		return err
 	}
 	if _, err := p.conn.Next(); err != nil {
-		p.conn.Close()
 		return fmt.Errorf("wait for the subscription: %w", err)
 	}
 	p.reader.Add(1)
@@ -199,12 +191,15 @@ func (e *Engine) inBackground(p *app, f func(context.Context)) {
 	})
 }
 
-// close waits for the app's requests, and ends its subscription.
+// close waits for the app's requests, and ends its subscription and its connections.
 func (p *app) close() {
 	p.mu.Lock()
 	p.closing = true
 	p.mu.Unlock()
 	p.work.Wait()
-	p.conn.Close()
+	if p.conn != nil {
+		p.conn.Close()
+	}
 	p.reader.Wait()
+	p.hangUp()
 }

@@ -1,6 +1,9 @@
 package workload_test
 
 import (
+	"context"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -9,12 +12,16 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
 	"catbird/internal/workload"
+	"catbird/server/config"
 	"catbird/test/harness"
+	"catbird/test/tier"
 )
 
 func everydayConfig(urls ...string) workload.Config {
@@ -26,9 +33,68 @@ func everydayConfig(urls ...string) workload.Config {
 }
 
 // A test of the chat app compares testdata/everyday-requests.txt with the requests of the real app.
-func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t), harness.Actors(true))
-	r, _ := runOperations(t, everydayConfig(n.URL), 400)
+func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) { testEverydayLoad(t, false) }
+
+func TestEverydayLoadAnswersWebPushes(t *testing.T) {
+	tier.Long(t, "waits until a node notifies")
+	testEverydayLoad(t, true)
+}
+
+func testEverydayLoad(t *testing.T, awaitPushes bool) {
+	var engine *workload.Engine
+	started := make(chan struct{})
+	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		<-started
+		body, err := io.ReadAll(r.Body)
+		if err == nil {
+			err = engine.Push(r.URL.Path[1:], body)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(service.Close)
+	n := harness.Start(t, harness.SQLite(t), harness.Actors(true), func(c *config.Config) { c.Push.AllowHosts = []string{service.Listener.Addr().String()} })
+	cfg := everydayConfig(n.URL)
+	cfg.DeviceKeys, cfg.PushService, cfg.Rate, cfg.Duration = true, service.URL, 100, harness.DefaultTimeout
+	lacking := map[string]bool{"commit": true, "putBackup": true}
+	if awaitPushes {
+		cfg.Mix[workload.OpenApp], lacking["getOutdated"] = 10, true // with more openings, all would read before the pushes
+	}
+	var connections atomic.Int64
+	transport := catbird.NewTransport()
+	t.Cleanup(transport.CloseIdleConnections)
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		connections.Add(1)
+		return dial(ctx, network, address)
+	}
+	cfg.HTTP = &http.Client{Transport: transport}
+	var mu sync.Mutex
+	operations := 0
+	cfg.ObserveAttempt = func(o catbird.Observation) {
+		mu.Lock()
+		defer mu.Unlock()
+		delete(lacking, o.Endpoint)
+	}
+	cfg.Observe = func(workload.Operation) {
+		mu.Lock()
+		defer mu.Unlock()
+		if operations++; operations >= 200 && len(lacking) == 0 {
+			engine.Stop()
+		}
+	}
+	engine, err := workload.New(cfg)
+	if close(started); err != nil {
+		t.Fatal(err)
+	}
+	r, err := engine.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(lacking) > 0 || connections.Load() < int64(len(cfg.DIDs)) {
+		t.Errorf("the load lacks %v, and has opened %d connections for %d devices", lacking, connections.Load(), len(cfg.DIDs))
+	}
 	if !r.OK() || r.Total.Failed != 0 || r.Delivery.Count == 0 {
 		t.Fatalf("verification: %+v, errors: %+v, delivery: %+v", r.Verification, r.Errors, r.Delivery)
 	}
@@ -50,7 +116,7 @@ func TestEverydayLoadMakesTheRequestsOfTheApp(t *testing.T) {
 	}
 	for method := range strings.FieldsSeq(string(methods)) {
 		op := strings.ToLower(regexp.MustCompile(`[A-Z]`).ReplaceAllString(method, "_$0"))
-		if count(`http_requests_total\{op="`+op+`",status="(?:101|200)"\}`) == 0 {
+		if count(`http_requests_total\{op="`+op+`",status="(?:101|200)"\}`) == 0 && (awaitPushes || method != "getOutdated") {
 			t.Errorf("the load never calls %s", method)
 		}
 	}

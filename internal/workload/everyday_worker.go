@@ -17,25 +17,37 @@ const pushesPerSession = 10
 
 // worker is the service worker of an account's app. It answers one push at a time.
 type worker struct {
+	keys pushKeys
+
 	mu      sync.Mutex
 	waiting []catbird.Notification // at most one for each conversation, as at a push service
 	running bool
 
 	// Only the running worker uses these.
-	as     *catbird.Caller
+	session
 	pushes int
 	shown  []catbird.Notification
 }
 
-// Push delivers a notification of the server's webhook to an account of the everyday load, which answers it in the
-// background. It does nothing outside [Engine.Load], and is safe for concurrent use.
-func (e *Engine) Push(did string, n catbird.Notification) {
+// installWorker gives a worker the session that it would have if the load had run for a long time.
+func (e *Engine) installWorker(ctx context.Context, a *account) (err error) {
+	w := &a.worker
+	if w.session, err = e.newSession(a, rand.Int()); err != nil {
+		return err
+	}
+	defer w.hangUp()
+	w.pushes = 1 + rand.IntN(pushesPerSession)
+	_, err = w.as.AccessToken(ctx)
+	return err
+}
+
+// wakeWorker lets an account answer a push in the background, unless the load has ended.
+func (e *Engine) wakeWorker(a *account, n catbird.Notification) {
 	e.pushes.mu.Lock()
 	defer e.pushes.mu.Unlock()
-	if !e.pushes.open.Load() || e.chat.accounts[did] == nil {
+	if !e.pushes.open.Load() {
 		return
 	}
-	a := e.chat.accounts[did]
 	w := &a.worker
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -66,7 +78,8 @@ func withoutConvo(all []catbird.Notification, id string) []catbird.Notification 
 	return slices.DeleteFunc(all, func(n catbird.Notification) bool { return n.ConvoID == id })
 }
 
-// next takes the oldest waiting push. If there is none, or the load has ended, the worker must stop.
+// next takes the oldest waiting push. If there is none, or the load has ended, the worker must stop, and
+// loses its connections.
 func (w *worker) next(load *pushGate) (n catbird.Notification, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,6 +88,8 @@ func (w *worker) next(load *pushGate) (n catbird.Notification, ok bool) {
 	}
 	if w.running = len(w.waiting) > 0; w.running {
 		n, w.waiting = w.waiting[0], w.waiting[1:]
+	} else {
+		w.hangUp()
 	}
 	return n, w.running
 }
@@ -97,11 +112,9 @@ func (e *Engine) runWorker(ctx context.Context, a *account) {
 // answerPush reads what the conversation has received since the app last ran, and checks the other notifications.
 func (e *Engine) answerPush(ctx context.Context, a *account, n catbird.Notification) (err error) {
 	w := &a.worker
-	if w.as == nil {
-		w.as, w.pushes = a.as, 1+rand.IntN(pushesPerSession) // as if the load had run for a long time
-	}
 	if w.pushes%pushesPerSession == 0 {
-		if w.as, err = e.newSession(a, rand.Int()); err != nil {
+		w.hangUp()
+		if w.session, err = e.newSession(a, rand.Int()); err != nil {
 			return err
 		}
 	}

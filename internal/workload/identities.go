@@ -162,9 +162,10 @@ func (l *tokenList) take() (token string, unused bool) {
 }
 
 type claims struct {
-	Issuer  string `json:"iss"`
-	Method  string `json:"lxm"` // "": all endpoints
-	Expires int64  `json:"exp"`
+	Audience any    `json:"aud"`
+	Issuer   string `json:"iss"`
+	Method   string `json:"lxm"` // "": all endpoints
+	Expires  int64  `json:"exp"`
 }
 
 func parseClaims(token string) (c claims, err error) {

@@ -29,6 +29,8 @@ const (
 	OpenApp Op = "openApp"
 	// AnswerPush is all requests of a phone that shows a notification. Only [Engine.Push] starts it.
 	AnswerPush Op = "answerPush"
+	// BackUp is all requests of an app that updates its backup. It follows from OpenApp, which closes another app.
+	BackUp Op = "backUp"
 )
 
 // Ops returns the operations of a mix in the order of the reports.
@@ -37,7 +39,7 @@ func Ops() []Op {
 }
 
 // measuredOps returns all operations.
-func measuredOps() []Op { return append(Ops(), AnswerPush) }
+func measuredOps() []Op { return append(Ops(), AnswerPush, BackUp) }
 
 const maxWeight = 1_000_000
 

@@ -43,6 +43,10 @@ func (e *Engine) do(ctx context.Context, rng *rand.Rand, c *convo, o *Operation)
 		e.doUncoordinated(ctx, rng, c, o)
 		return
 	}
+	if e.isEveryday() && o.Op == SendMessage {
+		e.sendInBurst(ctx, rng, c, o)
+		return
+	}
 	if e.chat != nil && slices.Contains([]Op{SendMessage, Commit, AddMembers, LeaveConvo}, o.Op) {
 		if o.Op == SendMessage || !e.changeGroup(ctx, rng, c, o) {
 			e.sendChatMessage(ctx, rng, c, o)

@@ -20,6 +20,7 @@ var benchmarks = []benchmark{
 	{"capacity-sqlite", capacityOf(layout{nodes: 1, embedded: true}, atMost(1), atMost(.3))},
 	{"capacity-three", capacityOf(layout{nodes: 3, delay: databaseDelay}, atMost(1.1), atMost(.5))},
 	{"overload", (*suite).overload},
+	{"web-push", (*suite).webPush},
 	{"rollout", (*suite).rolloutSteps},
 	{"chat-one", chatOn(1)},
 	{"chat-three", chatOn(3)},

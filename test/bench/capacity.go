@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -80,7 +79,7 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 	var setup errgroup.Group
 	for _, c := range sides {
 		defer func() { err = errors.Join(err, c.close()) }()
-		setup.Go(func() error { return c.start(ctx, 0) })
+		setup.Go(func() error { return c.start(ctx) })
 	}
 	if err := setup.Wait(); err != nil {
 		return nil, err
@@ -92,7 +91,11 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 	for range steps {
 		for _, c := range sides {
 			if rate := c.nextRate(s.Rate / 4); rate > 0 && ctx.Err() == nil {
-				c.points = append(c.points, c.measureAt(ctx, rate, s.window(pointWindow)))
+				p, err := c.measureAt(ctx, rate, s.window(pointWindow))
+				if err != nil {
+					return nil, err
+				}
+				c.points = append(c.points, p)
 			}
 		}
 	}
@@ -112,7 +115,11 @@ func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity flo
 		failed := 0
 		for range min(s.Rounds, maxClusterRounds) {
 			for _, c := range order {
-				if p := c.measureAt(ctx, rate, s.window(pointWindow)); c == on {
+				p, err := c.measureAt(ctx, rate, s.window(pointWindow))
+				if err != nil {
+					return nil, err
+				}
+				if c == on {
 					ours, failed = append(ours, p.SendP95), failed+p.Failed
 				} else {
 					theirs = append(theirs, p.SendP95)
@@ -135,29 +142,4 @@ func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result
 		Name: what + ", " + ours.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f/s", a), Baseline: fmt.Sprintf("%.0f/s", b),
 		Ratio: a / b, Target: "none", Valid: true,
 	}
-}
-
-// overload offers one node twice what it can complete.
-func (s *suite) overload(ctx context.Context) ([]result, error) {
-	c := newCurve("one node", s.dir, layout{nodes: 1}, seekPeak)
-	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
-		peak := c.peak()
-		p := c.measureAt(ctx, 2*peak, s.window(everydayWindow))
-		memory, err := c.sumMetric("process_resident_memory_bytes")
-		share := func(what string, completed, peak float64) result {
-			r := result{
-				Name: what + " at twice saturation / at the peak", Catbird: fmt.Sprintf("%.0f/s", completed), Baseline: fmt.Sprintf("%.0f/s", peak),
-				Ratio: completed / peak, Valid: true,
-			}
-			return r.require(atLeast(.7), r.Ratio)
-		}
-		refusals := result{
-			Name: "P99 of a refusal, in ms", Catbird: fmt.Sprint(math.Round(p.RefusalP99)), Valid: p.Failed == p.Refused,
-			Notes: fmt.Sprintf("%d refused, %d other errors %s; P95 of a send %.0f ms; %.0f MiB", p.Refused, p.Failed-p.Refused, p.Error, p.SendP95, memory/(1<<20)),
-		}
-		return []result{
-			share("sends", perSecond(p.chatSample), peak), share("openings", p.Openings/p.Seconds, peak/messagesPerOpening()),
-			refusals.require(atMost(1000), p.RefusalP99),
-		}, err
-	})
 }

@@ -70,7 +70,7 @@ const (
 )
 
 func newCurve(name, dir string, l layout, seeks sought) *curve {
-	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, conversations: reduced(chatConversations), attempts: 1}}
+	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, attempts: 1}}
 }
 
 // capacity returns the highest rate that was within the limits, or 0.
@@ -120,11 +120,18 @@ func (c *curve) isBeyond(p *point) bool {
 	return !p.isWithinLimits()
 }
 
-// measureAt runs the load, and prints the result. The measurement begins once notifications are under way.
-func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) point {
-	c.engine.Adjust(shortened(warmUp)+d, operationsFor(rate))
+// measureAt runs the load with the accounts for its rate.
+func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) (point, error) {
+	if err := c.grow(ctx, rate); err != nil {
+		return point{}, err
+	}
+	return c.sampleAt(ctx, c.cohortsFor(rate), rate, d), nil
+}
+
+// sampleAt runs the load, and prints the result. The measurement begins once notifications are under way.
+func (c *curve) sampleAt(ctx context.Context, cohorts []*workload.Engine, rate float64, d time.Duration) point {
 	var load sync.WaitGroup
-	load.Go(func() { c.engine.Load(ctx) })
+	load.Go(func() { runCohorts(ctx, cohorts, rate, shortened(warmUp)+d) })
 	defer load.Wait()
 	ctxwait.Sleep(ctx, shortened(warmUp))
 	c.takeSample(0)

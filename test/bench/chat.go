@@ -20,10 +20,18 @@ type chatSample struct {
 	Error                       string
 	cost                        chatCost // per message
 
-	Operations, Openings, Pushes    float64 // Operations includes the failed ones
-	SendP95, OpeningP95, RefusalP99 float64
-	Refused                         int // those of Failed that got 503 or 429 with Retry-After
+	Operations, Openings, Pushes, Backups float64 // Operations includes the failed ones
+	SendP95, OpeningP95, RefusalP99       float64
+	Refused                               int // those of Failed that got 503 or 429 with Retry-After
+
+	sends, removals    requests
+	lastRefusal, ended time.Time
 }
+
+// requests counts the attempts to call an endpoint.
+type requests struct{ made, refused float64 }
+
+func (r requests) refusedShare() float64 { return r.refused / max(r.made, 1) }
 
 // chatCost is an amount of work. CPU times are in microseconds.
 type chatCost struct{ statements, database, nodes, redis, notifications float64 }

@@ -3,14 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -50,44 +45,37 @@ type layout struct {
 	delay    time.Duration // added to each round trip to PostgreSQL
 }
 
-// chatCluster is a cluster with its own PostgreSQL, Redis, bucket and push webhook, and its clients.
+// chatCluster is a cluster with its own PostgreSQL and Redis, and its clients.
 type chatCluster struct {
-	bed      *testbed
-	env      []string // of each node
-	db       *pgx.Conn
-	engine   *workload.Engine
-	phones   atomic.Pointer[workload.Engine] // the same, for the webhook
-	balanced *http.Client                    // if set, it reaches the nodes by their names
-	closers  []func()                        // of everything around the nodes
+	bed     *testbed
+	env     []string // of each node
+	db      *pgx.Conn
+	engines []*workload.Engine
+	closers []func() // of everything around the nodes
+
+	// The clients use these. By default, they reach the client ports of the nodes.
+	urls      []string
+	transport http.RoundTripper
+	audience  string
+
+	notifications string // the metric that counts them
 
 	mu                                sync.Mutex
 	sample                            chatSample // of the current round
 	delays, sends, openings, refusals []float64
 }
 
-// deliverPushes is the webhook. It spreads the pushes as a real population would: the accounts of the load are so
-// active that the node notifies nearly all of them in the same few seconds of each pushInterval.
-func (c *chatCluster) deliverPushes(w http.ResponseWriter, r *http.Request) {
-	var body struct {
-		Notifications []struct {
-			DID string
-			catbird.Notification
-		}
-	}
-	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-	} else if phones := c.phones.Load(); phones != nil {
-		for _, n := range body.Notifications {
-			time.AfterFunc(rand.N(shortened(pushInterval)), func() { phones.Push(n.DID, n.Notification) })
-		}
-	}
+// startBucket starts a bucket, and returns its settings.
+func (c *chatCluster) startBucket() []string {
+	bucket, stop := fakes3.Listen()
+	c.closers = append(c.closers, stop)
+	return []string{"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=bench", "S3_SECRET_ACCESS_KEY=bench"}
 }
 
 // databaseSettings returns the settings that replace the direct connection to PostgreSQL.
-func (c *chatCluster) databaseSettings(ctx context.Context, dir string, l layout) ([]string, error) {
+func (c *chatCluster) databaseSettings(ctx context.Context, l layout) ([]string, error) {
 	if l.embedded {
-		data, err := os.MkdirTemp(dir, "data-") // removed with the binaries
-		return []string{"DATABASE_URL=", "REDIS_URL=", "DATA_DIR=" + data}, err
+		return []string{"DATABASE_URL="}, nil
 	}
 	u, err := url.Parse(c.bed.postgres.URL())
 	if err != nil || l.delay == 0 {
@@ -105,52 +93,45 @@ func (c *chatCluster) databaseSettings(ctx context.Context, dir string, l layout
 
 // start starts the servers, with the binary in dir. The caller must call close, also after an error.
 func (c *chatCluster) start(ctx context.Context, dir string, l layout) (err error) {
-	bucket, stopBucket := fakes3.Listen()
-	webhook := httptest.NewServer(http.HandlerFunc(c.deliverPushes))
-	c.closers = append(c.closers, stopBucket, webhook.Close)
 	if c.bed, err = startTestbed(ctx, filepath.Join(dir, "catbird-server")); err != nil {
 		return err
 	}
-	database, err := c.databaseSettings(ctx, dir, l)
+	database, err := c.databaseSettings(ctx, l)
 	if err != nil {
 		return err
 	}
-	c.env = slices.Concat([]string{
-		"S3_BUCKET=" + fakes3.Name, "S3_ENDPOINT=" + bucket.URL, "S3_ACCESS_KEY_ID=bench", "S3_SECRET_ACCESS_KEY=bench",
-		"PUSH_WEBHOOK_URL=" + webhook.URL, "PUSH_WEBHOOK_SECRET=" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
-		rateLimit(), "CONVERSATION_QUOTA=10000", // the defaults
-	}, database, l.settings)
+	c.env = slices.Concat([]string{rateLimit(), "CONVERSATION_QUOTA=10000"}, database, l.settings) // the first two are the defaults
 	if err := c.bed.startNodes(ctx, c.env, nodeNames[:l.nodes]); err != nil {
 		return err
 	}
 	if c.db, err = pgx.Connect(ctx, c.bed.postgres.URL()); err != nil {
 		return fmt.Errorf("connect to PostgreSQL: %w", err)
 	}
-	return nil
-}
-
-// prepare creates the conversations of a chat with this configuration.
-func (c *chatCluster) prepare(ctx context.Context, cfg workload.Config) (err error) {
-	for _, n := range c.bed.Nodes() {
-		cfg.BaseURLs = append(cfg.BaseURLs, "http://"+n.ClientAddr())
-	}
-	cfg.Token, cfg.HTTP = catbird.HS256([]byte(harness.Secret), ""), &http.Client{Transport: workload.NewTransport()}
-	if c.balanced != nil {
-		cfg.HTTP = c.balanced
-		for i := range cfg.BaseURLs {
-			cfg.BaseURLs[i] = "http://" + nodeNames[i]
+	if c.urls == nil {
+		for _, n := range c.bed.Nodes() {
+			c.urls = append(c.urls, "http://"+n.ClientAddr())
 		}
 	}
+	_, err = c.db.Exec(ctx, "CREATE EXTENSION pg_stat_statements")
+	return err
+}
+
+// addEngine creates the conversations of a chat with this configuration.
+func (c *chatCluster) addEngine(ctx context.Context, cfg workload.Config) error {
+	cfg.BaseURLs, cfg.Token, cfg.HTTP = c.urls, catbird.HS256([]byte(harness.Secret), c.audience), &http.Client{Transport: c.transport}
 	cfg.ObserveAttempt = c.observeAttempt
 	cfg.Chat, cfg.Members, cfg.Duration, cfg.Observe, cfg.ObserveDelivery = true, chatMembers, chatTail, c.observe, c.observeDelivery
-	if c.engine, err = workload.New(cfg); err != nil {
+	engine, err := workload.New(cfg)
+	if err != nil {
 		return err
 	}
-	if err := c.engine.Prepare(ctx); err != nil {
-		return err
-	}
-	c.phones.Store(c.engine)
-	for _, sql := range []string{"CREATE EXTENSION pg_stat_statements", "VACUUM ANALYZE", "CHECKPOINT"} { // or the first round would pay for the setup
+	c.engines = append(c.engines, engine)
+	return engine.Prepare(ctx)
+}
+
+// settle keeps the next round from paying for the setup.
+func (c *chatCluster) settle(ctx context.Context) error {
+	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := c.db.Exec(ctx, sql); err != nil {
 			return fmt.Errorf("%s: %w", sql, err)
 		}
@@ -181,14 +162,25 @@ func (c *chatCluster) observe(o workload.Operation) {
 		c.openings = append(c.openings, millis(o.Latency()))
 	case o.Op == workload.AnswerPush:
 		c.sample.Pushes++
+	case o.Op == workload.BackUp:
+		c.sample.Backups++
 	}
 }
 
 func (c *chatCluster) observeAttempt(o catbird.Observation) {
-	if isRefusal(o.Status) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.refusals = append(c.refusals, millis(o.Duration))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count := &requests{}
+	switch workload.Op(o.Endpoint) {
+	case workload.SendMessage:
+		count = &c.sample.sends
+	case workload.LeaveConvo:
+		count = &c.sample.removals
+	default:
+	}
+	if count.made++; isRefusal(o.Status) {
+		count.refused++
+		c.refusals, c.sample.lastRefusal = append(c.refusals, millis(o.Duration)), time.Now()
 	}
 }
 
@@ -199,9 +191,9 @@ func (c *chatCluster) observeDelivery(d time.Duration) {
 }
 
 func (c *chatCluster) load(ctx context.Context, r chatRound) (chatSample, error) {
-	c.engine.Adjust(r.duration, r.rate)
+	c.engines[0].Adjust(r.duration, r.rate)
 	start := time.Now()
-	c.engine.Load(ctx)
+	c.engines[0].Load(ctx)
 	return c.takeSample(time.Since(start)), context.Cause(ctx)
 }
 
@@ -210,6 +202,7 @@ func (c *chatCluster) takeSample(elapsed time.Duration) chatSample {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := c.sample
+	out.ended = time.Now()
 	out.Seconds, out.P50, out.P99 = elapsed.Seconds(), median(c.delays), quantile(c.delays, .99)
 	out.Messages, out.Openings = float64(len(c.sends)), float64(len(c.openings))
 	out.SendP95, out.OpeningP95, out.RefusalP99 = quantile(c.sends, .95), quantile(c.openings, .95), quantile(c.refusals, .99)
@@ -219,8 +212,10 @@ func (c *chatCluster) takeSample(elapsed time.Duration) chatSample {
 
 // verify compares the logs and the unread counts with what the clients have done.
 func (c *chatCluster) verify(ctx context.Context) error {
-	if v := c.engine.Ledger().Verify(ctx, c.engine.Client()); !v.OK() {
-		return errors.New(v.Summary())
+	for _, engine := range c.engines {
+		if v := engine.Ledger().Verify(ctx, engine.Client()); !v.OK() {
+			return errors.New(v.Summary())
+		}
 	}
 	return nil
 }
@@ -250,7 +245,7 @@ func (c *chatCluster) used(ctx context.Context) (total chatCost, err error) {
 	if total.nodes = seconds * 1e6; err != nil {
 		return total, err
 	}
-	if total.notifications, err = c.sumMetric(`push_notifications_total{outcome="sent"}`); err != nil {
+	if total.notifications, err = c.sumMetric(c.notifications + `{outcome="sent"}`); err != nil {
 		return total, err
 	}
 	total.redis, err = redisCPU(ctx, c.bed.redis.URL())
@@ -301,8 +296,8 @@ func (c *chatCluster) sizes(ctx context.Context) ([]result, error) {
 }
 
 func (c *chatCluster) close() (err error) {
-	if c.engine != nil {
-		c.engine.Close()
+	for _, engine := range c.engines {
+		engine.Close()
 	}
 	if c.db != nil {
 		err = c.db.Close(context.Background())

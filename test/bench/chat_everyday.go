@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -23,25 +24,25 @@ const (
 	everydayWindow = 25 * time.Second
 	// heartbeatPeriod is the time over which idle subscriptions are opened, so that their heartbeats are spread.
 	heartbeatPeriod = 10 * time.Second
-	// everydayClients is high enough that a slow server does not lower the load.
-	everydayClients = 4096
 	// idlePerAccount is below the limit of a node.
 	idlePerAccount = 30
 
 	// The large installation of growth-chat.
-	largeConversations = 10 * chatConversations
-	largeMessages      = 5_000_000
+	largeCrowd    = 4
+	largeMessages = 5_000_000
 )
 
 // everyday is a cluster under the load of people who are mostly away; see [workload.EverydayMix].
 type everyday struct {
 	chatCluster
 	chatSide
-	dir                   string // of the server
-	layout                layout
-	attempts              int // of a request; 0: the default
-	conversations, stored int // stored: messages in other conversations
+	dir      string // of the server
+	layout   layout
+	attempts int // of a request; 0: the default
+	crowd    int // how many times the usual accounts share the load; 0: 1
+	stored   int // messages in other conversations
 
+	pushes  *pushService
 	idle    []*catbird.Events
 	readers sync.WaitGroup
 }
@@ -49,8 +50,8 @@ type everyday struct {
 // chatOn returns a benchmark that measures what a message costs on this many nodes, with actors and without.
 func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}, conversations: reduced(chatConversations)}
-		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout, conversations: reduced(chatConversations)}
+		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}}
+		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout}
 		if s.Base == "" {
 			other.name, other.dir, other.layout.settings = "actors off", s.dir, []string{actorsOff}
 		}
@@ -67,8 +68,8 @@ func (s *suite) growChat(ctx context.Context) ([]result, error) {
 	if err := checkFreeSpace(stored * storedBytes); err != nil {
 		return nil, err
 	}
-	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, conversations: reduced(largeConversations), stored: stored}
-	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}, conversations: reduced(chatConversations)}
+	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, crowd: largeCrowd, stored: stored}
+	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}}
 	results, err := s.runEveryday(ctx, large, small)
 	if err != nil {
 		return nil, err
@@ -85,7 +86,15 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	var setup errgroup.Group
 	for _, side := range sides {
 		defer func() { err = errors.Join(err, side.close()) }()
-		setup.Go(func() error { return side.start(ctx, s.Rate) })
+		setup.Go(func() error {
+			if err := side.start(ctx); err != nil {
+				return err
+			}
+			if err := side.grow(ctx, s.Rate); err != nil {
+				return err
+			}
+			return side.openIdle(ctx, reduced(workload.Subscriptions(s.Rate)-len(side.engines)*cohortConversations/workload.ConnectedOneIn))
+		})
 	}
 	if err := setup.Wait(); err != nil {
 		return nil, err
@@ -103,37 +112,62 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 		if side.median(perSecond) < .9*s.Rate {
 			r.Missed, r.Notes = true, r.Notes+"; this machine needs a lower --rate"
 		}
-		results = append(results, r)
+		answers := side.median(func(s chatSample) float64 { return s.Pushes / max(s.Messages, 1) })
+		backups := side.median(func(s chatSample) float64 { return s.Backups / max(s.Messages, 1) })
+		results = append(results, r, result{
+			Name: side.name + ", answered pushes and backups per message", Catbird: fmt.Sprintf("%.1f and %.2f", answers, backups),
+			Target: "none", Valid: brief || answers > 0 && backups > 0,
+		})
 	}
 	sizes, err := sides[0].sizes(ctx)
 	return append(results, sizes...), errors.Join(err, sides[0].verify(ctx))
 }
 
-// start prepares the cluster, with the idle subscriptions of rate messages a second. The caller must call close, also after an error.
-func (e *everyday) start(ctx context.Context, rate float64) error {
-	if err := e.chatCluster.start(ctx, e.dir, e.layout); err != nil {
+// start starts the servers as in production. A single node serves HTTPS. The nodes of a cluster cannot, so their clients
+// connect like a load balancer that has ended TLS. The caller must call close, also after an error.
+func (e *everyday) start(ctx context.Context) error {
+	data, dataErr := os.MkdirTemp(e.dir, "data-") // removed with the binaries
+	site, siteErr := newCredentials()
+	trusted := data + ".pem"
+	if err := cmp.Or(dataErr, siteErr); err != nil {
 		return err
 	}
-	if e.stored > 0 {
-		if err := storeMessages(ctx, e.bed.postgres.URL(), e.stored); err != nil {
-			return err
-		}
+	e.pushes = startPushService(site.certificate, func(err error) { e.observe(workload.Operation{Op: workload.AnswerPush, Err: err}) })
+	e.closers, e.notifications = append(e.closers, e.pushes.Close), "web_push_notifications_total"
+	var settings []string
+	if e.layout.nodes == 1 {
+		settings, siteErr = site.siteSettings(data, e.pushes.URL+"/acme")
+	} else {
+		settings = e.startBucket()
 	}
-	dids := workload.EverydayAccounts(e.conversations, chatMembers)
-	if err := e.prepare(ctx, workload.Config{Conversations: e.conversations, DIDs: dids, Mix: workload.EverydayMix(), Clients: everydayClients, Attempts: e.attempts}); err != nil {
+	if err := cmp.Or(siteErr, os.WriteFile(trusted, site.public, 0o600)); err != nil {
 		return err
 	}
-	ctxwait.Sleep(ctx, shortened(warmUp)) // or the first round would answer the notifications of the setup
-	return e.openIdle(ctx, reduced(workload.Subscriptions(rate)-len(dids)/workload.ConnectedOneIn))
+	l := e.layout
+	l.settings = slices.Concat(settings, []string{
+		"WEB_PUSH_ALLOW_HOSTS=" + e.pushes.Listener.Addr().String(), "SSL_CERT_FILE=" + trusted, "ENFORCE_LXM=true", "ENFORCE_JTI=true",
+	}, l.settings)
+	if err := e.chatCluster.start(ctx, e.dir, l); err != nil {
+		return err
+	}
+	if l.nodes == 1 {
+		e.urls, e.audience, e.transport = []string{"https://" + siteDomain}, "did:web:"+siteDomain, site.siteTransport(e.bed.Nodes()[0].PublicAddr())
+	} else if e.transport == nil {
+		e.transport = catbird.NewTransport()
+	}
+	if e.stored == 0 {
+		return nil
+	}
+	return storeMessages(ctx, e.bed.postgres.URL(), e.stored)
 }
 
-// openIdle opens subscriptions that receive only heartbeats. The accounts of the load are far fewer than the
+// openIdle opens subscriptions that receive only heartbeats. The accounts of the load are fewer than the
 // people who would send as much, so these stand for the connections of the others.
 func (e *everyday) openIdle(ctx context.Context, n int) error {
 	start := time.Now()
 	for i := range n {
 		ctxwait.Sleep(ctx, time.Until(start.Add(shortened(heartbeatPeriod)*time.Duration(i)/time.Duration(n))))
-		conn, err := e.engine.Client().As("did:plc:idle"+strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
+		conn, err := e.engines[0].Client().As("did:plc:idle"+strconv.Itoa(i/idlePerAccount)).OpenEvents(ctx, catbird.WithHeartbeat)
 		if err != nil {
 			return fmt.Errorf("open idle subscription %d of %d: %w", i+1, n, err)
 		}
@@ -146,20 +180,10 @@ func (e *everyday) openIdle(ctx context.Context, n int) error {
 	return nil
 }
 
-// operationsFor returns how many operations of the everyday load include this many messages.
-func operationsFor(messages float64) float64 {
-	mix, weights := workload.EverydayMix(), 0
-	for _, weight := range mix {
-		weights += weight
-	}
-	return messages * float64(weights) / float64(mix[workload.SendMessage])
-}
-
 // measure adds a round after a warmUp. It prints the most expensive statements.
 func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
-	e.engine.Adjust(shortened(warmUp)+d+time.Second, operationsFor(rate))
 	var load sync.WaitGroup
-	load.Go(func() { e.engine.Load(ctx) })
+	load.Go(func() { runCohorts(ctx, e.engines, rate, shortened(warmUp)+d+time.Second) })
 	defer load.Wait()
 	ctxwait.Sleep(ctx, shortened(warmUp))
 	if _, err := e.db.Exec(ctx, "SELECT pg_stat_statements_reset()"); err != nil {

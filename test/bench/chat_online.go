@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"runtime/debug"
 	"time"
@@ -38,14 +41,7 @@ func (s *suite) chatOnline(ctx context.Context) (results []result, err error) {
 	}
 	for i, dir := range []string{s.dir, s.dir, baseDir, baseDir} {
 		defer func() { err = errors.Join(err, clusters[i].close()) }()
-		setup.Go(func() error {
-			if err := clusters[i].start(ctx, dir, layout{nodes: 1 + i%2*2}); err != nil {
-				return err
-			}
-			return clusters[i].prepare(ctx, workload.Config{
-				Conversations: reduced(chatConversations), DIDs: workload.SimulatedAccounts(reduced(chatConversations), chatMembers), Clients: 64,
-			})
-		})
+		setup.Go(func() error { return clusters[i].startOnline(ctx, dir, 1+i%2*2) })
 	}
 	if err := setup.Wait(); err != nil {
 		return nil, err
@@ -73,6 +69,21 @@ func (s *suite) chatOnline(ctx context.Context) (results []result, err error) {
 		one.mustKeep(atLeast(keptShare), old, rate, perSecond), three.mustKeep(atLeast(keptShare), oldThree, rate, perSecond),
 		scaling.aim(atLeast(.8), scaling.Ratio), one.against(files, rate, perSecond), one.against(memory, rate, perSecond),
 	), nil
+}
+
+// startOnline starts a cluster with a bucket and a push webhook, and subscribes all its accounts.
+func (c *chatCluster) startOnline(ctx context.Context, dir string, nodes int) error {
+	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	c.closers, c.transport, c.notifications = append(c.closers, webhook.Close), workload.NewTransport(), "push_notifications_total"
+	settings := append(c.startBucket(), "PUSH_WEBHOOK_URL="+webhook.URL, "PUSH_WEBHOOK_SECRET="+base64.StdEncoding.EncodeToString(make([]byte, 32)))
+	if err := c.start(ctx, dir, layout{nodes: nodes, settings: settings}); err != nil {
+		return err
+	}
+	conversations := reduced(chatConversations)
+	if err := c.addEngine(ctx, workload.Config{Conversations: conversations, DIDs: workload.SimulatedAccounts(conversations, chatMembers), Clients: 64}); err != nil {
+		return err
+	}
+	return c.settle(ctx)
 }
 
 // runOnlineRounds runs one round of each side. Neighbors must use different systems: the cost of a round is

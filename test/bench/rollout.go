@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -32,19 +31,27 @@ type rollout struct {
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	settings := []string{actorsOff, "DRAIN_DELAY=" + shortened(chartPause).String()}
-	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}, conversations: reduced(chatConversations)}}
+	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
-	r.balanced = &http.Client{Transport: transport}
+	r.transport = transport
+	for _, name := range nodeNames {
+		r.urls = append(r.urls, "http://"+name)
+	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	if err := r.start(ctx, 0); err != nil {
+	rate := s.Rate / 4 // a restart needs spare CPU, and all three nodes share this machine
+	if err := r.start(ctx); err != nil {
 		return nil, err
 	}
-	r.engine.Adjust(time.Hour, operationsFor(s.Rate/4)) // a restart needs spare CPU, and all three nodes share this machine
+	if err := r.grow(ctx, rate); err != nil {
+		return nil, err
+	}
 	var load sync.WaitGroup
-	load.Go(func() { r.engine.Load(ctx) })
+	load.Go(func() { runCohorts(ctx, r.engines, rate, time.Hour) })
 	results, err = r.run(ctx, s.window(everydayWindow))
-	r.engine.Stop()
+	for _, cohort := range r.engines {
+		cohort.Stop()
+	}
 	load.Wait()
 	return results, errors.Join(err, r.verify(ctx))
 }

@@ -31,6 +31,7 @@ type Node struct {
 
 	mu                        sync.Mutex
 	clients, internal, gossip string
+	public                    string
 	handoff                   Handoff
 	last                      []string // the newest lines of the log, oldest first
 	messages                  []string // the distinct messages of the log, up to keptMessages
@@ -58,6 +59,9 @@ func (n *Node) ClientAddr() string { return n.get(&n.clients) }
 
 // InternalAddr returns the address of the admin API, host:port.
 func (n *Node) InternalAddr() string { return n.get(&n.internal) }
+
+// PublicAddr returns the address of the public port, or "" without SERVICE_DOMAIN.
+func (n *Node) PublicAddr() string { return n.get(&n.public) }
 
 // GossipAddr returns the gossip address, host:port, or "" if the node is not in a cluster.
 func (n *Node) GossipAddr() string { return n.get(&n.gossip) }
@@ -144,6 +148,8 @@ func (n *Node) log(text []byte) {
 	switch line.Message {
 	case "node started":
 		n.URL, n.clients, n.internal = "http://"+line.Clients, line.Clients, line.Internal
+	case "serving the domain":
+		n.public = line.Address
 	case "gossip started":
 		n.gossip = line.Address
 	case "draining":
