@@ -8,6 +8,7 @@ import { large, largest } from './bench-large.js'
 import { memory } from './bench-memory.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
+import { largeShare, share } from './bench-share.js'
 import { timeline } from './bench-timeline.js'
 import { upload } from './bench-upload.js'
 import { Cluster } from './support/cluster.js'
@@ -26,6 +27,8 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   live,
   large,
   largest,
+  share,
+  largeShare,
   commit,
   command,
 }

@@ -9,11 +9,11 @@ import { joined, open, pair, texts, until } from './support/clients.js'
 test('the map of a profile keeps unknown keys and five pins, and a malformed one is empty', () => {
   const ids = Array.from('123456', digit => digit.repeat(64))
   const bytes = ids.reduce((map, pin) => changeExtras(map, { pin }), encodeCbor({ later: 1, announce: true }))
-  assert.deepEqual(decodeExtras(bytes), { pins: ids.slice(1), announce: true })
+  assert.deepEqual(decodeExtras(bytes), { pins: ids.slice(1), announce: true, history: undefined })
   assert.deepEqual(decodeCbor(changeExtras(bytes, { unpin: ids, announce: false })), new Map([['later', 1]]))
   const odd = [[], { pins: [1, 'a'], announce: 1 }, { announce: true, long: 'x'.repeat(1024) }].map(encodeCbor)
   for (const bad of [bytes.subarray(0, 9), ...odd])
-    assert.deepEqual(decodeExtras(bad), { pins: undefined, announce: undefined })
+    assert.deepEqual(decodeExtras(bad), { pins: undefined, announce: undefined, history: undefined })
 })
 
 test('simultaneous pins both hold, and reach newcomers and a successor', async t => {

@@ -104,7 +104,7 @@ test('the screens of a group of 42', async t => {
     await bob.getByText('60 people chosen').waitFor()
     await screenshots(bob, 'large-picker')
     await bob.getByRole('textbox', { name: 'People' }).fill('mueller')
-    await becomes(() => bob.getByRole('checkbox').count(), 1)
+    await becomes(() => bob.getByRole('checkbox', { name: /^(?!New members)/ }).count(), 1)
     await bob.getByRole('checkbox', { name: 'Zoë Müller' }).click()
     await bob.getByText('59 people chosen').waitFor()
     await button(bob, 'Create group').click()

@@ -86,6 +86,9 @@ function toMessage(value: unknown): Archived {
     stamped: optional(fields.stamped, toStamped),
     firstSent: optional(fields.firstSent, count),
     keptFor: optional(fields.keptFor, count),
+    proof: optional(fields.proof, proof => ({ key: bytes(fieldsOf(proof).key), bytes: bytes(fieldsOf(proof).bytes) })),
+    sharedBy: optional(fields.sharedBy, short),
+    votesUpTo: optional(fields.votesUpTo, count),
   }
 }
 

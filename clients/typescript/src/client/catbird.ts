@@ -42,6 +42,7 @@ import type {
   RemoveDeviceOptions,
   Retention,
 } from '../model/types.js'
+import { changeExtras } from '../protection/extras.js'
 import type { MessageEntry } from '../timeline/types.js'
 import { Conversation, type Owner } from './conversation.js'
 import { Dispatcher, type HandlerOptions, type Host, type MessageHandler } from './handler.js'
@@ -285,16 +286,17 @@ export class Catbird {
 
   /**
    * Creates a conversation with up to 99 other accounts. Each must have opened a client before.
-   * With a description, a picture or a policy, it is protected even if that leaves out older devices.
+   * With a description, a picture, a policy or `history`, it is protected even if that leaves out older devices.
    */
   async create({ members = [], policy, ...profile }: CreateOptions = {}): Promise<Conversation> {
     const id = randomId()
-    const { name = '', description, picture } = checkProfile(profile)
-    const extras = { description, picture: picture ?? undefined, policy: policy && checkPolicy(policy) }
-    const protect = Object.values(extras).some(Boolean) || undefined
+    const { name = '', description, picture, history } = checkProfile(profile)
+    const extras = history ? changeExtras(new Uint8Array(), { history }) : undefined
+    const more = { description, picture: picture ?? undefined, policy: policy && checkPolicy(policy), extras }
+    const protect = Object.values(more).some(Boolean) || undefined
     await this.#order.run(this.#handles.toDids(checkList(members), MAX_INVITED + 1), found => {
       const dids = checkDids(found, MAX_INVITED, [this.did])
-      return this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...extras })
+      return this.#backend.call('change', id, { kind: 'create', id, name, dids, protect, ...more })
     })
     return this.conversation(id)
   }

@@ -278,10 +278,14 @@ export class Conversation {
     return (await this.newcomers(id).catch(ignore('MessageNotFound'))) ?? []
   }
 
-  /** Posts one of your messages as a new one, and returns its id. Its pin moves too, if you may change the profile. */
+  /** Posts one of your messages, or a pinned one, as a new message of yours, and returns its id. Its pin moves too, if you may change the profile. */
   async postAnew(id: string): Promise<string> {
     const old = checkMessageId(id)
-    const pin = await postAnew(this, old)
+    const pin = await postAnew(
+      this,
+      old,
+      this.#info.pins?.includes(old) === true && maySetTimer(this.#info, this.#owner.did),
+    )
     if (this.#info.pins?.includes(old))
       await this.#change(this.#profileChange({ pin, unpin: [old] })).catch(ignore('NotAuthorized'))
     return pin
@@ -371,6 +375,26 @@ export class Conversation {
   async skipSendAgain(ids?: string[]): Promise<void> {
     // As the handler of a click, it gets an event.
     await this.#owner.call('skipSendAgain', this.id, Array.isArray(ids) ? checkMessageIds(ids) : undefined)
+  }
+
+  /**
+   * As an admin, gives the devices of these members the pins, the open polls and the newest messages, by default those
+   * of `info.toShareWith`. The group must have `history` set. It needs the network. add() and letIn() do it unasked.
+   */
+  async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<void> {
+    if (!Array.isArray(dids)) throw new CatbirdError('InvalidRequest', 'shareHistory() needs a list of accounts')
+    const found = await this.#owner.handles.toDids(dids, MAX_ADDED + this.#info.members.length)
+    if (found.length > 0) await this.#owner.call('shareHistory', this.id, [...new Set(found)])
+  }
+
+  /** Empties `info.toShareWith` on this device. */
+  skipShareHistory(): Promise<void> {
+    return this.#owner.call('skipShareHistory', this.id)
+  }
+
+  /** In a group with `history`, returns the pins that new members do not get. postAnew() makes one shareable. */
+  unsharedPins(): Promise<string[]> {
+    return this.#owner.call('unsharedPins', this.id)
   }
 
   /** Returns the newest entries, which stay up to date until you call close() on the result. */

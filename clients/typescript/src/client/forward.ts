@@ -43,10 +43,11 @@ interface Chat {
   post(draft: Draft): Promise<string>
 }
 
-/** Posts the present content of an own message, for the time that it has left. */
-export async function postAnew(chat: Chat, id: string): Promise<string> {
+/** Posts the present content of an own message, or with `anyAuthor` of another, for the time that it has left. */
+export async function postAnew(chat: Chat, id: string, anyAuthor: boolean): Promise<string> {
   const entry = await chat.entry(id)
-  if (entry && !entry.own) throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
+  if (entry && !entry.own && !anyAuthor)
+    throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
   const draft = await repetitionOf(entry, file => chat.downloadBytes(file))
   if (!draft) throw new CatbirdError('MessageNotFound', 'the message or its files are gone')
   const expiresIn = entry?.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined

@@ -48,6 +48,8 @@ type Logged = { at: string; seq: number }
 interface Votes {
   reactions?: { emoji?: string; sender: string; source: Logged }[]
   withdrawn?: Record<string, string>
+  /** A time by which the server had them all. A shared vote has only its voter's time, which is earlier. */
+  asOf?: string
 }
 
 const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
@@ -174,7 +176,7 @@ export function reactionsFor(poll: Poll, did: string, { option, chosen }: { opti
 /** Returns the edit that closes a poll. Only with `votes`, which must be all there are, does it have a count. */
 export function closingOf(text: string, poll: Poll, heading: string, members: string[], votes?: Votes): Version {
   const times = [...(votes?.reactions ?? []).map(({ source }) => source.at), ...Object.values(votes?.withdrawn ?? {})]
-  const until = votes && times.reduce((last, at) => Math.max(last, Date.parse(at)), 0)
+  const until = votes && times.reduce((last, at) => Math.max(last, Date.parse(at)), Date.parse(votes.asOf ?? '') || 0)
   const result = [heading, votes && countVotes(poll)].filter(Boolean).join('\n')
   return {
     text: `${text}\n\n${result}`.trimEnd(),

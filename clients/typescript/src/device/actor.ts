@@ -331,6 +331,11 @@ export class Actor {
     else this.wake()
   }
 
+  /** Stores what the device's shares have done. */
+  update(patchFor: (current: Snapshot) => Patch): Promise<void> {
+    return this.#ensure(patchFor)
+  }
+
   /** Stops the task and deletes the state. */
   delete(): Promise<void> {
     this.stop()

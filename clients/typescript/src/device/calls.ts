@@ -8,6 +8,7 @@ import { Serial } from '../base/serial.js'
 import { CatbirdError } from '../base/errors.js'
 import type { FileOperations } from '../files/files.js'
 import { readPreview } from '../receive/preview.js'
+import { skipNewDevices } from '../state/sharing.js'
 import { countUnsent } from '../state/unsent.js'
 import { scanStarts } from '../timeline/search.js'
 import type { Timelines } from '../timeline/timelines.js'
@@ -22,6 +23,7 @@ import type { Keeper } from './keeper.js'
 import type { Listing } from './listing.js'
 import type { Operations } from './operations.js'
 import type { People } from './people.js'
+import type { Shares } from './shares.js'
 import { sendTyping } from './typing.js'
 
 export interface Components {
@@ -33,6 +35,7 @@ export interface Components {
   listing: Listing
   people: People
   push: WebPush
+  shares: Shares
   subscription: Subscription
   timelines: Timelines
 }
@@ -93,7 +96,7 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
       value === undefined ? context.records.delete(`notes/${name}`) : context.records.set(`notes/${name}`, value),
   }) satisfies Partial<Handlers<Operations>>
 
-function ofConversations({ context, actors, directs, listing, people, timelines }: Components) {
+function ofConversations({ context, actors, directs, listing, people, shares, timelines }: Components) {
   // Concurrent requests could overtake each other.
   const preferences = new Serial()
   async function setPreference(
@@ -124,6 +127,9 @@ function ofConversations({ context, actors, directs, listing, people, timelines 
     },
     approve: (convoId, shown) => actors.get(convoId).approve(shown),
     skipSendAgain: (convoId, ids) => actors.get(convoId).skipSendAgain(ids),
+    shareHistory: (convoId, dids) => shares.shareWith(convoId, dids),
+    skipShareHistory: convoId => actors.get(convoId).update(skipNewDevices),
+    unsharedPins: convoId => shares.unsharedPins(convoId),
     inviter: convoId => actors.get(convoId).inviter(),
     markRead: (convoId, seq, seen) => timelines.markRead(convoId, seq, seen),
     typing(convoId) {
@@ -195,12 +201,12 @@ const ofFiles = ({ keeper }: Components): Handlers<FileOperations> => ({
   freeFiles: convoId => keeper.free(convoId),
 })
 
-const ofLinks = ({ links }: Components) =>
+const ofLinks = ({ links, shares }: Components) =>
   ({
     link: convoId => links.link(convoId),
     turnOffLinks: (convoId, all) => links.turnOff(convoId, all),
     joinRequests: all => links.requests(all),
-    letIn: (convoId, changeId, dids, all) => links.letIn(convoId, changeId, dids, all),
+    letIn: (convoId, changeId, dids, all) => shares.after(convoId, () => links.letIn(convoId, changeId, dids, all)),
     refuse: (convoId, did) => links.refuse(convoId, did),
     askToJoin: link => links.ask(link),
     ownJoinRequests: ended => links.asked(ended),

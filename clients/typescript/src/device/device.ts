@@ -19,6 +19,7 @@ import { Listing } from './listing.js'
 import { createContext, openStore } from './open.js'
 import type { Backend, Operations, Result } from './operations.js'
 import { People } from './people.js'
+import { Shares } from './shares.js'
 import { receiveTyping } from './typing.js'
 
 /** How long close() waits for the changes that the app has just made to be stored. */
@@ -36,6 +37,7 @@ export class Device implements Backend {
   readonly #keeper: Keeper
   readonly #links: JoinLinks
   readonly #push: WebPush
+  readonly #shares: Shares
   readonly #subscription: Subscription
   #closed?: Promise<void>
 
@@ -50,6 +52,7 @@ export class Device implements Backend {
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#links = new JoinLinks(context, this.#actors, id => this.#listing.fetch(id))
     this.#push = new WebPush(context, renewPush)
+    this.#shares = new Shares(context, this.#actors, this.#timelines.follower)
     this.#subscription = new Subscription(context)
     this.#operations = operationsOf({
       context,
@@ -60,6 +63,7 @@ export class Device implements Backend {
       listing: this.#listing,
       people: new People(context, identity, this.#actors),
       push: this.#push,
+      shares: this.#shares,
       subscription: this.#subscription,
       timelines: this.#timelines,
     })
@@ -75,6 +79,7 @@ export class Device implements Backend {
         if (event.kind === 'device') device.#timelines.noteDevice(event.device)
         if (event.kind === 'info') device.#keeper.noteInfo(event.info)
         if (event.kind === 'info') device.#links.noteInfo(event.info)
+        if (event.kind === 'info') device.#shares.review(event.info.id)
         emit(event)
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)
@@ -150,12 +155,14 @@ export class Device implements Backend {
     // An unlisted conversation waits for getConvos, which shows whether its invitation needs an answer.
     for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wake()
     this.#keeper.start()
+    this.#shares.start()
 
     const ended = new Deferred()
     await lifetime.during(() => ended.promise, ended.resolve)
     this.#listing.stop()
     this.#directs.reviewBlocks.stop()
     this.#keeper.stop()
+    this.#shares.stop()
     this.#links.review.stop()
     this.#push.task.stop()
     this.#timelines.follower.stop()
@@ -217,6 +224,7 @@ export class Device implements Backend {
     this.#timelines.follower.review()
     this.context.keyPackages.check()
     this.#keeper.retry()
+    this.#shares.start()
     this.#links.review.wake()
     this.#links.noteChanged()
     this.#push.task.wake()

@@ -29,6 +29,9 @@ export interface Operations extends TimelineOperations, FileOperations {
   strangerName(did: string): Promise<string | undefined>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string, ids?: string[]): Promise<void>
+  shareHistory(convoId: string, dids: string[]): Promise<void>
+  skipShareHistory(convoId: string): Promise<void>
+  unsharedPins(convoId: string): Promise<string[]>
   countUnsent(): Promise<number>
   /** Finishes the queued changes, and stores the bookmarks that are not due yet. */
   windUp(): Promise<void>

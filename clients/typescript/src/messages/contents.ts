@@ -32,7 +32,17 @@ export class Contents {
     const items = await this.imported(position)
     const item = items[offset]
     if (!item || item.erased) return
-    await this.#replace(position, items.with(offset, { ...item, data: new Uint8Array(), erased: why }))
+    await this.#replace(
+      position,
+      items.with(offset, { ...item, data: new Uint8Array(), proof: undefined, erased: why }),
+    )
+  }
+
+  /** Changes fields of an imported message. */
+  async amend({ position, offset = 0 }: Location, fields: Partial<Item>): Promise<void> {
+    const items = await this.imported(position)
+    const item = items[offset]
+    if (item) await this.#replace(position, items.with(offset, { ...item, ...fields }))
   }
 
   imported(page: number): Promise<Item[]> {

@@ -106,9 +106,13 @@ export class Events {
     if (profileSetBy && (isRenamed || profileSetBy.hash !== profile?.hash))
       this.#note(after, { kind: 'profile', ...profileSetBy }, anchor?.createdAt)
     if (isRenamed) this.#note(after, { kind: 'name', hash: profile.hash, name: info.name, isFirst: !before.profile })
-    if (!profile || !before.profile || info.description === before.info.description) return
+    if (!profile || !before.profile) return
     const author = profileSetBy?.hash === profile.hash && { did: profileSetBy.did }
-    this.#note(after, { kind: 'group', change: { kind: 'described', ...author } }, timeOf(before, after))
+    const note = (change: GroupChange) => {
+      this.#note(after, { kind: 'group', change }, timeOf(before, after))
+    }
+    if (info.description !== before.info.description) note({ kind: 'described', ...author })
+    if (info.history !== before.info.history) note({ kind: 'history', shared: info.history === true, ...author })
   }
 
   /** Only the roster counts, so the server cannot cause an entry. A departure has its own. */

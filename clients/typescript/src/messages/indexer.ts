@@ -64,7 +64,7 @@ export const summaryOf = (
 })
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
-  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed } = item
+  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed, proof } = item
   const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
   const { text: _text, files, read, custom: _custom, ...meaning } = whole
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
@@ -79,6 +79,7 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     alias,
     firstSent,
     typed,
+    proof,
     seq,
     createdAt,
     sender,
@@ -292,7 +293,8 @@ async function refer(history: History, target: string, reference: Reference, fac
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))
   const isReceivedEdit = reference.kind === 'edit' && reference.source.offset === undefined
-  if (isReceivedEdit && isForEarlierMembers(history, fact, fact.targetSent)) {
+  // A share may yet bring the message of an edit that has a proof.
+  if (isReceivedEdit && !fact.proof && isForEarlierMembers(history, fact, fact.targetSent)) {
     history.erase([reference.source], 'cleared')
     return
   }

@@ -6,6 +6,7 @@ import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import type { Missing } from '../state/messagefields.js'
 import { patchMessages, type News, type Patch } from '../state/patch.js'
 import { noteStamped } from '../state/review.js'
+import { notePointer } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State, StateView, Watcher } from '../state/state.js'
@@ -69,6 +70,7 @@ export class Messages implements Watcher {
       noteDeletion(current, message, self),
       message.stamped && noteStamped(current, messageCount),
       noteTimer(current, message, self),
+      notePointer(current, message, self),
     ]
   }
 
@@ -154,6 +156,7 @@ export class Messages implements Watcher {
   }
 
   #erased(message: Item, erased: Item['erased']): Item {
-    return { ...message, messageId: idOf(message, this.#state.id), data: new Uint8Array(), erased }
+    const { proof: _proof, ...rest } = message
+    return { ...rest, messageId: idOf(message, this.#state.id), data: new Uint8Array(), erased }
   }
 }

@@ -21,6 +21,8 @@ export type GroupChange =
   | { kind: 'described'; did?: string }
   /** From now on, `who` may do `action`. For `post`, see `mayPost()`. */
   | { kind: 'permission'; action: keyof Policy | 'post'; who: Policy[keyof Policy] }
+  /** `did` has set `info.history`. */
+  | { kind: 'history'; did?: string; shared: boolean }
 
 export type MemberRow = Extract<EventRow, MemberChange>
 

@@ -19,6 +19,7 @@ const SENT_AGAIN = 10
 const STAMPED = 11
 const JOINS = 12
 const REMOVED = 13
+const PROOF = 14
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -69,6 +70,8 @@ export interface Header {
   stamped?: Uint8Array
   /** The account that a commit removes on purpose, in UTF-8, or empty. Releases up to 0.4 do not say. */
   removed?: Uint8Array
+  /** The author's time and signature, if the message may be shared. */
+  proof?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
   /** Only a typed message has one. Of several, this is the first, as for the server. It is not checked, not even for its length. */
@@ -83,6 +86,8 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
     ...(firstSent ? encodeIntegers(FIRST_SENT, [firstSent]) : []),
     ...(mayRepeatSince === undefined ? [] : encodeIntegers(MAY_REPEAT, [mayRepeatSince])),
   )
+
+export const encodeProof = (proof: Uint8Array) => Uint8Array.of(PROOF, proof.length, ...proof)
 
 export const encodeSentAgain = () => Uint8Array.of(SENT_AGAIN, 0)
 
@@ -166,6 +171,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === SEALED_PROFILE) pieces.push(value)
     if (type === STAMPED) stamped.push(value)
     if (type === REMOVED) removed.push(value)
+    if (type === PROOF) fields.proof ??= new Uint8Array(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
     if (type === REPORT_TAG) fields.reportTag ??= value

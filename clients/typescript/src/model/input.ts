@@ -71,9 +71,11 @@ export function checkPicture(picture: unknown, maxBytes = MAX_PICTURE_BYTES): Pi
 /** Returns only the fields that are set. */
 export function checkProfile(profile: unknown): ProfileChange {
   if (typeof profile !== 'object' || profile === null) throw invalid('the profile must be an object such as { name }')
-  const { name, description, picture, announce } = profile as Record<string, unknown>
+  const { name, description, picture, announce, history } = profile as Record<string, unknown>
   if (announce !== undefined && typeof announce !== 'boolean') throw invalid('announce must be true or false')
+  if (history !== undefined && typeof history !== 'boolean') throw invalid('history must be true or false')
   return {
+    ...(history !== undefined && { history }),
     ...(announce !== undefined && { announce }),
     ...(name !== undefined && { name: checkText('name', name, MAX_NAME_LENGTH) }),
     ...(description !== undefined && { description: checkText('description', description, MAX_DESCRIPTION_LENGTH) }),

@@ -86,18 +86,25 @@ export interface Profile {
 }
 
 /** Fields that are left out stay as they are. `null` removes the picture. */
-export type ProfileChange = Partial<Omit<Profile, 'picture'>> & { picture?: Picture | null; announce?: boolean }
+export type ProfileChange = Partial<Omit<Profile, 'picture'>> & {
+  picture?: Picture | null
+  announce?: boolean
+  history?: boolean
+}
 
 /** It names single pins, never the list, so that simultaneous changes both hold. */
 export interface ExtrasChange {
   pin?: string
   unpin?: string[]
   announce?: boolean
+  history?: boolean
 }
 
 export interface CreateOptions extends Partial<Profile> {
   members?: string[]
   policy?: Partial<Policy>
+  /** Whether new members can read earlier messages. Default: false. */
+  history?: boolean
 }
 
 /** What a protected conversation grants, without proof that its members have decided so. */
@@ -304,6 +311,10 @@ export interface ConversationInfo extends Profile {
   pins?: string[]
   /** Set if the group is for announcements; see `mayPost()`. */
   announce?: true
+  /** Set if new members can read earlier messages. Whoever adds a member then shares them. */
+  history?: true
+  /** For an admin of such a group, the members who have a new device since their last share. See `shareHistory()`. */
+  toShareWith?: string[]
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
   /** The account that has set that timer. */
@@ -450,6 +461,8 @@ export interface Sending {
   /** The id that it deletes, or the timer that it sets. The server keeps a notice of these. */
   deletes?: string
   timer?: Setting
+  /** It announces a share of the history, and is sent only while the group allows that. */
+  share?: true
 }
 
 export type LogEntry = { convoId: string; seq: number; createdAt: string }
@@ -467,7 +480,7 @@ export type Intent =
       profileHash?: string
       /** The map at the end of the predecessor's profile. */
       extras?: Uint8Array
-    } & Omit<CreateOptions, 'members'>)
+    } & Omit<CreateOptions, 'members' | 'history'>)
   | {
       kind: 'configure'
       appoint?: string

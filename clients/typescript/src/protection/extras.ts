@@ -1,4 +1,4 @@
-// The map at the end of a profile: pinned messages, and whether the group is for announcements. See docs/protocol.md.
+// The map at the end of a profile: the pinned messages, and two settings of the group. See docs/protocol.md.
 import { fromHex, toHex } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { decodeCbor, encodeCbor } from '../content/cbor.js'
@@ -24,20 +24,23 @@ function pinsIn(map: Map<unknown, unknown>): string[] {
   return Array.isArray(pins) ? [...new Set(pins.filter(isId).map(toHex))].slice(-MAX_PINS) : []
 }
 
-export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' | 'announce'> {
+export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' | 'announce' | 'history'> {
   const map = mapIn(bytes)
   const pins = pinsIn(map)
-  return { pins: pins.length > 0 ? pins : undefined, announce: map.get('announce') === true || undefined }
+  const flag = (name: string) => map.get(name) === true || undefined
+  return { pins: pins.length > 0 ? pins : undefined, announce: flag('announce'), history: flag('history') }
 }
 
 /** It keeps the keys that it does not know. */
-export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce }: ExtrasChange): Uint8Array {
+export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce, history }: ExtrasChange): Uint8Array {
   const map = mapIn(bytes)
   const pins = new Set([...pinsIn(map).filter(id => !unpin.includes(id)), ...(pin ? [pin] : [])])
   if (pins.size > 0) map.set('pins', [...pins].slice(-MAX_PINS).map(fromHex))
   else map.delete('pins')
-  if (announce) map.set('announce', true)
-  else if (announce === false) map.delete('announce')
+  for (const [name, flag] of Object.entries({ announce, history })) {
+    if (flag) map.set(name, true)
+    else if (flag === false) map.delete(name)
+  }
   const changed = map.size > 0 ? encodeCbor(map) : new Uint8Array()
   if (changed.length > MAX_BYTES) throw new CatbirdError('MessageTooLarge', 'another app has filled the profile')
   return changed
@@ -45,6 +48,12 @@ export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce }: E
 
 export const whoPosts = ({ announce, policy }: ConversationInfo) =>
   announce && policy?.profile === 'admins' ? 'admins' : 'members'
+
+/** Reports whether new members may read earlier messages. A profile that is out of date allows nothing. */
+export const sharesHistory = ({ history, profileMissing, directWith }: ConversationInfo): boolean =>
+  history === true && !profileMissing && directWith === undefined
+
+export const notSharing = () => new CatbirdError('NotAuthorized', 'the group does not share its history')
 
 /** Reports whether an app should offer the account to post. Nothing enforces it, and everybody may react and vote. */
 export const mayPost = (info: ConversationInfo, did: string): boolean =>

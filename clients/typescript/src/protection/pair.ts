@@ -40,5 +40,6 @@ function refusalOf(change: Intent, other: string, self: string): string | undefi
   if (removes?.includes(other)) return 'the other member cannot be removed from a direct conversation; leave it instead'
   if (change.kind === 'add' && minus(change.dids, [self, other]).length > 0)
     return 'nobody else can be added to a direct conversation; create a group instead'
+  if (change.kind === 'configure' && change.profile?.history) return 'a direct conversation has no new members'
   return change.kind === 'configure' && !change.profile ? 'a direct conversation has no roles' : undefined
 }

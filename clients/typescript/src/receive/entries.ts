@@ -20,6 +20,7 @@ import { mayHaveMissed } from '../state/review.js'
 import type { Outbox } from '../state/outbox.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { afterRotation } from '../state/rotation.js'
+import { oweShare } from '../state/sharing.js'
 import type { Item, Mark, Pending, Queued } from '../state/snapshot.js'
 import { isNeverPlain, leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
@@ -170,6 +171,7 @@ export class Entries {
         Object.assign(item, missedBy && { missedBy }, partlyMissedBy && { partlyMissedBy })
         if (change.typed)
           Object.assign(item, await this.#asTyped(item, header), { changeId: change.id, sending: change.typed })
+        if (header?.proof) item.proof = { key: this.context.signer.signatureKey, bytes: header.proof }
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
           item.late = true
@@ -194,6 +196,7 @@ export class Entries {
       }
       case 'add':
         patches.push(membership.withMembers([...new Set([...members, ...change.dids])]))
+        patches.push(oweShare(this.state.current, change.dids))
         break
       case 'remove':
         patches.push(membership.withMembers(members.filter(member => member !== change.did)))
@@ -272,6 +275,7 @@ export class Entries {
       if (!isAuthentic(item, header.reportTag, entry.sender, this.state.id))
         return [keysUsed(result.group), noteGapAt('undecryptable', entry)]
       Object.assign(item, await this.#asTyped(item, header), header.firstSent && { firstSent: header.firstSent })
+      if (header.proof) item.proof = { key: result.sender.signatureKey.slice(), bytes: header.proof }
     }
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item)

@@ -41,7 +41,8 @@ export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
 async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promise<void> {
   const { interruptions } = api
   const seqs: number[] = []
-  for (const { seq, createdAt } of marks) {
+  // A shared message has no seq.
+  for (const { seq, createdAt } of marks.filter(mark => mark.seq > 0)) {
     const query = { convoId, sinceSeq: seq - 1, limit: 1, markRead: false, deleted: true }
     const [entry] = (await api.call('getMessages', query, 1)).messages
     if (entry?.seq === seq && entry.createdAt === createdAt) seqs.push(seq)

@@ -2,7 +2,7 @@ import { equal, fromBase64, sha256 } from '../base/bytes.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Commit, CommitOptions } from '../mls/engine.js'
-import { enterEpoch } from '../state/epochs.js'
+import { enterEpoch, invitedBy } from '../state/epochs.js'
 import { entered } from '../messages/heard.js'
 import { parseHeader } from '../mls/header.js'
 import { hasStarted } from '../protection/roster.js'
@@ -154,6 +154,7 @@ export class Joiner {
         welcome: { seq: found.seq, keyPackage: used.hash },
       }),
       enterEpoch(state.current, group),
+      !isNewDevice && invitedBy(joined.signer?.did),
       leaves,
       noteTurnover({ by: joined.signer?.did, added: [signer.did], left: [], isLate: isLate && !isNewDevice }),
       entered(state.current, group.epoch),

@@ -16,6 +16,7 @@ import {
   encodeLoss,
   encodeMessageId,
   encodeNotice,
+  encodeProof,
   encodeRemoved,
   encodeReportTag,
   encodeSentAgain,
@@ -23,6 +24,7 @@ import {
 import { ACTIONS } from '../model/limits.js'
 import type { Policy, Profile, ProfileChange, Sending } from '../model/types.js'
 import { accountsOf, both, minus } from '../protection/extension.js'
+import { notSharing, sharesHistory } from '../protection/extras.js'
 import { admin, open, standingOf } from '../protection/grants.js'
 import { sealLink } from '../protection/link.js'
 import { encodeStamped } from '../protection/notice.js'
@@ -50,6 +52,7 @@ import type { Roster } from '../trust/roster.js'
 import type { AddBack } from './addback.js'
 import type { Amendment, Amendments } from './amendments.js'
 import { Clearance, type Purpose } from './clearance.js'
+import { proofFor } from './proofs.js'
 import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
@@ -120,6 +123,8 @@ export class Requests {
       await outbox.finish(change)
     } else if (change.kind === 'send' && change.typed?.timer && !this.parts.guard.maySetTimer(state.self)) {
       throw timerRefused()
+    } else if (change.kind === 'send' && change.typed?.share && !sharesHistory(state.current.info)) {
+      throw notSharing()
     } else if (change.kind === 'resend' && !this.#couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
       await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
@@ -398,6 +403,7 @@ export class Requests {
   ): Promise<void> {
     const { key, lostAt, mayRepeatSince } = change
     const { stamps } = this.parts
+    const proof = expiresIn === undefined ? await proofFor(this.context, change, again) : undefined
     const first = change.kind === 'resend' && sending?.deletes ? await stamps.repeat(change.position) : undefined
     const stamped = first ?? (sending?.deletes === undefined ? undefined : await stamps.request(sending.deletes))
     // The user may have removed somebody during that request.
@@ -411,6 +417,7 @@ export class Requests {
         again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
         link ? encodeLink(await sealLink(group, link)) : [],
         link ? encodeJoins(joinsFor(this.state.current, link)) : [],
+        proof ? encodeProof(proof) : [],
         sending ? encodeReportTag(reportTag(data)) : [],
         stamped ? encodeNotice(encodeStamped(stamped)) : [],
       ]),

@@ -3,7 +3,8 @@ import { toBase64 } from '../base/bytes.js'
 import type { Group, Leaf } from '../mls/engine.js'
 import { both, readCharter } from '../protection/extension.js'
 import { leavesChanged } from './membership.js'
-import { patchKeys, type Patch } from './patch.js'
+import { lazily, patchKeys, type Patch } from './patch.js'
+import { noteNewDevices } from './sharing.js'
 import type { Mark, Reader, Snapshot } from './snapshot.js'
 
 const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)
@@ -32,11 +33,19 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
     patchKeys({ lastProfileHash: lastProfileHash(before), departed: stillIn(group, before) }),
     leavesChanged(before, group),
+    noteNewDevices(before, group),
+    !before.group && patchKeys({ arrival: { ...before.arrival, at: start?.createdAt } }),
   ]
 }
 
 /** The device has read the commit of an epoch that it had entered with a welcome. */
-export const epochStarted = (epochStart: Mark) => patchKeys({ epochStart })
+export const epochStarted = (epochStart: Mark) =>
+  lazily(({ arrival }) =>
+    patchKeys({ epochStart, arrival: arrival && { ...arrival, at: arrival.at ?? epochStart.createdAt } }),
+  )
+
+/** The account has come with a welcome that `inviter` has signed. It must follow enterEpoch(). */
+export const invitedBy = (inviter?: string) => lazily(({ arrival }) => patchKeys({ arrival: { ...arrival, inviter } }))
 
 /** The group after it has encrypted or decrypted a message of its epoch. */
 export const keysUsed = (group: Group) => patchKeys({ group })

@@ -2,9 +2,10 @@
 import { nameOf } from '../account/lookups.js'
 import type { ConversationInfo, Unconfirmed } from '../model/types.js'
 import { both, charterOf, minus, type Standing } from '../protection/extension.js'
+import { decodeExtras } from '../protection/extras.js'
 import { fromLists, member, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
-import { profileInfo } from '../protection/profile.js'
+import { extrasOf, profileInfo } from '../protection/profile.js'
 import { hasStarted, unconfirmedIn, unprovenAmong } from '../protection/roster.js'
 import { hasSuccessor } from './chain.js'
 import { lacksProfile, shownProfile } from './profiles.js'
@@ -25,6 +26,7 @@ const SOURCES = [
   'spareProfile',
   'unlisted',
   'timers',
+  'newDevices',
 ] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
@@ -53,6 +55,9 @@ export function deriveInfo(
   const peers = next.group?.peers.filter(leaf => !unlisted.includes(nameOf(leaf)))
   const unreachable = peers ? leaflessIn(peers, members, self) : []
   const { directWith } = info
+  const mayShare =
+    next.newDevices?.length && admins.includes(self) && profile && decodeExtras(extrasOf(profile)).history
+  const toShareWith = mayShare ? both(next.newDevices ?? [], members) : []
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
@@ -65,6 +70,7 @@ export function deriveInfo(
     policy: roles.policy,
     unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
+    toShareWith: toShareWith.length > 0 ? toShareWith : undefined,
     profileMissing: lacksProfile(next, self) || undefined,
     timer: timer > 0 ? timer : undefined,
     timerSetBy: timer === 0 ? undefined : queuedSetting(next) ? self : next.timers?.at(-1)?.by,

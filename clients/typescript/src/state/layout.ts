@@ -39,6 +39,8 @@ const LARGE = [
   'observed',
   'profile',
   'audience',
+  'owedShare',
+  'newDevices',
 ] as const
 const IN_INFO = ['members', 'gaps', 'unconfirmed']
 const GROUP = 'g.'
@@ -50,7 +52,7 @@ export const WHOLE_GROUP = '-'
 /** Splits a snapshot into the values that Parts stores. Empty lists are left out. */
 export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = {}): Record<string, unknown> {
   const { members, gaps, unconfirmed, unreachable: _derived, ...shown } = snapshot.info
-  const { picture: _picture, pins: _pins, announce: _announce, ...info } = shown // The profile has these.
+  const { picture: _picture, pins: _pins, announce: _announce, history: _history, ...info } = shown // The profile has these.
   const main: Record<string, unknown> = { ...snapshot, info, group: undefined, outbox: snapshot.outbox.map(c => c.key) }
   const parts: Record<string, unknown> = {}
   const set = (name: string, value: unknown) => {

@@ -78,7 +78,7 @@ export class Outbox {
           ...change,
           key: randomId(),
           asOf,
-          ...(change.kind === 'send' && { queuedAt: this.state.now() }),
+          ...(change.kind === 'send' && { queuedAt: this.state.now(), shareable: this.state.current.info.history }),
         })
         await this.state.update(
           patch,

@@ -9,6 +9,7 @@ import type { Grant } from '../protection/grants.js'
 import type { Stamped } from '../protection/notice.js'
 import type { Offer } from '../protection/offer.js'
 import type { EncodedProfile } from '../protection/profile.js'
+import type { Proof } from '../protection/proof.js'
 import type { RosterLog } from '../protection/rosterlog.js'
 import type { Audience, Deletion, Heard, Hole, Missing, Timer, Trail } from './messagefields.js'
 import type { Rename } from './renames.js'
@@ -34,6 +35,8 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   canceled?: true
   /** For a message, when it was written. Once it is encrypted, that time has come on the server's clock. */
   queuedAt?: number
+  /** For a message, whether the group shared its history when it was written. */
+  shareable?: true
   /** For an addition, the roster's time when the user asked for it, and the accounts that the state had then. */
   asOf?: AsOf
 }
@@ -107,6 +110,12 @@ export interface Item extends StoredMessage {
   messageId?: string
   /** For a held message whose sender is not proven yet, the `epochAt` of its epoch. */
   proofSince?: number
+  /** The author's signature, without which the message cannot be shared. It is checked only by those who get a share. */
+  proof?: Proof
+  /** The account whose share has brought it. */
+  sharedBy?: string
+  /** For a shared poll, the seq up to which the sharer says that the share had every vote. */
+  votesUpTo?: number
 }
 
 /** An account, and the position of the first message that it could read. `keys` has that for signature keys of its leaves. */
@@ -155,6 +164,8 @@ export interface Keys {
   group?: Group
   /** The commit that started the group's epoch. */
   epochStart?: Mark
+  /** When the device last entered the group, and who has signed its account's welcome. Later epochs show neither. */
+  arrival?: { at?: string; inviter?: string }
   /** The accounts that have left, and that no commit has removed yet. Only a list of the group's epoch shows them. */
   departed?: string[]
   /** The number of entries of this epoch that expired unread. */
@@ -208,7 +219,7 @@ export interface Noted {
   formerAdmins?: readonly [did: string, position: number][]
 }
 
-/** What the device has yet to send. `state/` owns it: see outbox and queue. */
+/** What the device has yet to send. `state/` owns it: see outbox, queue and sharing. */
 export interface Queue {
   outbox: readonly Queued[]
   /** The changes that the server has lost. They are sent before the outbox. */
@@ -222,6 +233,12 @@ export interface Queue {
   renames?: readonly Rename[]
   /** The latest loss that this device has noticed, and whether it must still tell the others. */
   loss?: Noticed
+  /** The accounts that this device has added, until it has shared the history with them. */
+  owedShare?: string[]
+  /** On an admin's device, the members who have got a device since the last share for them. */
+  newDevices?: string[]
+  /** The positions of the messages that announce a share for this device, until it has stored that. */
+  unfetched?: readonly number[]
 }
 
 /** A response of getMembers, with which the next one needs only the changes. `tag` is the `membersTag` before it. */

@@ -110,7 +110,9 @@ export async function plan(
       const poll = checkOpen(await view.pollOf(message))
       const hasAll = action.hasReadAll && !message.pendingChange && (await hasAllSince(history, message))
       const { text } = await view.contentOf(message)
-      const closing = closingOf(text, poll, action.heading, history.snapshot.info.members, hasAll ? row : undefined)
+      const { anchor, info } = history.snapshot
+      const votes = hasAll ? { ...row, asOf: row.source.seq === 0 ? anchor?.createdAt : undefined } : undefined
+      const closing = closingOf(text, poll, action.heading, info.members, votes)
       return plan(history, view, message, { kind: 'edit', target: action.target, ...closing }, now)
     }
     default:

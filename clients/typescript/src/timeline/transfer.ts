@@ -2,6 +2,7 @@
 import { CatbirdError } from '../base/errors.js'
 import { withType } from '../content/legacy.js'
 import { hasExpired, idOf, meaningOf, sentAt } from '../content/meaning.js'
+import { pointerIn } from '../content/pointer.js'
 import { gapsOf, MAX_GAPS, toGap } from '../messages/gaps.js'
 import { blocksOf, type Bound } from '../messages/blocks.js'
 import type { Covered } from '../model/types.js'
@@ -30,6 +31,9 @@ const archived = ({
   stamped,
   firstSent,
   keptFor,
+  proof,
+  sharedBy,
+  votesUpTo,
 }: Archived): Archived => ({
   ...{ seq, createdAt, sender, deviceId, data },
   ...(id !== undefined && { id }),
@@ -39,6 +43,9 @@ const archived = ({
   ...(stamped && { stamped }),
   ...(firstSent !== undefined && { firstSent }),
   ...(keptFor !== undefined && { keptFor }),
+  ...(proof && { proof }),
+  ...(sharedBy !== undefined && { sharedBy }),
+  ...(votesUpTo !== undefined && { votesUpTo }),
 })
 
 /** Makes a reference disappear with its message, which may be gone by the time of the import. */
@@ -75,7 +82,8 @@ export async function exportPage(
     for (const item of items) {
       seen++
       bytes += item.data.length
-      if (item.erased) continue
+      // An archive lacks nothing without the message that announces a share.
+      if (item.erased || pointerIn(item)) continue
       const message = archived(await withLifetime(history, item))
       if (disappearing || meaningOf(message, 0).expiresAt === undefined) messages.push(message)
       else [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]

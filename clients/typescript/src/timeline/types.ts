@@ -47,6 +47,8 @@ export interface MessageEntry extends MessageContent {
   mayLack?: string[]
   /** For a message that has arrived as a copy, when its sender says that it was first sent. */
   firstSentAt?: string
+  /** For a message from before this device joined, the member who has shared it. `at` is then its author's word. */
+  sharedBy?: string
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
   /**
@@ -104,7 +106,7 @@ export interface TimelineOptions {
 }
 
 /** A message in an archive. */
-export interface Archived {
+export interface Archived extends Pick<Item, 'proof' | 'sharedBy' | 'votesUpTo'> {
   seq: number
   createdAt: string
   sender: string

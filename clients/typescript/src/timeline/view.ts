@@ -175,6 +175,7 @@ export class View {
       ...(pendingChange && { pendingChange }),
       ...sent,
       ...(first?.firstSent !== undefined && { firstSentAt: new Date(sentAt(first)).toISOString() }),
+      ...(first?.sharedBy !== undefined && { sharedBy: first.sharedBy }),
       ...pickContent(content),
       ...(progress && { progress }),
       ...(row.replyTo !== undefined && { replyTo: await this.#quote(row.replyTo) }),
@@ -266,6 +267,7 @@ export class View {
       row.sender === owner.did && owner.state.current.redelivered,
       row.sender === owner.did && lackingAny(owner.state.current, versionsOf(row)),
       row.id.slice(0, 16),
+      row.source.seq === 0 && !change && (await owner.contents.read(row.source))?.votesUpTo,
       this.#progressOf(message),
     ])
   }

@@ -27,7 +27,9 @@ export async function hasAllSince(history: History, { owner, row, change }: Mess
 
 /** Returns the entry of the log after which the device must have received everything. A copy comes without its votes. */
 async function startOf(owner: History, { source }: Message['row']): Promise<{ seq: number; at: string } | undefined> {
-  return (await owner.contents.read(source))?.firstSent === undefined ? source : undefined
+  const { firstSent, sharedBy, votesUpTo } = (await owner.contents.read(source)) ?? {}
+  if (sharedBy !== undefined) return votesUpTo === undefined ? undefined : { seq: votesUpTo, at: source.at }
+  return firstSent === undefined ? source : undefined
 }
 
 async function holdsAny({ snapshot, records }: History, since: string): Promise<boolean> {

@@ -24,6 +24,7 @@ import { DeliveryBar } from './Delivery.js'
 import { NoDeviceBar } from './NoDevice.js'
 import { Pins } from './Pins.js'
 import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
+import { ShareBar } from './ShareBar.js'
 
 interface Props {
   chat: Conversation
@@ -108,6 +109,7 @@ export function ChatView({ chat, onBack }: Props) {
       {writable && <RequestsBar chat={chat} />}
       {writable && <AddedBar chat={chat} onLeft={onLeft} />}
       {writable && <TimerBar chat={chat} />}
+      {writable && <ShareBar chat={chat} />}
       {writable && <DeliveryBar chat={chat} />}
       {writable && <NoDeviceBar chat={chat} />}
       {!posts && <Unsent chat={chat} />}

@@ -1,16 +1,26 @@
 import { summarize, type Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { Summary } from '../message/Summary.js'
+import { UnsharedPins } from '../message/UnsharedPins.js'
 import { useEntries } from '../session/entries.js'
 import { showResult } from '../session/jump.js'
 import { t } from '../text/translate.js'
+import { useLoaded } from '../ui/hooks.js'
 import { Icon } from '../ui/index.js'
 
-/** The newest pinned message that the device has, and on request the others. */
+async function countMissing(chat: Conversation): Promise<number> {
+  if (!chat.info.accepted || !chat.info.pins) return 0
+  const found = await Promise.all((await chat.activePins()).map(id => chat.entry(id)))
+  return found.filter(entry => !entry).length
+}
+
+/** The newest pinned message that the device has, and on request the others. It says if the device lacks any. */
 export function Pins({ chat }: { chat: Conversation }) {
-  const pinned = useEntries(chat, chat.info.pins)?.toReversed() ?? []
+  const entries = useEntries(chat, chat.info.pins)
+  const pinned = entries?.toReversed() ?? []
+  const { value: missing = 0 } = useLoaded(() => countMissing(chat), [entries, chat.info.accepted])
   const [showsAll, setShowsAll] = useState(false)
-  if (pinned.length === 0) return null
+  if (pinned.length + missing === 0) return null
   return (
     <section class="pins" aria-label={t('Pinned messages')}>
       <div>
@@ -27,6 +37,14 @@ export function Pins({ chat }: { chat: Conversation }) {
             </bdi>
           </button>
         ))}
+        {missing > 0 && (
+          <p class="pins-missing">
+            {t('{count, plural, one {# pinned message is} other {# pinned messages are}} not on this device.', {
+              count: missing,
+            })}
+          </p>
+        )}
+        {(showsAll || pinned.length === 1) && <UnsharedPins chat={chat} />}
       </div>
       {pinned.length > 1 && (
         <button

@@ -13,6 +13,7 @@ import { t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
 import { confirm, Dialog, Icon, toast } from '../ui/index.js'
 import { Announcements } from './Announcements.js'
+import { History } from './History.js'
 import { LeaveDialog } from './LeaveDialog.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
@@ -172,6 +173,7 @@ function PolicyFields({ chat, policy }: { chat: Conversation; policy: Policy }) 
         </label>
       ))}
       <Announcements chat={chat} />
+      <History chat={chat} />
     </section>
   )
 }

@@ -180,6 +180,10 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
     if (direct) navigate(routeOf(direct.id))
   }
   const remove = () => removeMember(session, chat, did, onRemove)
+  const share = async () => {
+    await chat.shareHistory([did])
+    toast(t('The earlier messages are shared.'))
+  }
   const block = async () => {
     if (await askToBlock(session, chat, did)) onBlocked([...blocked, did])
   }
@@ -207,6 +211,11 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
       {mayGovern(info, me.did) && (
         <MenuItem icon="group" onClick={start(() => (isAdmin ? chat.dismiss(did) : chat.appoint(did)))}>
           {isAdmin ? t('Dismiss as admin') : t('Make admin')}
+        </MenuItem>
+      )}
+      {isOther && info.history && mayGovern(info, me.did) && (
+        <MenuItem icon="forward" onClick={start(share)}>
+          {t('Share earlier messages')}
         </MenuItem>
       )}
       {isOther && (mayRemove(chat, me.did, did) || (isAdmin && isAbandoned(info))) && (

@@ -15,6 +15,7 @@ import { t } from '../text/translate.js'
 import { Form, VerbatimField } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
+import { HistorySwitch } from './History.js'
 
 const MAX_NAME = 128
 
@@ -61,9 +62,10 @@ export function NewGroup() {
   const action = useAction()
   const [name, setName] = useState('')
   const [accounts, setAccounts] = useState<string[]>([])
+  const [history, setHistory] = useState(true)
   async function submit(signal: AbortSignal, withLink = false) {
     let chat: Conversation | undefined
-    const create = async (members: string[]) => (chat = await me.create({ name: name.trim(), members }))
+    const create = async (members: string[]) => (chat = await me.create({ name: name.trim(), members, history }))
     // The first members get no line, so one about the rest would read as if only those were added.
     const fits = accounts.length <= MAX_FOUNDERS
     const invite = async (dids: string[]) => (!chat && fits ? create(dids) : (chat ?? (await create([]))).add(...dids))
@@ -102,6 +104,7 @@ export function NewGroup() {
           />
         </label>
         <AccountsInput value={accounts} onChange={setAccounts} />
+        <HistorySwitch isOn={history} onChange={setHistory} />
         <small>
           {t('You are the group’s admin. With a link, people ask to join, even if they have no account yet.')}
         </small>

@@ -46,6 +46,7 @@ export function AddForm({ chat }: { chat: Conversation }) {
         <AccountsInput label={t('Add people')} value={accounts} members={chat.info.members} onChange={setAccounts} />
         <button aria-disabled={busy || accounts.length === 0}>{t('Add')}</button>
       </form>
+      {chat.info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
       <button
         onClick={() => {
           show(<LinkDialog chat={chat} />)

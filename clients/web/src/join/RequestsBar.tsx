@@ -68,6 +68,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
         <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
         {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
       </div>
+      {chat.info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
       {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
       {!mayAdd && <small>{onlyAdminsAdd()}</small>}
       {field}

@@ -231,7 +231,7 @@ function Quote({ replyTo, onClick }: { replyTo: NonNullable<MessageEntry['replyT
 
 function Meta({ entry, shortfall }: { entry: MessageEntry; shortfall: Shortfall }) {
   const { me, shortNameOf } = useSession()
-  const { at, own, expiresAt, mayLack, firstSentAt } = entry
+  const { at, own, expiresAt, mayLack, firstSentAt, sharedBy } = entry
   const { missedBy, partlyMissedBy } = shortfall
   const status = shownStatus(entry)
   const reactionWaits = useLasting(entry.pendingChange === 'reaction')
@@ -247,6 +247,7 @@ function Meta({ entry, shortfall }: { entry: MessageEntry; shortfall: Shortfall 
     <small class="meta">
       {reactionWaits && <span>{entry.poll ? t('Sending your vote…') : t('Sending your reaction…')} ·</span>}
       {entry.edited && !entry.deleted && !entry.poll && <span>{t('edited')} ·</span>}
+      {sharedBy && <span>{t('Shared by {name}', { name: shortNameOf(sharedBy) })} ·</span>}
       {firstSentAt && <span>{t('first sent {date}', { date: shortTime(firstSentAt) })} ·</span>}
       {expiresAt && mark(t('Disappears on {date}', { date: formatMoment(expiresAt) }), 'clock')}
       {status === 'pending' ? (

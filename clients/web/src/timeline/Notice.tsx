@@ -50,6 +50,17 @@ function Described({ did }: { did?: string }) {
   return rich('{name} changed the group’s description', { name: did ? <Name did={did} short /> : t('A member') })
 }
 
+function HistorySet({ did, shared }: { did?: string; shared: boolean }) {
+  if (did === useSession().me.did)
+    return shared
+      ? rich('You let new members read what is written from now on')
+      : rich('You stopped sharing earlier messages with new members')
+  const name = did ? <Name did={did} short /> : t('A member')
+  return shared
+    ? rich('{name} let new members read what is written from now on', { name })
+    : rich('{name} stopped sharing earlier messages with new members', { name })
+}
+
 function TimerSet({ did, seconds }: { did?: string; seconds: number }) {
   const { me } = useSession()
   const duration = formatTimer(seconds)
@@ -72,8 +83,8 @@ function Withheld({ did }: { did: string }) {
       )
 }
 
-/** An entry that is not a message. */
-export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry> }) {
+/** An entry that is not a message. `shares` says that the group shares earlier messages, or has. */
+export function Notice({ entry, shares }: { entry: Exclude<Line['content'], MessageEntry>; shares: boolean }) {
   const { me, shortNameOf } = useSession()
   const did = 'did' in entry && !('unverified' in entry) ? entry.did : undefined
   if (did !== undefined && did !== me.did && shortNameOf(did) === PENDING)
@@ -104,12 +115,16 @@ export function Notice({ entry }: { entry: Exclude<Line['content'], MessageEntry
         <>
           <Icon name="edit" /> <Described did={entry.did} />
         </>
+      ) : entry.kind === 'history' ? (
+        <>
+          <Icon name="group" /> <HistorySet did={entry.did} shared={entry.shared} />
+        </>
       ) : entry.kind === 'renamed' ? (
         <>
           <Icon name="edit" /> <Renamed did={entry.did} name={entry.name} />
         </>
       ) : (
-        <PeopleLine entries={entry.entries} />
+        <PeopleLine entries={entry.entries} shares={shares} />
       )}
     </p>
   )

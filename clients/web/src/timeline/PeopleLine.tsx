@@ -67,7 +67,7 @@ function aboutYou(verb: Statement['verb'], who: Values<VNode>): VNode {
 }
 
 /** The changes of members and devices that stand in a row, with a line for each kind. They wait for their names. */
-export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
+export function PeopleLine({ entries, shares }: { entries: PeopleEntry[]; shares: boolean }) {
   const statements = statementsOf(entries)
   const { me, shortNameOf } = useSession()
   const named = statements.flatMap(({ by = me.did, dids }) => [by, ...dids.slice(0, MAX_NAMES)])
@@ -80,7 +80,9 @@ export function PeopleLine({ entries }: { entries: PeopleEntry[] }) {
           <Icon name={statement.verb === 'newDevice' ? 'device' : 'group'} /> <Sentence {...statement} />
         </span>
       ))}
-      {joins.some(entry => 'earlierMessages' in entry && entry.earlierMessages) ? (
+      {shares && joins.some(({ did }) => did === me.did) ? (
+        <span>{t('From before you were added, you see only what a member has shared.')}</span>
+      ) : joins.some(entry => 'earlierMessages' in entry && entry.earlierMessages) ? (
         <span>{t('Messages from before you were added are not shown.')}</span>
       ) : (
         // The first addition of the user has an entry only if it is late.

@@ -75,6 +75,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
     writable: canWrite(info),
     accepted: info.accepted,
     wording: wordingKey(),
+    shares: info.history === true || entries.some(entry => 'sharedBy' in entry),
   }
   return (
     <div class="timeline">
@@ -200,6 +201,7 @@ interface RowProps {
   writable: boolean
   accepted: boolean
   wording: string
+  shares: boolean
   actions: MessageActions
 }
 
@@ -209,7 +211,7 @@ const continues = (entry: MessageEntry, previous: Line['content']) =>
   Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
 
 /** An entry with the separators above it. It renders again only when one of its properties changes. */
-function Row({ entry, at, previous, unread, accepted, wording, ...rest }: RowProps) {
+function Row({ entry, at, previous, unread, accepted, wording, shares, ...rest }: RowProps) {
   return useMemo(() => {
     const startsDay = !previous || dayOf(previous.at) !== dayOf(at)
     return (
@@ -219,7 +221,7 @@ function Row({ entry, at, previous, unread, accepted, wording, ...rest }: RowPro
         {entry.kind === 'message' ? (
           <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
         ) : (
-          <Notice entry={entry} />
+          <Notice entry={entry} shares={shares} />
         )}
       </>
     )
@@ -231,6 +233,7 @@ function Row({ entry, at, previous, unread, accepted, wording, ...rest }: RowPro
     unread,
     accepted,
     wording,
+    shares,
     rest.query,
     rest.stubs,
     rest.named,

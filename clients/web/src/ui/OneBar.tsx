@@ -18,6 +18,7 @@ const DISMISSIBLE = [
   'added',
   'requests',
   'timer',
+  'share',
   'missed',
   'noDevice',
   'restore',

@@ -24,6 +24,7 @@ const alice = await cast.withAccount('alice', 'laptop', 'Alice Moreno')
 const bob = await cast.withAccount('bob', 'phone', 'Bob Lindqvist')
 const [bobsLaptop, bobsNewPhone] = [bob.at('laptop'), bob.at('new phone')]
 const karin = cast.withoutAccount('karin', 'phone', 'Karin Sandberg')
+const karinsLaptop = karin.at('laptop')
 const rosa = { person: 'rosa', account: await network.createAccount('rosa') }
 truth.names.set(rosa.account.handle, rosa.person)
 const released = (await import(new URL('atproto.js', releasedUrl()).href)) as {
@@ -32,7 +33,7 @@ const released = (await import(new URL('atproto.js', releasedUrl()).href)) as {
 const rosasClient = await released.openWithAgent(rosa.account.agent, { ...network.options, store: memoryStore() })
 after(() => rosasClient.close().finally(() => network.close()))
 
-const choir: Chat = { name: 'Choir' }
+const choir: Chat = { name: 'Choir', shares: true }
 const [ADDRESS, QUESTION] = ['We sing at Mill Lane 4', 'Which evening?']
 const MENTION = '@Bob Lindqvist has the key'
 let link = ''
@@ -110,14 +111,19 @@ stage.play({
     })
   },
 
-  async 'Wednesday: Karin creates an account with her name, and Alice lets her in'() {
+  async 'Wednesday: Karin creates an account with her name, Alice lets her in, and she finds the address'() {
     await karin.follows(link, choir, alice)
     await inChoir(alice, async page => {
       const end = alice.beginAdding(choir, [karin])
+      await page.getByText('They will be able to read earlier messages and pins.').waitFor()
       await page.getByRole('button', { name: 'Let in' }).click()
       await page.getByRole('button', { name: 'Let in' }).waitFor({ state: 'detached' })
       end()
-      await karin.visits(() => karin.accepts(choir, 'Hello!'))
+      await karin.visits(async ({ page: phone }) => {
+        await karin.accepts(choir, 'Hello!')
+        await seesPin(phone)
+        await message(phone, QUESTION).getByText('Shared by Alice Moreno').waitFor()
+      })
     })
   },
 
@@ -188,6 +194,24 @@ stage.play({
       await inChoir(bobsNewPhone, seesPin)
       await Promise.all([seesTotals(page, '0', '2'), seesNote(page), message(page, MENTION).waitFor()])
       await page.getByText('Only admins write here.').waitFor()
+    })
+  },
+
+  async 'Saturday: with one tap, Alice gives Karin’s laptop what the choir has said'() {
+    await karinsLaptop.visits(async ({ page: laptop }) => {
+      await karinsLaptop.signsIn(choir)
+      await inChoir(alice, async page => {
+        const bar = page.getByRole('region', { name: 'Earlier messages' })
+        await bar.getByText('Karin').waitFor()
+        const end = truth.begin(
+          ...[bob, karin].map(({ person: who }) => ({ kind: 'shared', chat: choir, by: alice.person, who }) as const),
+        )
+        await button(bar, 'Share earlier messages').click()
+        await bar.waitFor({ state: 'detached' })
+        end()
+      })
+      await inChoir(karinsLaptop, seesPin)
+      await seesNote(laptop)
     })
   },
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Judge, judgeFrame } from './judge.js'
-import { EARLIER_MESSAGES } from './lines.js'
+import { EARLIER_MESSAGES, ONLY_SHARED } from './lines.js'
 import type { Entry, Screen } from './screen.js'
 import { Truth, type Chat, type Device } from './truth.js'
 
@@ -175,4 +175,17 @@ test('only the other side of a new device is asked to send again', () => {
   const bar = 'bob.test has a new device, which did not get 1 unanswered message of yours. Do not send Send again'
   assert.deepEqual(inFrame(conversation([], { prompts: [bar] }), alice), [])
   assert.deepEqual(inFrame(conversation([], { prompts: [bar] }), bob), ['needless question'])
+})
+
+test('in a group that shares its history, a newcomer must have the earlier messages, with their sharer', t => {
+  const lines = [line(`Alice Moreno added you. ${ONLY_SHARED}`), line('dave.test left')]
+  const hasOne = (entry: Entry) => inFrame(conversation([entry]), carol)
+  const shared = (sharedBy: string) => ({ ...one, sharedBy })
+  assert.deepEqual(hasOne(shared('Alice Moreno')), ['false line'])
+  chat.shares = true
+  t.after(() => delete chat.shares)
+  assert.deepEqual([shared('Alice Moreno'), shared('bob.test'), one].map(hasOne), [[], ['false line'], ['false line']])
+  const lacks = (...entries: Entry[]) =>
+    atRest(conversation([...entries, ...lines, message('bob.test', '', 2)]), carol).includes('missing message')
+  assert.deepEqual([lacks(), lacks(shared('Alice Moreno'))], [true, false])
 })

@@ -32,6 +32,7 @@ const TIMER = /^(?<by>.+) (?:set messages to disappear after (?<name>.+)|turned 
 
 export const EARLIER_MESSAGES = 'Messages from before you were added are not shown.'
 export const RESTRICTED = 'Only admins can write now'
+export const ONLY_SHARED = 'From before you were added, you see only what a member has shared.'
 export const WHILE_AWAY = 'Anything written while you were not a member is not shown.'
 
 /** Returns the claims of a line, or nothing if it has an unknown sentence. */
@@ -85,7 +86,8 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
   'Messages are end-to-end encrypted.': () => true,
   [RESTRICTED]: (chat, { truth }) => truth.in(chat, 'restricted').length > 0,
   'Looking for messages…': (chat, { truth, device, since }) => truth.isInvited(chat, device.person, since),
-  [EARLIER_MESSAGES]: joinedLate,
+  [EARLIER_MESSAGES]: (chat, viewer) => !chat.shares && joinedLate(chat, viewer),
+  [ONLY_SHARED]: (chat, viewer) => !!chat.shares && joinedLate(chat, viewer),
   [WHILE_AWAY]: (chat, { truth, device }) => truth.in(chat, 'left', 'removed').some(({ who }) => who === device.person),
   'Some messages from before you signed in here are not on this device.': (chat, { truth, device, since }) => {
     const history = truth.all('gotHistory').find(fact => fact.device === device && fact.end <= since)

@@ -14,6 +14,7 @@ export class Organizer extends Writer {
       await button(page, 'New group').click()
       await page.getByLabel('Name', { exact: true }).fill(chat.name ?? '')
       await page.getByLabel('People').fill(handlesOf(people))
+      await chooseSharing(page, chat)
       await button(page, 'Create group').click()
     })
   }
@@ -25,6 +26,7 @@ export class Organizer extends Writer {
       await page.getByLabel('Name', { exact: true }).fill(chat.name ?? '')
       for (const { account } of people)
         await page.getByRole('checkbox', { name: account.displayName ?? account.handle }).check()
+      await chooseSharing(page, chat)
       await button(page, 'Create group').click()
     })
   }
@@ -36,6 +38,7 @@ export class Organizer extends Writer {
         await button(page, 'New group').click()
         await page.getByLabel('Name', { exact: true }).fill(chat.name ?? '')
         await page.getByLabel('People').fill(other.account.handle)
+        await chooseSharing(page, chat)
         await button(page, 'Create with a link').click()
       })
       await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
@@ -172,6 +175,15 @@ export class Organizer extends Writer {
       end()
     })
   }
+}
+
+/** A new group shares its history. Turning that off is not needed to found one, so it counts as no tap. */
+async function chooseSharing(page: Page, { shares }: Chat): Promise<void> {
+  if (shares) return
+  await page.getByLabel('New members can read earlier messages').evaluate((box: HTMLInputElement) => {
+    box.checked = false
+    box.dispatchEvent(new Event('change', { bubbles: true }))
+  })
 }
 
 const handlesOf = (people: Named[]) => people.map(({ account }) => account.handle).join(', ')

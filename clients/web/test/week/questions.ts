@@ -117,6 +117,17 @@ const PROMPTS: Question[] = [
         .some(({ device }) => device.person !== person && truth.members(chat).includes(device.person)),
   },
   {
+    pattern: /which may lack earlier messages and pins/,
+    isCalledFor: (viewer, chat) =>
+      !!chat?.shares &&
+      viewer.truth.laterDevices().some(({ device: { person }, end }) => {
+        const isDone = viewer.truth
+          .in(chat, 'shared')
+          .some(f => f.who === person && f.start > end && !isOpen(f, viewer))
+        return viewer.truth.members(chat).includes(person) && !isDone
+      }),
+  },
+  {
     pattern: /^\d+ (person asks|people ask) to join/,
     isCalledFor: ({ truth, since }, chat) =>
       !!chat &&

@@ -9,6 +9,7 @@ export interface Message {
   sent: boolean
   quote?: string
   edited?: boolean
+  sharedBy?: string
   /** The text beside its button “Send again”. */
   offer?: string
   disappears?: boolean
@@ -74,6 +75,7 @@ export function watchScreen(origin: string): void {
       quote: textOf(visible('.quote > :last-child', element)[0]).replace(/^Poll: /, '') || undefined,
       offer: textOf(visible('.may-lack:has(> button) > span', element)[0]) || undefined,
       edited: textOf(visible('.meta', element)[0]).includes('edited'),
+      sharedBy: /Shared by (.+?) ·/.exec(textOf(visible('.meta', element)[0]))?.[1],
       disappears: visible('[aria-label^=Disappears]', element).length > 0,
       reactions: Object.fromEntries(
         visible('.reactions button', element)

@@ -7,6 +7,7 @@ import {
   RESTRICTED,
   factsFor,
   joinedLate,
+  ONLY_SHARED,
   personIn,
   REMARKS,
   WHILE_AWAY,
@@ -58,7 +59,12 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
     if (!fact) return fail('false line', `nobody wrote: ${label}`)
     if (messages.indexOf(fact) < i) return fail('doubled line', label)
     const place = places[i] ?? fact
-    if (!truth.members(chat, place.start).includes(device.person)) return fail('false line', `for others: ${label}`)
+    const { sharedBy } = entry
+    const sharers = truth.sharesOf(device.person, fact).map(({ by }) => by)
+    if (!sharedBy && !truth.members(chat, place.start).includes(device.person))
+      return fail('false line', `for others: ${label}`)
+    if (sharedBy && !sharers.some(by => by === (personIn(sharedBy, viewer) ?? by)))
+      return fail('false line', `not shared by ${sharedBy}: ${label}`)
     if (places.slice(0, i).some(other => other && other.start > place.end)) fail('false line', `too late: ${label}`)
     if (!sender) reading.unnamed.push(`${entry.sender}: ${label}`)
     else if (sender !== fact.by) fail('false line', `${entry.sender} did not write: ${label}`)
@@ -88,7 +94,7 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
 
   function readLine(text: string, i: number) {
     if (REMARKS[text]) return readRemark(text)
-    const remark = [EARLIER_MESSAGES, WHILE_AWAY].find(ending => text.endsWith(ending))
+    const remark = [EARLIER_MESSAGES, ONLY_SHARED, WHILE_AWAY].find(ending => text.endsWith(ending))
     if (remark) readRemark(remark)
     const claims = claimsOf(remark ? text.replace(`. ${remark}`, '') : text)
     if (!claims) return fail('false line', text)
@@ -141,7 +147,8 @@ export function missingFrom(shown: Set<Fact | string>, chat: Chat, viewer: Viewe
     if (fact.end <= truth.now && truth.witnessed(device, chat, fact) && !shown.has(RESTRICTED))
       missing.push({ kind: 'missing line', detail: RESTRICTED })
   const isFirstDevice = !truth.laterDevices().some(fact => fact.device === device)
-  if (isFirstDevice && joinedLate(chat, viewer) && !shown.has(EARLIER_MESSAGES))
-    missing.push({ kind: 'missing line', detail: EARLIER_MESSAGES })
+  const remark = chat.shares ? ONLY_SHARED : EARLIER_MESSAGES
+  if (isFirstDevice && joinedLate(chat, viewer) && !shown.has(remark))
+    missing.push({ kind: 'missing line', detail: remark })
   return missing
 }

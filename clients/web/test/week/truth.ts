@@ -5,6 +5,8 @@ export interface Chat {
   name?: string
   /** The fragment of the app's URL that shows it, once it exists. */
   route?: string
+  /** Whether new members can read earlier messages. */
+  shares?: true
 }
 
 export interface Device {
@@ -23,6 +25,8 @@ type Deed =
   /** While somebody is `cutOff`, their PDS is down, and messages are not encrypted to them. */
   | { kind: 'asked' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
   | { kind: 'added' | 'removed' | 'appointed'; chat: Chat; by: string; who: string }
+  /** An admin has shared the earlier messages with the devices of `who`. */
+  | { kind: 'shared'; chat: Chat; by: string; who: string }
   /** Only admins may write. */
   | { kind: 'restricted'; chat: Chat; by: string }
   | { kind: 'renamed'; chat: Chat; by: string; name: string }
@@ -143,9 +147,18 @@ export class Truth {
     return isSignedIn && !isCutOff && this.members(chat, start).includes(device.person)
   }
 
-  /** Reports whether a device must know of a deed: it has witnessed it, or got the history of one that has. */
+  /** Returns the additions and the admins' taps whose shares have brought a message to a person. */
+  sharesOf(person: string, said: Said): Fact<'added' | 'shared'>[] {
+    const all = said.chat.shares && !this.timerOf(said) ? this.in(said.chat, 'added', 'shared') : []
+    return all.filter(({ who, start }) => who === person && said.end < start)
+  }
+
+  /** Reports whether a device must know of a deed: it has witnessed it, got the history of one that has, or a share. */
   hasReached(device: Device, deed: Fact & { chat: Chat }): boolean {
     if (deed.kind === 'said' && this.about(deed, 'sentAgain').some(copy => this.hasReached(device, copy))) return true
+    const isShared = (share: Fact) =>
+      share.end <= this.now && this.witnessed(device, deed.chat, { ...share, start: share.end })
+    if (deed.kind === 'said' && this.sharesOf(device.person, deed).some(isShared)) return true
     const histories = this.all('gotHistory').filter(fact => fact.device === device && fact.end <= this.now)
     const isBackedUp = deed.kind !== 'said' || !this.timerOf(deed)
     const sources = histories

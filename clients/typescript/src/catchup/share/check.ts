@@ -1,0 +1,73 @@
+// Decides what a device keeps of a share. Every field of the result follows from what an author has signed.
+import { idOf, meaningOf, type Meaning } from '../../content/meaning.js'
+import { contentOf, namesAuthor } from '../../content/mimi.js'
+import type { DeviceKey, Engine } from '../../mls/engine.js'
+import { mayHaveProof, openProof } from '../../protection/proof.js'
+import type { Item } from '../../state/snapshot.js'
+import type { Signed, Thread } from './file.js'
+
+/** Its functions return undefined for what cannot be found out now. */
+export interface Receiver {
+  engine: Engine
+  convoId: string
+  sharedBy: string
+  /** When the device has joined the group, in milliseconds. */
+  joinedAt: number
+  isInRoster(did: string): boolean | undefined
+  /** Reports whether the key is current or retired. */
+  isGenuine(key: DeviceKey): Promise<boolean | undefined>
+}
+
+/** A message with its edit and its reactions. */
+export interface Checked {
+  id: string
+  items: Item[]
+  hasAllVotes: boolean
+}
+
+/** The device reads a `late` entry in the log, if it was ever sent. */
+type Verdict = { id: string; item: Item; meaning: Meaning } | 'late' | 'stranger' | 'invalid' | 'undecided'
+
+async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): Promise<Verdict> {
+  const { engine, convoId, sharedBy, joinedAt } = receiver
+  // This comes before the lookup, so that no stranger's host sees the device's address.
+  const isMember = receiver.isInRoster(author.did)
+  if (!isMember) return isMember === undefined ? 'undecided' : 'stranger'
+  const raw = { sender: author.did, data, typed: true, createdAt: new Date(0).toISOString() } as const
+  const meaning = meaningOf(raw, 0)
+  if (!mayHaveProof(meaning) || !namesAuthor(contentOf(data), author.did, convoId)) return 'invalid'
+  const id = idOf(raw, convoId)
+  const time = await openProof(engine, author, id, proof)
+  if (time === undefined) return 'invalid'
+  if (time > joinedAt) return 'late'
+  const isGenuine = await receiver.isGenuine(author)
+  if (!isGenuine) return isGenuine === undefined ? 'undecided' : 'invalid'
+  const signed = { createdAt: new Date(time).toISOString(), proof: { key: author.signatureKey, bytes: proof } }
+  return { id, meaning, item: { ...raw, ...signed, seq: 0, deviceId: author.deviceId, sharedBy } }
+}
+
+export const isEdit = ({ data }: Signed) =>
+  meaningOf({ data, typed: true, createdAt: new Date(0).toISOString() }).kind === 'edit'
+
+/** With `isDecided` false, a later attempt may keep more. */
+export async function checkThreads(receiver: Receiver, threads: Thread[]) {
+  let isDecided = true
+  const check = async ({ entries, hasAllVotes }: Thread): Promise<Checked[]> => {
+    const verdicts = await Promise.all(entries.map(entry => checkEntry(receiver, entry)))
+    if (verdicts.includes('undecided')) isDecided = false
+    const [first] = verdicts
+    if (typeof first !== 'object' || first.meaning.kind !== 'message') return []
+    const checked = { id: first.id, items: [first.item], hasAllVotes }
+    for (const [i, entry] of entries.entries()) {
+      const verdict = verdicts[i]
+      if (i === 0 || verdict === 'late' || verdict === 'stranger') continue
+      if (typeof verdict === 'object' && verdict.meaning.target === first.id) checked.items.push(verdict.item)
+      // Without its edit, the message would show a text that its author has taken back.
+      else if (isEdit(entry)) return []
+      else checked.hasAllVotes = false
+    }
+    return [checked]
+  }
+  const kept = (await Promise.all(threads.map(check))).flat()
+  return { kept, isDecided }
+}

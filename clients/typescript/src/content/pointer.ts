@@ -1,0 +1,34 @@
+// The message that announces a share. To a client that does not know shares, it is a receipt for no message.
+import { compose, type Author, type Composed } from './compose.js'
+import type { Raw } from './meaning.js'
+import { contentOf, encodeReceipt, receiptIn } from './mimi.js'
+
+const EXTENSION = 'blue.catbird.share'
+const LIFETIME_SECONDS = 14 * 86_400
+
+/** Names the accounts that a share is for, and its encrypted file. */
+export interface Pointer {
+  to: string[]
+  uploadId: string
+  size: number
+  key: Uint8Array
+}
+
+export function composePointer(author: Author, { to, uploadId, size, key }: Pointer): Composed {
+  const fields = { part: encodeReceipt([]), extensions: new Map([[EXTENSION, [to, uploadId, size, key]]]) }
+  return compose(author, fields, { silent: true, expiresIn: LIFETIME_SECONDS, attachments: [uploadId], share: true })
+}
+
+export function pointerIn({ data, typed }: Pick<Raw, 'data' | 'typed'>): Pointer | undefined {
+  try {
+    const content = typed && contentOf(data)
+    const value = content?.extensions.get(EXTENSION)
+    if (!content || !Array.isArray(value) || !receiptIn(content.part)) return undefined
+    const [to, uploadId, size, key] = value as unknown[]
+    const hasFile = typeof uploadId === 'string' && Number.isSafeInteger(size) && key instanceof Uint8Array
+    if (!hasFile || !Array.isArray(to)) return undefined
+    return { to: to.filter(did => typeof did === 'string'), uploadId, size: Number(size), key }
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,272 @@
+import type { WorkerContext } from '../account/context.js'
+import { fingerprint, PATIENCE_MS } from '../account/lookups.js'
+import { backoff, Task, within } from '../base/async.js'
+import { randomId } from '../base/bytes.js'
+import { CatbirdError, hasCode, toError } from '../base/errors.js'
+import { settleLacks } from '../catchup/audience.js'
+import { checkThreads, isEdit, type Receiver } from '../catchup/share/check.js'
+import { chooseShare, unsharedPins } from '../catchup/share/choose.js'
+import { MAX_BYTES, openShare, sealShare, type Thread } from '../catchup/share/file.js'
+import { itemsToImport, noteAllVotes } from '../catchup/share/store.js'
+import { composePointer, pointerIn } from '../content/pointer.js'
+import { damaged } from '../files/exchange.js'
+import { Slots } from '../files/slots.js'
+import { getBytes, putBytes } from '../files/transfer.js'
+import type { Follower } from '../messages/follower.js'
+import type { History } from '../messages/history.js'
+import type { DeviceKey } from '../mls/engine.js'
+import { both, minus } from '../protection/extension.js'
+import { notSharing, sharesHistory } from '../protection/extras.js'
+import { membersIn } from '../protection/grants.js'
+import { noteFetched, settleShare } from '../state/sharing.js'
+import { rosterIn, shownInfo } from '../state/standing.js'
+import { importPage } from '../timeline/transfer.js'
+import { hasAllSince } from '../timeline/votes.js'
+import type { Actor } from './actor.js'
+import type { Actors } from './actors.js'
+
+/** Additions that follow each other within this time get one share. */
+const QUIET_MS = 500
+/** The pins, the polls and a screen of the newest messages are checked and shown before the rest. */
+const FIRST_THREADS = 75
+const CONCURRENT_LOOKUPS = 8
+/** How often a share is fetched while one of its keys cannot be looked up, and the longest pause in between. */
+const MAX_ATTEMPTS = 10
+const MAX_PAUSE_MS = 3_600_000
+
+interface Job {
+  task: Task
+  /** The additions that the app has asked for, and that are not done. */
+  adding: number
+  /** The last list of accounts that wait for a share, and when it counts as complete. */
+  owed?: { dids: string[]; quietAt: number }
+  /** The shares that had an undecided entry, by position. */
+  retries: Map<number, { attempts: number; at: number }>
+}
+
+/** Sends and fetches shares of the history in the background, so that no change and no message waits for one. */
+export class Shares {
+  readonly #jobs = new Map<string, Job>()
+  readonly #lookups = new Slots(CONCURRENT_LOOKUPS)
+  #isRunning = false
+
+  constructor(
+    private readonly context: WorkerContext,
+    private readonly actors: Actors,
+    private readonly follower: Follower,
+  ) {}
+
+  /** Starts the work, or tries again at once. */
+  start(): void {
+    this.#isRunning = true
+    for (const { id } of this.actors.all()) this.review(id)
+  }
+
+  stop(): void {
+    this.#isRunning = false
+    for (const { task } of this.#jobs.values()) task.stop()
+  }
+
+  /** Must be called when a conversation has changed. */
+  review(convoId: string): void {
+    const { owedShare, unfetched } = this.actors.snapshotOf(convoId) ?? {}
+    if (this.#isRunning && (owedShare?.length || unfetched?.length)) this.#jobOf(convoId).task.wake()
+  }
+
+  /** Keeps the next share back until an addition has ended, so that several batches get only one. */
+  async after(convoId: string, addition: () => Promise<void>): Promise<void> {
+    const job = this.#jobOf(this.actors.get(convoId).id)
+    job.adding++
+    try {
+      await addition()
+    } finally {
+      job.adding--
+      job.owed = undefined
+    }
+  }
+
+  /** Sends a share to members, as an admin. */
+  async shareWith(convoId: string, dids: string[]): Promise<void> {
+    const actor = this.actors.get(convoId)
+    await this.#readToEnd(actor)
+    const { info } = actor.state.current
+    if (!sharesHistory(info)) throw notSharing()
+    if (!info.admins.includes(actor.state.self))
+      throw new CatbirdError('NotAuthorized', 'only an admin can share the history with a member')
+    const strangers = minus(dids, info.members)
+    if (strangers.length > 0)
+      throw new CatbirdError('TargetNotMember', `${strangers.join(', ')} is not a member`, { dids: strangers })
+    await this.#send(actor, dids, true)
+  }
+
+  unsharedPins(convoId: string): Promise<string[]> {
+    const history = this.#historyOf(convoId)
+    return this.follower.read(history, () => (sharesHistory(history.snapshot.info) ? unsharedPins(history) : []))
+  }
+
+  #jobOf(convoId: string): Job {
+    const report = (error: unknown) => {
+      this.context.report(error, convoId)
+    }
+    const run = async () => {
+      const actor = this.actors.find(convoId)
+      if (!actor) this.#jobs.delete(convoId)
+      if (actor) await this.#fetchAll(actor, job)
+      if (actor) await this.#sendOwed(actor, job)
+    }
+    const job: Job = this.#jobs.get(convoId) ?? { task: new Task(run, report), adding: 0, retries: new Map() }
+    this.#jobs.set(convoId, job)
+    return job
+  }
+
+  async #sendOwed(actor: Actor, job: Job): Promise<void> {
+    const { owedShare: dids = [], outbox, info } = actor.state.current
+    // A member without a device in the group could not read the message that announces the share.
+    const due = minus(dids, info.unreachable ?? [])
+    if (due.length === 0) return
+    const isAdding = job.adding > 0 || outbox.some(({ kind }) => kind === 'add')
+    if (job.owed?.dids !== dids || isAdding) job.owed = { dids, quietAt: performance.now() + QUIET_MS }
+    const wait = job.owed.quietAt - performance.now()
+    if (wait > 0) {
+      job.task.wakeWithin(wait)
+      return
+    }
+    await this.#unlessRefused(actor, async () => {
+      await this.#readToEnd(actor)
+      const { info: now } = actor.state.current
+      const to = both(due, now.members)
+      if (sharesHistory(now) && now.status === 'active' && to.length > 0) await this.#send(actor, to)
+    })
+    await actor.update(current => settleShare(current, due))
+  }
+
+  async #readToEnd(actor: Actor): Promise<void> {
+    const isOpen = actor.state.current.info.status === 'active'
+    if (isOpen && !(await actor.readToEnd(true)))
+      throw new CatbirdError('Unavailable', 'the device cannot read the latest messages now', { temporary: true })
+  }
+
+  /** An admin's share is sent even if it is empty, because it ends the offer on the other admins' devices. */
+  async #send(actor: Actor, to: string[], evenIfEmpty = false): Promise<void> {
+    const { id: convoId, outbox, state } = actor
+    const history = this.#historyOf(convoId)
+    const share = await this.follower.read(history, () =>
+      chooseShare(history, row => hasAllSince(history, { owner: history, row })),
+    )
+    if (share.threads.length === 0 && !evenIfEmpty) return
+    const { bytes, key } = await sealShare(share)
+    const { uploader } = this.context
+    const uploadId = await putBytes(uploader.link, bytes, { convoId })
+    const pointer = composePointer({ did: state.self, convoId }, { to, uploadId, size: bytes.length, key })
+    await outbox.add({ kind: 'send', id: randomId(), ...pointer })
+    // These need no copy any more.
+    const positions = share.threads.flatMap(({ entries }) => entries.flatMap(({ position }) => position ?? []))
+    await actor.update(current => {
+      const { members, unreachable = [] } = current.info
+      return settleLacks(current, positions, minus(members, minus(to, unreachable)))
+    })
+  }
+
+  async #fetchAll(actor: Actor, { task, retries }: Job): Promise<void> {
+    const { state } = actor
+    if (!shownInfo(state.stored, state.self).accepted) return
+    for (const position of state.stored.unfetched ?? []) {
+      const { attempts = 0, at = 0 } = retries.get(position) ?? {}
+      if (performance.now() < at) {
+        task.wakeWithin(at - performance.now())
+        continue
+      }
+      const isDecided = await this.#unlessRefused(actor, () => this.#fetch(actor, position))
+      if (isDecided === false && attempts + 1 < MAX_ATTEMPTS) {
+        retries.set(position, {
+          attempts: attempts + 1,
+          at: performance.now() + backoff(2 * attempts + 3, MAX_PAUSE_MS),
+        })
+        task.wake()
+      } else {
+        retries.delete(position)
+        await actor.update(current => noteFetched(current, position))
+      }
+    }
+  }
+
+  /** Returns false if another attempt may keep more. */
+  async #fetch(actor: Actor, position: number): Promise<boolean> {
+    const item = await actor.messages.read(position)
+    const pointer = pointerIn(item)
+    if (!pointer) return true // It has expired, or the history was cleared.
+    const { uploadId: id, size, key } = pointer
+    if (size <= 0 || size > MAX_BYTES + 1024) throw damaged('with the shared messages is too large')
+    const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
+    const history = this.#historyOf(actor.id)
+    const receiver = this.#receiverOf(history, item.sender)
+    const keep = async (threads: Thread[]) => {
+      const { kept, isDecided } = await checkThreads(receiver, threads)
+      const now = this.context.api.session.clock.earliest()
+      await this.follower.read(history, async () => {
+        const isCleared = (await actor.messages.read(position)).erased
+        if (!isCleared) await importPage(history, await itemsToImport(history, kept), now)
+      })
+      await this.follower.read(history, () => noteAllVotes(history, kept, Math.min(share.seq, item.seq)))
+      return isDecided
+    }
+    const texts = share.threads.slice(0, FIRST_THREADS).map(({ entries }) => ({
+      entries: entries.filter((entry, i) => i === 0 || isEdit(entry)),
+      hasAllVotes: false,
+    }))
+    await keep(texts)
+    const isDecided = await keep(share.threads)
+    // The notices remove what was deleted or withdrawn, whatever the share says.
+    await actor.doubtImported()
+    return isDecided
+  }
+
+  #receiverOf({ id: convoId, state, rows, registeredAt }: History, sharedBy: string): Receiver {
+    const { arrival, info, trusted } = state.current
+    const { joinedAt = 0, rejoinedAt = joinedAt } = rows.progress
+    const roster = new Set(membersIn(rosterIn(state.current, state.self).granted))
+    const answers = new Map(trusted.map(name => [name, Promise.resolve<boolean | undefined>(true)]))
+    return {
+      engine: this.context.engine,
+      convoId,
+      sharedBy,
+      joinedAt: arrival?.at === undefined ? Math.max(rejoinedAt, registeredAt) : Date.parse(arrival.at),
+      isInRoster: did => roster.has(did) || (info.members.includes(did) ? undefined : false),
+      isGenuine: key => {
+        const answer = answers.get(fingerprint(key)) ?? this.#lookups.run(() => this.#lookUp(key))
+        answers.set(fingerprint(key), answer)
+        return answer
+      },
+    }
+  }
+
+  /** A key that its account has deleted since is no attack, so it is not reported. */
+  async #lookUp(key: DeviceKey): Promise<boolean | undefined> {
+    const { lookups } = this.context
+    if (await lookups.recent(key)) return true
+    const answer = lookups.askAndRecord(key).then(
+      standing => standing !== 'rejected',
+      () => undefined,
+    )
+    return within(PATIENCE_MS, answer, () => undefined)
+  }
+
+  /** Reports an error that another attempt would not mend. A share whose file is gone has expired. */
+  async #unlessRefused<T>({ id }: Actor, work: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await work()
+    } catch (error) {
+      this.context.lifetime.throwIfEnded()
+      if (toError(error).temporary) throw error
+      if (!hasCode(error, 'UploadNotFound', 'NotMember', 'ConvoNotFound', 'ConvoReplaced'))
+        this.context.report(error, id)
+      return undefined
+    }
+  }
+
+  #historyOf(convoId: string): History {
+    const history = this.follower.histories.get(convoId)
+    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
+    return history
+  }
+}

@@ -1,0 +1,33 @@
+import type { Conversation } from '@catbird/client'
+import { NameList } from '../people/NameList.js'
+import { useInfo } from '../session/session.js'
+import { t } from '../text/translate.js'
+import { Bar } from '../ui/Bar.js'
+import { useAction } from '../ui/hooks.js'
+import { toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
+
+/** Lets an admin give members' new devices the earlier messages. */
+export function ShareBar({ chat }: { chat: Conversation }) {
+  const { toShareWith: dids } = useInfo(chat)
+  const { busy, run } = useAction(toast)
+  if (!dids) return null
+  const text = rich(
+    '{names} {count, plural, one {has a new device} other {have new devices}}, which may lack earlier messages and pins.',
+    { names: <NameList dids={dids} first={3} />, count: dids.length },
+  )
+  const skip = () => void chat.skipShareHistory().catch(toast)
+  return (
+    <Bar kind="share" onDismiss={skip} label={t('Earlier messages')} text={<p>{text}</p>}>
+      <button
+        class="primary"
+        aria-disabled={busy}
+        onClick={() => {
+          run(() => chat.shareHistory(dids))
+        }}
+      >
+        {t('Share earlier messages')}
+      </button>
+    </Bar>
+  )
+}

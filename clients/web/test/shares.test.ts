@@ -1,0 +1,76 @@
+// Earlier messages for new members and new devices.
+import { newPoll } from '@catbird/client'
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { press } from './actions.js'
+import { box, button, choose, drawPicture, log, message, say, show } from './chat-support.js'
+import { Demo, screenshots } from './support.js'
+import { becomes } from './worker-support.js'
+
+const pins = (page: Page) => page.getByRole('region', { name: 'Pinned messages' })
+const setting = (page: Page) => page.getByLabel('New members can read earlier messages')
+
+test('a newcomer and a new device get the pins, the polls and the photos', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob] = await Promise.all([demo.open('alice'), demo.open('bob')])
+  await press(alice, 'New group')
+  await alice.getByLabel('Name', { exact: true }).fill('Climbing')
+  assert.equal(await setting(alice).isChecked(), true)
+  await screenshots(alice, 'share-new-group')
+  await setting(alice).uncheck()
+  await press(alice, 'Create group')
+  await box(alice).waitFor()
+  const id = await alice.evaluate(() => me.conversations()[0]!.id)
+  await say(alice, 'The door code is 1234')
+  await choose(alice, 'door code', 'Pin')
+  await pins(alice).waitFor()
+
+  await press(alice, 'Details')
+  await setting(alice).check()
+  await alice.getByRole('dialog').getByText('New members do not get this pin: The door code').waitFor()
+  await screenshots(alice, 'share-details')
+  await alice.keyboard.press('Escape')
+  await log(alice).getByText('You let new members read what is written from now on').waitFor()
+  await alice
+    .locator('input[type=file]')
+    .setInputFiles({ name: 'wall.png', mimeType: 'image/png', buffer: await drawPicture(alice) })
+  await say(alice, 'The north wall')
+  await alice.evaluate(async ({ id, poll }) => me.conversation(id).vote(await me.conversation(id).post(poll), 1), {
+    id,
+    poll: newPoll({ question: 'Which day?', options: ['Friday', 'Saturday'] }),
+  })
+  await press(alice, 'Details')
+  await alice.getByText('They will be able to read earlier messages and pins.').waitFor()
+  await alice.getByRole('textbox', { name: 'Add people' }).fill('bob')
+  await button(alice, 'Add').click()
+  await show(bob, id)
+  await press(bob, 'Accept')
+  await alice.keyboard.press('Escape')
+
+  const seesHistory = async (page: Page) => {
+    await message(page, 'north wall').getByText('Shared by alice').waitFor()
+    await becomes(() => log(page).locator('.poll b').allInnerTexts(), ['0', '1'])
+  }
+  await seesHistory(bob)
+  await becomes(() => bob.evaluate(async id => (await me.conversation(id).fileUsage()).files, id), 1)
+  await log(bob).getByText('you see only what a member has shared').waitFor()
+  await pins(bob).getByText('1 pinned message is not on this device.').waitFor()
+  await screenshots(bob, 'share-newcomer')
+  await press(bob, 'Details')
+  assert.deepEqual([await setting(bob).isChecked(), await setting(bob).isDisabled()], [true, true])
+  await screenshots(alice, 'share-pin')
+  await button(pins(alice), 'Post again').click()
+  await becomes(() => pins(bob).innerText(), 'The door code is 1234')
+
+  const phone = await demo.open('bob', { device: 'phone', size: 'phone' })
+  await show(phone, id)
+  const bar = alice.getByRole('region', { name: 'Earlier messages' })
+  await bar.getByText('bob has a new device').waitFor()
+  await screenshots(alice, 'share-offer')
+  await button(bar, 'Share earlier messages').click()
+  await bar.waitFor({ state: 'detached' })
+  await seesHistory(phone)
+  await pins(phone).getByText('The door code is 1234').waitFor()
+})
