@@ -1,5 +1,5 @@
 import type { Conversation, MessageEntry } from '@catbird/client'
-import { sentences, t } from '../text/translate.js'
+import { t } from '../text/translate.js'
 import { confirm } from '../ui/index.js'
 
 /** Asks the user before an edit goes to members who could not read the message. */
@@ -9,12 +9,9 @@ export async function mayEdit(chat: Conversation, { entry, text }: { entry: Mess
   if (count === 0) return true
   return confirm({
     title: t('Send this edit to new members too?'),
-    text: sentences(
-      t(
+    text: t(
         '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
         { count },
-      ),
-      t('Whoever has got a copy from you sees the edit as usual.'),
     ),
     action: t('Edit anyway'),
   })

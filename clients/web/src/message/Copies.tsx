@@ -1,5 +1,5 @@
 // Tells the author of a group's message that a member's new device may lack it, and sends it again.
-import { mayPost, type Conversation, type ConversationInfo, type CopyOffer, type MessageEntry } from '@catbird/client'
+import { mayPost, type Conversation, type ConversationInfo, type MessageEntry } from '@catbird/client'
 import { NameList } from '../people/NameList.js'
 import { useDismissed } from '../session/dismissed.js'
 import { isSmall } from '../session/rights.js'
@@ -24,43 +24,44 @@ export function useReminder(info: ConversationInfo): [isDue: boolean, dismiss: (
   return [info.mayLack !== undefined && !isDismissed && mindsDelivery(info, me.did), dismiss]
 }
 
-const countOf = ({ ids, anew }: CopyOffer) => ids.length + anew.length
-
-/** Returns the offer for one message or for all, what else to know before sending it, and the button. */
+/**
+ * Returns the offer for one message or for all, what else to know before sending it, and the button. Copies come first.
+ * Posting anew takes its own tap, because those who have joined since read that too.
+ */
 function useOffer(chat: Conversation, entry?: MessageEntry) {
   const { me } = useSession()
   const info = useInfo(chat)
   const { busy, run } = useAction(toast)
   const inputs = [info.members, entry ?? info.messageCount, info.mayLack?.join()]
   const { value: offer, reload } = useLoaded(() => chat.offerAgain(entry && [entry.id]), inputs)
-  if (!offer || countOf(offer) === 0 || !mayPost(info, me.did)) return undefined
-  const send = async () => {
-    await chat.sendAgain(offer).catch((cause: unknown) => {
+  if (!offer || !mayPost(info, me.did)) return undefined
+  const { ids, anew, newcomers } = offer
+  const hasCopies = ids.length > 0
+  if (!hasCopies && anew.length === 0) return undefined
+  const sendCopies = () =>
+    chat.sendAgain(offer).catch((cause: unknown) => {
       if (codeOf(cause) !== 'NotAuthorized') throw cause
       throw new Error(t('Somebody has just joined. Check who gets it, and try again.'), { cause })
     })
-    for (const id of offer.anew) {
+  const postAnew = async () => {
+    for (const id of anew) {
       await chat.postAnew(id)
       await chat.skipSendAgain([id])
     }
   }
-  const note = (
-    <>
-      {offer.newcomers.length > 0 &&
-        rich('{names} joined later, and would get a copy too.', { names: <NameList dids={offer.newcomers} /> })}{' '}
-      {offer.anew.length > 0 && t('What was edited or is too old is posted as a new message.')}{' '}
-      {offer.ids.length > 0 && t('A copy causes no notification.')}
-    </>
-  )
+  const note = hasCopies
+    ? t('A copy causes no notification.')
+    : newcomers.length > 0 &&
+      rich('{names} joined later, and would read it too.', { names: <NameList dids={newcomers} /> })
   const button = (
     <button
-      class={entry ? undefined : 'primary'}
+      class={hasCopies && !entry ? 'primary' : undefined}
       aria-disabled={busy}
       onClick={() => {
-        run(() => send().finally(reload))
+        run(() => (hasCopies ? sendCopies() : postAnew()).finally(reload))
       }}
     >
-      {t('Send again')}
+      {hasCopies ? t('Send again') : t('Post as new')}
     </button>
   )
   return { offer, note, button }
@@ -92,7 +93,7 @@ function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
       <p>
         {rich('{names} may not have {count, plural, one {# message} other {# messages}} of yours.', {
           names: <NameList dids={offer.mayLack} first={3} />,
-          count: countOf(offer),
+          count: offer.ids.length || offer.anew.length,
         })}
       </p>
       <small>{note}</small>
