@@ -60,7 +60,7 @@ import { maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import { copyOf, postAnew } from './forward.js'
+import { toForward, postAnew } from './forward.js'
 import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
@@ -168,8 +168,8 @@ export class Conversation {
   }
 
   /**
-   * Posts a copy of a message in the conversation `to`, and returns the copy's id. It first downloads the files that
-   * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the copy has
+   * Posts a message's content in the conversation `to`, and returns the new id. It first downloads the files that
+   * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the post has
    * only the file at that index, and no text. It throws PictureUnreadable or VideoUnreadable for a file whose metadata
    * cannot be removed. With `keepMetadata`, such a file is copied unchanged.
    */
@@ -184,7 +184,7 @@ export class Conversation {
   ): Promise<string> {
     if (!(to instanceof Conversation)) throw new CatbirdError('InvalidRequest', 'forward() needs a conversation')
     const read = (file: Attachment) => (hasBinaryBlobs() ? this.download(file) : this.downloadBytes(file))
-    return to.post(await copyOf(await this.entry(id), read, { index, keepMetadata }), options)
+    return to.post(await toForward(await this.entry(id), read, { index, keepMetadata }), options)
   }
 
   /** Replaces the text of one of your messages. Its files stay, and so do `custom` and `mentions` unless you pass them. */

@@ -11,18 +11,18 @@ const MEDIA = /^(image|video|audio)\//
 
 /**
  * Returns a draft with the text and the files of a message, and nothing about its author or its conversation.
- * An upload belongs to one conversation and is deleted with its message, so the copy gets its own, with a new key.
+ * An upload belongs to one conversation and is deleted with its message, so the new message gets its own, with a new key.
  */
-export async function copyOf(
+export async function toForward(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
   { index, keepMetadata = false }: { index?: number; keepMetadata?: boolean },
 ): Promise<Draft> {
   if (!entry || entry.deleted) throw new CatbirdError('MessageNotFound', 'the message is gone, or not on this device')
   if (entry.unsupported) throw new CatbirdError('InvalidRequest', 'this client cannot read the message')
-  const copyFile = async (file: Attachment): Promise<NewFile> => {
+  const takeFile = async (file: Attachment): Promise<NewFile> => {
     const data = await download(file)
-    return bareCopy(file, data).catch((error: unknown) => {
+    return withoutMetadata(file, data).catch((error: unknown) => {
       if (!keepMetadata) throw error
       return { ...file, data }
     })
@@ -30,10 +30,10 @@ export async function copyOf(
   if (index !== undefined) {
     const file = entry.files[index]
     if (!file) throw new CatbirdError('InvalidRequest', 'the message has no file at this index')
-    return { files: [await copyFile(file)], forwarded: true }
+    return { files: [await takeFile(file)], forwarded: true }
   }
   const files: NewFile[] = []
-  for (const file of entry.files) files.push(await copyFile(file))
+  for (const file of entry.files) files.push(await takeFile(file))
   return { ...pickContent(entry), files, forwarded: true, mentions: undefined }
 }
 
@@ -72,7 +72,7 @@ async function repetitionOf(
  * A picture without a preview, as from a bot or an earlier release, still has its metadata, and so may any video.
  * What was sent as a plain file stays unchanged. Throws PictureUnreadable or VideoUnreadable.
  */
-async function bareCopy(file: Attachment, data: Binary): Promise<NewFile> {
+async function withoutMetadata(file: Attachment, data: Binary): Promise<NewFile> {
   if (!MEDIA.test(file.type)) return { ...file, data }
   const blob = data instanceof Blob ? data.slice(0, data.size, file.type) : undefined
   const kind = blob ? await mediaKindOf(blob) : statedKindOf(file.type)

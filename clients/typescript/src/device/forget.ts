@@ -4,7 +4,7 @@ import type { WelcomeView } from '../api/methods.gen.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
-import { copyKeysOf } from '../messages/copies.js'
+import { repetitionKeysOf } from '../messages/duplicates.js'
 import { Pages } from '../messages/pages.js'
 import { hasSuccessor } from '../state/chain.js'
 import { readRemnant, writeRemnant } from '../state/remnant.js'
@@ -124,7 +124,13 @@ export class Forgetting {
     const plan = {
       id,
       messageCount,
-      keys: [...keys, cursorKey(id), attendanceKey(id), ...indexKeys, ...(await copyKeysOf(records, actor.messages))],
+      keys: [
+        ...keys,
+        cursorKey(id),
+        attendanceKey(id),
+        ...indexKeys,
+        ...(await repetitionKeysOf(records, actor.messages)),
+      ],
     }
     await writeRemnant(records, state.current, this.context.signer.did)
     await records.set(RECORD, plan)

@@ -2,7 +2,7 @@ import type { Source } from '../content/fold.js'
 import { withType } from '../content/legacy.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import type { Records } from '../store/store.js'
-import { marksOf } from './copies.js'
+import { marksOf } from './duplicates.js'
 import type { Location, MessagesView } from './messages.js'
 
 export type Erasure = NonNullable<Item['erased']>

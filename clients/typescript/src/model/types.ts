@@ -173,7 +173,7 @@ export interface MessageContent {
   text: string
   files: Attachment[]
   custom?: Custom
-  /** Set if its sender states that it is a copy of another message. */
+  /** Set if its sender states that it has forwarded it. */
   forwarded?: true
   /** The DIDs that its sender calls on; see findMentions(). */
   mentions?: string[]

@@ -6,7 +6,7 @@ import { bytesOf } from '../base/json.js'
 import { noteAudience, settleLacks } from '../catchup/audience.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
-import { duplicateKey } from '../messages/copies.js'
+import { duplicateKey } from '../messages/duplicates.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
 import { charterOf } from '../protection/extension.js'
@@ -77,7 +77,7 @@ export class Entries {
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
     const read = readUpTo(mark)
     const header = parseHeader(message)
-    await this.erasures.noteCopy(entry, header)
+    await this.erasures.noteRepetition(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
 
     // An earlier attempt was stored, but the device has lost its record of it.

@@ -1,6 +1,6 @@
 import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
-import { addCopy, duplicateKey, marksOf } from '../messages/copies.js'
+import { addRepetition, duplicateKey, marksOf } from '../messages/duplicates.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry } from '../model/types.js'
 import { patchPosition } from '../state/patch.js'
@@ -62,13 +62,13 @@ export class Erasures {
   ) {}
 
   /** Must be called for each entry that the device reads. */
-  async noteCopy({ sender, seq, createdAt }: Entry, header?: Header): Promise<void> {
+  async noteRepetition({ sender, seq, createdAt }: Entry, header?: Header): Promise<void> {
     if (!header?.messageId) return
     const { group, loss } = this.state.current
     // The original of a later repetition, which a device that is rejoining after a restore cannot read.
     const unreadable = !group && loss !== undefined
     if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
-    await addCopy(this.context.records, this.state.id, duplicateKey(sender, header.messageId), { seq, createdAt })
+    await addRepetition(this.context.records, this.state.id, duplicateKey(sender, header.messageId), { seq, createdAt })
   }
 
   /** Makes one attempt to delete the messages at these positions, and their repetitions. */

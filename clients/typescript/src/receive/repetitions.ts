@@ -1,5 +1,5 @@
 import { contentId, roomUri } from '../content/mimi.js'
-import { keyOf } from '../messages/copies.js'
+import { keyOf } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
 import type { Item } from '../state/snapshot.js'
 import type { Holds } from '../trust/holds.js'

@@ -2,7 +2,7 @@
 import type { Entry, Page, Period } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { bytesOf } from '../base/json.js'
-import { duplicateKey, keyOf } from '../messages/copies.js'
+import { duplicateKey, keyOf } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
 import { messageIdOf, type Loss } from '../mls/header.js'
 import { both, minus, union } from '../protection/extension.js'

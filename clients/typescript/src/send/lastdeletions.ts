@@ -1,7 +1,7 @@
 // Carries out the deletions that are still queued when the device ends.
 import type { WorkerContext } from '../account/context.js'
 import { ignore } from '../base/errors.js'
-import { erasedEntries } from '../messages/copies.js'
+import { erasedEntries } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
 import { deleteIfAllowed } from '../receive/erasures.js'
 import { NO_ACCESS, putDeletion, type NoticeContext } from '../receive/putnotice.js'

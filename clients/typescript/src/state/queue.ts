@@ -16,7 +16,7 @@ export const append = ({ outbox }: Snapshot, change: Queued) => patchQueue({ out
 export const moveToFront = ({ outbox }: Snapshot, change: Queued) =>
   patchQueue({ outbox: [change, ...outbox.filter(other => other !== change)] })
 
-/** Marks the queued messages, because a copy of this device's store may have sent them at `since` or later. */
+/** Marks the queued messages, because a clone of this device's store may have sent them at `since` or later. */
 export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
   patchQueue({
     outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince: since, ...change } : change)),

@@ -25,7 +25,7 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   lostAt?: string
   /** For a lost removal, how many members the device knew, including those whom it had removed. */
   groupSize?: number
-  /** Set if entries since this time have expired unread. A copy of the store may have sent the message among them. */
+  /** Set if entries since this time have expired unread. A clone of the store may have sent the message among them. */
   mayRepeatSince?: number
   /** Set if the server may have stored the message, and members may have read it, before a restore lost it. */
   maybeLost?: true

@@ -352,8 +352,8 @@ export class Timelines {
     if (change?.error && !(action.kind === 'delete' && mayHaveArrived(change))) {
       if (action.kind === 'retry' && owner !== history) {
         // The new message is stored before the old one goes.
-        const copy = await carryOver(history, view, message)
-        tickets.push(await this.outboxOf(history.id).queue({ kind: 'send', id: changeId, ...copy }))
+        const carried = await carryOver(history, view, message)
+        tickets.push(await this.outboxOf(history.id).queue({ kind: 'send', id: changeId, ...carried }))
         await outbox.discard(change)
       } else if (action.kind === 'retry') tickets.push(await outbox.retry(change))
       else if (action.kind === 'discard' || action.kind === 'delete') await outbox.discard(change)

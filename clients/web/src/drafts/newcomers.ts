@@ -10,8 +10,8 @@ export async function mayEdit(chat: Conversation, { entry, text }: { entry: Mess
   return confirm({
     title: t('Send this edit to new members too?'),
     text: t(
-        '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
-        { count },
+      '{count, plural, one {# member was} other {# members were}} added after you wrote this message. An edit sends its whole text to everybody. Catbird discards it for them, but another app could show it.',
+      { count },
     ),
     action: t('Edit anyway'),
   })

@@ -5,7 +5,7 @@ import type { Item, Mark } from '../state/snapshot.js'
 import { put, type Records } from '../store/store.js'
 import type { MessagesView } from './messages.js'
 
-const MAX_COPIES = 20
+const MAX_MARKS = 20
 
 /** Identifies a message by its id or, in a store of version 1, by the time when it was first sent. */
 export const duplicateKey = (sender: string, id: string | number) => `${sender} ${String(id)}`
@@ -14,13 +14,12 @@ export const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) =>
   duplicateKey(sender, id ?? Date.parse(createdAt))
 
 // A DID can be too long for the name of a file.
-const copiesKey = async (convoId: string, key: string) =>
-  `copies/${convoId}/${(await sha256(toUtf8(key))).slice(0, 32)}`
+const marksKey = async (convoId: string, key: string) => `copies/${convoId}/${(await sha256(toUtf8(key))).slice(0, 32)}`
 
 /** Returns the entries of a message and of its repetitions. */
 export async function marksOf(records: Records, convoId: string, item: Item): Promise<Mark[]> {
-  const copies = await records.get<Mark[]>(await copiesKey(convoId, keyOf(item)))
-  return [{ seq: item.seq, createdAt: item.createdAt }, ...(copies ?? [])]
+  const later = await records.get<Mark[]>(await marksKey(convoId, keyOf(item)))
+  return [{ seq: item.seq, createdAt: item.createdAt }, ...(later ?? [])]
 }
 
 /** Returns all entries that a deletion takes off the server. */
@@ -39,7 +38,7 @@ const countKey = (convoId: string) => `copies/${convoId}/count`
 const numberKey = (convoId: string, n: number) => `copies/${convoId}/number/${String(n)}`
 
 /** Returns the keys of all records about repetitions. Release 0.3 has not numbered its own. */
-export async function copyKeysOf(records: Records, messages: MessagesView): Promise<string[]> {
+export async function repetitionKeysOf(records: Records, messages: MessagesView): Promise<string[]> {
   const { state } = messages
   const keys = [countKey(state.id)]
   const count = (await records.get<number>(countKey(state.id))) ?? 0
@@ -48,18 +47,18 @@ export async function copyKeysOf(records: Records, messages: MessagesView): Prom
     if (key !== undefined) keys.push(key, numberKey(state.id, n))
   }
   for (let position = 0; position < state.current.info.messageCount; position++) {
-    const key = await copiesKey(state.id, keyOf(await messages.read(position)))
+    const key = await marksKey(state.id, keyOf(await messages.read(position)))
     if (await records.get(key)) keys.push(key)
   }
   return keys
 }
 
 /** Records an entry of the message with this duplicateKey(). */
-export async function addCopy(records: Records, convoId: string, message: string, mark: Mark): Promise<void> {
-  const key = await copiesKey(convoId, message)
+export async function addRepetition(records: Records, convoId: string, message: string, mark: Mark): Promise<void> {
+  const key = await marksKey(convoId, message)
   const known = await records.get<Mark[]>(key)
   const count = (await records.get<number>(countKey(convoId))) ?? 0
   const numbered = known ? [] : [put(countKey(convoId), count + 1), put(numberKey(convoId, count), key)]
-  const others = (known ?? []).filter(copy => copy.seq !== mark.seq)
-  await records.commit([...numbered, put(key, [...others, mark].slice(-MAX_COPIES))])
+  const others = (known ?? []).filter(other => other.seq !== mark.seq)
+  await records.commit([...numbered, put(key, [...others, mark].slice(-MAX_MARKS))])
 }
