@@ -76,9 +76,11 @@ export function ClosedBar({ chat }: { chat: Conversation }) {
     )
   }
   const { directWith } = info
+  const text = t('You are no longer a member of this conversation.')
+  if (!directWith) return <p class="read-only">{text}</p>
   return (
-    <Bar kind="closed" label={t('Removed')} text={t('You are no longer a member of this conversation.')}>
-      {directWith && button(t('Start a new chat'), () => openDirect(me, directWith))}
+    <Bar kind="closed" label={t('Removed')} text={text}>
+      {button(t('Start a new chat'), () => openDirect(me, directWith))}
     </Bar>
   )
 }

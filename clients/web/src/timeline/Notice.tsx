@@ -101,7 +101,7 @@ export function Notice({ entry, shares }: { entry: Exclude<Line['content'], Mess
         </>
       ) : entry.kind === 'missing' ? (
         <>
-          <Icon name="warning" /> {gaps()[entry.gap.reason]}
+          <Icon name={entry.gap.reason === 'newDevice' ? 'device' : 'warning'} /> {gaps()[entry.gap.reason]}
         </>
       ) : entry.kind === 'timer' ? (
         <>

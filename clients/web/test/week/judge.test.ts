@@ -139,6 +139,25 @@ test('there is room for one banner, and for none in a conversation on a phone', 
   assert.deepEqual(inFrame(conversation([], { banners: banners.slice(1) }), laptop), [])
 })
 
+test('a bar leaves no room for a banner, or for another bar', () => {
+  const banners = ['Get a notification when somebody writes.']
+  assert.deepEqual(inFrame(conversation([], { banners, bars: ['Timer'] }), laptop), ['banner too many'])
+  assert.deepEqual(inFrame(conversation([], { bars: ['Timer', 'No device'] }), laptop), ['banner too many'])
+})
+
+test('an ordinary member may meet five different bars and warnings, on all devices together', () => {
+  const judge = new Judge()
+  const tooMuch = (device: Device, ...screens: Partial<Screen>[]) => {
+    for (const screen of screens) judge.see(list(screen), { truth, device, since: truth.now })
+    judge.checkCalm(truth)
+    return judge.faults.filter(fault => fault.startsWith('too much'))
+  }
+  const five = [...['A', 'B', 'C', 'D', 'A'].map(label => ({ bars: [label] })), { banners: ['Keep a backup.'] }]
+  const sixth = { warnings: ['carol.test may not have this.'] }
+  assert.deepEqual([tooMuch(alice, ...five, sixth), tooMuch(bob, ...five)], [[], []])
+  assert.deepEqual(tooMuch(laptop, sixth), ['too much to meet, bob’s phone: 6: A, B, C, D, backup, Missed messages'])
+})
+
 test('a question needs a reason, and ends with its answer', () => {
   const [isItYours, invitation] = [list({ banners: ['Is it yours?'] }), ['alice.test invited you to this group.']]
   assert.deepEqual(inFrame(isItYours, bob, beforeHistory), [])

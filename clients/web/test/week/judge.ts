@@ -1,4 +1,5 @@
 // The judge compares what the devices show with what has really happened. It needs no browser.
+import { isOrdinary, MAX_MET, metOn } from './calm.js'
 import type { Viewer } from './lines.js'
 import { isTitleOf, judgeList, judgeNotices, type LastOpen } from './news.js'
 import { ABOUT_MEMBERS, GOOD_NEWS, NOT_DELIVERED, isBannerCalledFor, isPromptCalledFor } from './questions.js'
@@ -14,6 +15,7 @@ const FAULTS = [
   'raw id',
   'error',
   'banner too many',
+  'too much to meet',
   'needless question',
   'question about members',
   'stale message',
@@ -40,7 +42,7 @@ const RAW_ID = /\bdid:[a-z]+:[\w.%:-]*|\b[\da-f]{8,}\b|Unknown account \(.*?\)/g
 
 /** Judges one frame. What is wrong here is a fault even if it only flashes. */
 export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
-  const { banners, prompts, alerts } = screen
+  const { banners, bars = [], prompts, alerts } = screen
   const chat = screen.chat && viewer.truth.chatAt(screen.chat.route)
   const as = (kind: Finding['kind'], details: string[]) => details.map(detail => ({ kind, detail }))
   const aboutMembers = prompts.filter(text => ABOUT_MEMBERS.some(({ pattern }) => pattern.test(text)))
@@ -54,7 +56,10 @@ export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
           !GOOD_NEWS.test(text) && !(chat && NOT_DELIVERED.test(text) && viewer.truth.in(chat, 'cutOff').length > 0),
       ),
     ),
-    ...as('banner too many', banners.length > room ? [banners.join(' | ')] : []),
+    ...as(
+      'banner too many',
+      banners.length > room || banners.length + bars.length > 1 ? [[...banners, ...bars].join(' | ')] : [],
+    ),
     ...as('question about members', aboutMembers),
     ...as('needless question', [
       ...banners.filter(text => !isBannerCalledFor(text, viewer)),
@@ -119,8 +124,13 @@ export class Judge {
   /** Whom the author of a message was offered to send it again for. */
   readonly #offered = new Map<Said, string[]>()
 
+  /** The bars, questions and warnings that each person has met. */
+  readonly #met = new Map<string, Set<string>>()
+
   see(screen: Screen, viewer: Viewer): void {
     this.frames++
+    const { person } = viewer.device
+    this.#met.set(person, new Set([...(this.#met.get(person) ?? []), ...metOn(screen)]))
     this.record(viewer.device, judgeFrame(screen, viewer))
     const gone = vanished(this.#latest.get(viewer) ?? screen, screen, viewer)
     this.record(
@@ -169,6 +179,20 @@ export class Judge {
     for (const said of truth.all('said').filter(said => !truth.mayBeGone(said)))
       for (const person of truth.unreached(said).filter(name => !this.#offered.get(said)?.includes(name)))
         this.record(truth.devicesOf(person)[0]!, [{ kind: 'member not reached', detail: labelOf(said) }])
+  }
+
+  /** At the end, no ordinary member may have met too much. It returns a line about each of them. */
+  checkCalm(truth: Truth): string[] {
+    return [...this.#met]
+      .filter(([person]) => isOrdinary(person, truth))
+      .map(([person, met]) => {
+        const detail = `${met.size}: ${[...met].join(', ')}`
+        if (met.size > MAX_MET)
+          this.record(truth.all('signedIn').find(({ device }) => device.person === person)!.device, [
+            { kind: 'too much to meet', detail },
+          ])
+        return `${person} has met ${detail}`
+      })
   }
 
   /** Makes a device show the whole chat again. */

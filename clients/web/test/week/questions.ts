@@ -94,6 +94,11 @@ function isByAdmin(chat: Chat, truth: Truth): boolean {
 const PROMPTS: Question[] = [
   { pattern: /^(New poll|Who reacted|Media, files and links)$/, isCalledFor: () => true },
   {
+    pattern: /^Only admins write here/,
+    isCalledFor: ({ truth, device }, chat) =>
+      !!chat && truth.in(chat, 'restricted').some(({ by }) => by !== device.person),
+  },
+  {
     pattern: /added you to this group/,
     isCalledFor: ({ truth, device }, chat) =>
       !!chat && truth.needsNoAnswer(chat, device.person) === 'subgroup' && !isByAdmin(chat, truth),

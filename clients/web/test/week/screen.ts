@@ -29,6 +29,10 @@ export type Entry = Message | { kind: 'line'; text: string } | { kind: 'separato
 export interface Screen {
   text: string
   banners: string[]
+  /** The labels of the bars below a conversation. */
+  bars?: string[]
+  /** The warnings below and between messages. */
+  warnings?: string[]
   /** The bars below a conversation, and the titles of dialogs. */
   prompts: string[]
   /** Alerts, toasts, failures below a message, and the title of a page that replaces the app. */
@@ -101,7 +105,11 @@ export function watchScreen(origin: string): void {
     return {
       text: `${document.title} ${textOf(document.body)}`,
       banners: texts('.app-notice'),
-      prompts: texts('.chat-bar, dialog h2'),
+      bars: visible('.chat-bar').map(bar => bar.ariaLabel ?? ''),
+      warnings: texts('.failure, .chat-notice').filter(text =>
+        /may not have|not delivered|not to a device|^Not sent|^Some messages (?!from before)/i.test(text),
+      ),
+      prompts: texts('.chat-bar, .read-only, dialog h2'),
       alerts: texts('[role=alert], .toast, .failure:not(.may-lack), .screen h1'),
       members: members.length > 0 ? members : undefined,
       rows: [...document.querySelectorAll<HTMLAnchorElement>('.inbox li a[href^="#/chat/"]')].map(rowOf),

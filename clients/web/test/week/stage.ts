@@ -38,7 +38,7 @@ export class Stage implements World {
       judge.checkReach(truth)
       const [messages, devices] = [truth.all('said').length, truth.all('signedIn').length]
       t.diagnostic(`${messages} messages, ${devices} devices, ${judge.visits} visits, ${judge.frames} frames`)
-      for (const line of judge.report()) t.diagnostic(line)
+      for (const line of [...judge.checkCalm(truth), ...judge.report()]) t.diagnostic(line)
       assert.equal(judge.faults.length, 0, 'the judge has found faults')
     })
   }
