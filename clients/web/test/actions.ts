@@ -27,6 +27,14 @@ export async function openSettings(page: Page): Promise<void> {
   await page.getByText('This device', { exact: true }).waitFor()
 }
 
+/** Uses the settings, because the warning about a lost device may stand before the offer. */
+export async function turnOnNotifications(page: Page): Promise<void> {
+  const { hash } = new URL(page.url())
+  await openSettings(page)
+  await page.getByRole('switch', { name: 'Notify me on this device' }).click()
+  await page.evaluate(hash => void (location.hash = hash), hash)
+}
+
 export async function signOut(page: Page): Promise<void> {
   await press(page, /^Sign out(:|$)/)
   await press(page, 'Sign out and erase')

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { BrowserContext, Page } from 'playwright-core'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
-import { list, press } from './actions.js'
+import { list, turnOnNotifications } from './actions.js'
 import { message, say, show } from './chat-support.js'
 import { Demo, watchedContext } from './support.js'
 import { becomes, observeWorker, usePushService, WITH_WORKER } from './worker-support.js'
@@ -66,7 +66,7 @@ test('an hour with the app takes few requests, and the benchmark has every kind 
     }, id)
     ids.push(id)
   }
-  await press(first, 'Turn on')
+  await turnOnNotifications(first)
   await becomes(() => first.evaluate(() => me.pushSubscribed()), true)
   const worker = await observeWorker(profile, `${url}/`)
   await first.close()

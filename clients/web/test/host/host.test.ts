@@ -10,7 +10,7 @@ import type { Browser, Page } from 'playwright-core'
 import { approveOAuth, freePort, LOOPBACK_ONLY, Network, type Account } from '../../../typescript/test/pds/network.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
-import { heading, list, press, row, submit } from '../actions.js'
+import { heading, list, press, row, submit, turnOnNotifications } from '../actions.js'
 import { box, button, message, say } from '../chat-support.js'
 import { photo } from '../samples.js'
 import { screenshots, watchedContext } from '../support.js'
@@ -255,7 +255,7 @@ test('a restart and a new machine keep the certificate, the accounts and Web Pus
   await usePushService(bob.context(), pushes.subscription)
   await bob.reload()
   const stored = bob.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
-  await press(bob, 'Turn on')
+  await turnOnNotifications(bob)
   await stored
 
   await pebble.stop()

@@ -14,7 +14,18 @@ import { approveOAuth, Network, type Account } from '../../../typescript/test/pd
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { trackDatabases } from '../../../typescript/test/support/databases.js'
 import { launch } from '../../../typescript/test/support/browser.js'
-import { heading, list, openSettings, press, problem, row, signOut, storedFor, submit } from '../actions.js'
+import {
+  heading,
+  list,
+  openSettings,
+  press,
+  problem,
+  row,
+  signOut,
+  storedFor,
+  submit,
+  turnOnNotifications,
+} from '../actions.js'
 import { drawPicture, message } from '../chat-support.js'
 import { screenshots, watchedContext } from '../support.js'
 import { observeWorker, usePushService, WITH_WORKER } from '../worker-support.js'
@@ -148,7 +159,7 @@ test('the service worker reads a push while the app is closed', async t => {
   await page.goto('about:blank')
   await page.goto(home)
   const stored = page.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
-  await press(page, 'Turn on')
+  await turnOnNotifications(page)
   await stored
   const worker = await observeWorker(page.context(), home)
   await page.goto('about:blank')

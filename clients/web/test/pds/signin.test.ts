@@ -10,7 +10,18 @@ import { serveApp } from '../../../typescript/test/pds/app.js'
 import { approveOAuth, Network, type Account } from '../../../typescript/test/pds/network.js'
 import { launch } from '../../../typescript/test/support/browser.js'
 import { startPushService } from '../../../typescript/test/support/pushservice.js'
-import { heading, list, openSettings, press, problem, row, signOut, signUp, submit } from '../actions.js'
+import {
+  heading,
+  list,
+  openSettings,
+  press,
+  problem,
+  row,
+  signOut,
+  signUp,
+  submit,
+  turnOnNotifications,
+} from '../actions.js'
 import { drawPicture, message } from '../chat-support.js'
 import { photo, SECRET } from '../samples.js'
 import { screenshots, watchedContext } from '../support.js'
@@ -96,7 +107,7 @@ test('a device chats, and its notifications have their text, on day 15 and on da
   await heading(phone, 'bob.test')
   await exchange(phone, 'Day 1')
   const subscribed = phone.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
-  await press(phone, 'Turn on')
+  await turnOnNotifications(phone)
   await subscribed
 
   for (const [days, text] of [
