@@ -2360,6 +2360,9 @@ paths:
                     items:
                       $ref: '#/components/schemas/linkView'
                     type: array
+                  private:
+                    $ref: '#/components/schemas/privateAccess'
+                    description: Set on a private service.
                   shared:
                     description: The links of other admins whose records list you.
                     items:
@@ -6132,6 +6135,8 @@ components:
           items:
             $ref: '#/components/schemas/linkView'
           type: array
+        private:
+          $ref: '#/components/schemas/privateAccess'
         shared:
           items:
             $ref: '#/components/schemas/linkView'
@@ -6631,6 +6636,17 @@ components:
           type: integer
       required:
         - fromSeq
+      type: object
+    privateAccess:
+      properties:
+        contact:
+          description: Whom to ask for access, or for that right.
+          type: string
+        mayInvite:
+          description: Whether your links admit accounts that the service has not allowed yet.
+          type: boolean
+      required:
+        - mayInvite
       type: object
     recordView:
       properties:

@@ -50,6 +50,19 @@ func (rt *Router) keepLink(r *request, convo, creator string, key []byte) (bool,
 	return err == nil, err
 }
 
+// liveLink returns a link with which people can ask to join, or LinkNotFound.
+func (rt *Router) liveLink(r *request, creator string, key []byte) (persistence.Link, error) {
+	link, err := rt.config.Store.FindLink(r.ctx, creator, key)
+	if err != nil {
+		return link, err
+	}
+	kept, err := rt.keepLink(r, link.Convo, creator, key)
+	if err == nil && (!kept || rt.config.Gate.Admit(r.ctx, creator) != nil) {
+		return link, conversation.ErrLinkNotFound
+	}
+	return link, err
+}
+
 type putLinkInput struct {
 	ConvoID   string     `json:"convoId" xrpc:"required"`
 	LinkKey   xrpc.Bytes `json:"linkKey" xrpc:"required"`
@@ -180,9 +193,10 @@ type askedView struct {
 }
 
 type getLinksOutput struct {
-	Links  []linkView  `json:"links"`
-	Asked  []askedView `json:"asked"`
-	Shared []linkView  `json:"shared,omitempty"`
+	Links   []linkView     `json:"links"`
+	Asked   []askedView    `json:"asked"`
+	Shared  []linkView     `json:"shared,omitempty"`
+	Private *privateAccess `json:"private,omitempty"`
 }
 
 // getLinks returns the links that the caller's account answers, and the requests that it has made.
@@ -209,7 +223,8 @@ func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error)
 		return out, err
 	}
 	out.Links, out.Shared = views[:len(own)], views[len(own):]
-	return out, nil
+	out.Private, err = rt.accessOf(r, account)
+	return out, err
 }
 
 // permittedLinks returns an account's links to the groups to which it may still add, and deletes the others.
@@ -284,15 +299,9 @@ func (rt *Router) requestToJoin(r *request, in *joinRequest) (out requestToJoinO
 	if !conversation.VerifyJoinRequest(in.LinkKey, account, in.Signature) {
 		return out, conversation.ErrLinkNotFound
 	}
-	link, err := rt.config.Store.FindLink(r.ctx, in.Creator, in.LinkKey)
+	link, err := rt.liveLink(r, in.Creator, in.LinkKey)
 	if err != nil {
 		return out, err
-	}
-	switch kept, err := rt.keepLink(r, link.Convo, in.Creator, in.LinkKey); {
-	case err != nil:
-		return out, err
-	case !kept || rt.config.Gate.Admit(r.ctx, in.Creator) != nil:
-		return out, conversation.ErrLinkNotFound
 	}
 	state, err := rt.config.Store.RequestToJoin(r.ctx, persistence.JoinRequest{
 		Creator: in.Creator, Key: in.LinkKey, Account: account, Signature: in.Signature, CreatedAt: rt.now(),

@@ -208,7 +208,7 @@ func New(c Config) (*Router, error) {
 		rt.tracer = c.TracerProvider.Tracer("catbird/router")
 	}
 	c.Events.OnSessionEnd(rt.forgetSession)
-	table := endpoints()
+	table := append(endpoints(), linkCheck())
 	rt.metrics = newMetrics(c.Registerer, table, rt.inFlight)
 	rt.engine = rt.newEngine(table)
 	return rt, nil

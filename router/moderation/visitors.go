@@ -31,6 +31,9 @@ func (g *Gate) catchUp(ctx context.Context) {
 	_ = g.refreshAfter(ctx, g.begun.Load())
 }
 
+// Contact returns whom an account that is not allowed should ask. It may be empty.
+func (g *Gate) Contact() string { return g.policy.Contact }
+
 // Admissions returns what is stored about each of accounts, in their order.
 func (g *Gate) Admissions(ctx context.Context, accounts ...string) ([]persistence.Admission, error) {
 	return g.store.Admissions(ctx, accounts)

@@ -2,6 +2,10 @@ package growth
 
 import (
 	"context"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"net/url"
 
 	"catbird/test/harness"
 )
@@ -22,6 +26,18 @@ var linkSteps = []step{
 	}),
 	withLink("requestToJoin", func(ctx context.Context, w *world, l harness.Link) error {
 		return errorOf(w.api.As(w.did(newcomer)).RequestToJoin(ctx, l.Request(w.did(newcomer))))
+	}),
+	withLink("_link", func(ctx context.Context, w *world, l harness.Link) error {
+		query := url.Values{"creator": {bob}, "linkKey": {base64.StdEncoding.EncodeToString(l.LinkKey)}}
+		response, err := http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, http.MethodGet, w.node.URL+"/xrpc/_link?"+query.Encode(), nil)))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return errors.New(response.Status)
+		}
+		return nil
 	}),
 	withLink("getLinks", func(ctx context.Context, w *world, _ harness.Link) error {
 		if _, err := w.api.As(alice).GetLinks(ctx); err != nil {

@@ -170,6 +170,7 @@ export interface GetLinksOutput {
   /** Your newest 100 requests that have not ended, including refused ones. */
   asked: AskedView[]
   shared?: LinkView[]
+  private?: PrivateAccess
 }
 
 export interface GetPushKeyOutput {
@@ -369,6 +370,13 @@ export interface PeriodView {
   fromSeq: number
   /** The last seq that you can read. Missing while you are a member. */
   toSeq?: number
+}
+
+export interface PrivateAccess {
+  /** Whether your links admit accounts that the service has not allowed yet. */
+  mayInvite: boolean
+  /** Whom to ask for access, or for that right. */
+  contact?: string
 }
 
 export interface RecordView {
@@ -1092,6 +1100,8 @@ export interface Methods {
       asked: AskedView[]
       /** The links of other admins whose records list you. */
       shared?: LinkView[]
+      /** Set on a private service. */
+      private?: PrivateAccess
     }
   }
   /** Asks the creator of a link to add you, unless you are a member. */
