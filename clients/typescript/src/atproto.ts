@@ -2,9 +2,9 @@
 import { toPortrait } from './account/portrait.js'
 import { callPds, type AtprotoAgent } from './atproto/agent.js'
 import { keepDeviceId } from './atproto/deviceid.js'
-import { askResolver, Documents } from './atproto/documents.js'
+import { Documents } from './atproto/documents.js'
 import { readPicture, readProfile } from './atproto/profiles.js'
-import { repositoryIdentity, type RepositoryOptions } from './atproto/repository.js'
+import { identityWith, type RepositoryOptions } from './atproto/repository.js'
 import { ServiceAuth } from './atproto/serviceauth.js'
 import { CatbirdError } from './base/errors.js'
 import { Catbird } from './client/catbird.js'
@@ -39,6 +39,8 @@ export async function openWithAgent(agent: AtprotoAgent, options: AgentOptions):
 export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Promise<Options> {
   const did = signedInDid(agent)
   const { serviceDid, plcDirectory, handleResolver, allowLocalhost, allowPrivate, ...rest } = { ...given }
+  const lookups = { plcDirectory, allowLocalhost, allowPrivate, fetch: rest.fetch }
+  const documents = new Documents(rest.identity ? lookups : { ...lookups, handleResolver }, agent)
   const options: Options = {
     ...rest,
     did,
@@ -48,17 +50,11 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
     token: lxm => auth.token(lxm),
     identity:
       rest.identity ??
-      repositoryIdentity({
-        plcDirectory,
-        allowLocalhost,
-        allowPrivate,
-        fetch: rest.fetch,
-        handleResolver: handleResolver ?? (handle => askResolver(handle, (...call) => callPds(agent, ...call))),
+      identityWith(documents, {
         putRecord: input => callPds(agent, 'com.atproto.repo.putRecord', {}, input),
         deleteRecord: input => callPds(agent, 'com.atproto.repo.deleteRecord', {}, input),
       }),
   }
-  const documents = new Documents({ plcDirectory, allowLocalhost, allowPrivate, fetch: rest.fetch })
   const auth: ServiceAuth = new ServiceAuth(agent, checkOptions(options), documents, serviceDid)
   // A new device needs the server anyway, so a wrong set-up is reported at once.
   options.deviceId = rest.deviceId ?? (await keepDeviceId(options, () => auth.audiences()))

@@ -2,7 +2,7 @@
 // Counts the requests and writes of a device. The server has its default rate limit.
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
-import { repositoryIdentity, type Conversation, type Identity, type Options } from '@catbird/client'
+import { type Conversation, type Identity, type Options } from '@catbird/client'
 import { Deferred, within } from '../src/base/async.js'
 import { watchCalls } from './support/calls.js'
 import {
@@ -307,20 +307,6 @@ test('post() does not wait for the keys of the devices that members have added',
   const waited = await during(wire.all, laptop.conversation(chat.id))
   assert(waited.length <= 10, countsOf(waited))
   await wire.reach(members.length, 'getKeyPackages')
-})
-
-test('lookups honor the Retry-After of the PLC directory', async t => {
-  const refuse = t.mock.fn(() => Promise.resolve(Response.json({}, { status: 429, headers: { 'retry-after': '600' } })))
-  const lookups = repositoryIdentity({ plcDirectory: 'http://127.0.0.1', putRecord: refuse, fetch: refuse })
-  const store = { get: () => Promise.resolve(undefined), set: () => Promise.resolve() }
-  const lookUp = () => lookups.verify({ did: newDid(), deviceId: 'laptop', signatureKey: new Uint8Array(32) }, store)
-  await assert.rejects(lookUp(), /429/)
-  await assert.rejects(lookUp(), /429/)
-  assert.equal(refuse.mock.callCount(), 1)
-  const later = performance.now() + 601_000
-  t.mock.method(performance, 'now', () => later)
-  await assert.rejects(lookUp(), /429/)
-  assert.equal(refuse.mock.callCount(), 2)
 })
 
 test('a burst of messages gets one read mark and one receipt, and the server has the mark when the calls resolve', async t => {

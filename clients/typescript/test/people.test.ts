@@ -24,6 +24,7 @@ import {
   identity,
   joined,
   methodOf,
+  newDid,
   open,
   reaches,
   recordsOf,
@@ -165,8 +166,9 @@ test('a profile is not read from a private address, or beyond its size', async (
   }
   hosts.requests.length = 0
   for (hosts.pds of ['https://127.0.0.1', 'https://localhost', 'http://pds.example']) {
-    assert.deepEqual(await identity.profileOf?.(did), {})
-    assert.equal(await identity.pictureOf?.(did, 'one'), undefined)
+    const other = newDid() // The first account's document is cached.
+    assert.deepEqual(await identity.profileOf?.(other), {})
+    assert.equal(await identity.pictureOf?.(other, 'one'), undefined)
   }
   assert.deepEqual(hosts.requests, [])
 })

@@ -3,13 +3,17 @@ import { BoundedMap } from '../base/boundedmap.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { IDENTITY_TIMEOUT_MS, type Identity, type IdentityStore } from '../model/identity.js'
+import { HostPaused, IDENTITY_TIMEOUT_MS, type Identity, type IdentityStore } from '../model/identity.js'
 import type { Context } from './context.js'
 import { standingOf, Verdicts, type Standing } from './verdicts.js'
 
 /** How long a lookup may delay a conversation. */
 export const PATIENCE_MS = 3000
 const MAX_RETRY_MS = 60_000
+/** The devices in one room must not all continue at the moment when a pause ends. */
+const SPREAD_MS = 5000
+/** The names of the errors with which fetch fails without a response. */
+const UNANSWERED = ['AbortError', 'TimeoutError', 'TypeError']
 const MAX_FAILED = 10_000
 /** A new device joins all conversations of its account within a short time, and they share one lookup. */
 const SHARED_MS = 60_000
@@ -35,6 +39,8 @@ interface Lookup {
   failures: number
   /** Until then, callers share this result. */
   retryAt: number
+  /** The host has answered the last attempt with an error other than its rate limit. */
+  isRefused?: boolean
 }
 
 /** Calls Identity.verify for all conversations: once at a time for each key, and with backoff after a failure. */
@@ -43,6 +49,7 @@ export class Lookups {
   readonly #lookups = new BoundedMap<string, Lookup>(MAX_FAILED)
   /** When keys were last rejected, oldest first. */
   readonly #rejectedAt = new BoundedMap<string, number>(MAX_FAILED)
+  readonly #isHostBusy = new BoundedMap<string, () => boolean>(MAX_FAILED)
   readonly #store: IdentityStore
 
   constructor(
@@ -117,6 +124,12 @@ export class Lookups {
     return this.#lookups.has(fingerprint(device))
   }
 
+  /** Reports whether the key's lookup waits for a busy host that many accounts share, which is no fault of its own. */
+  isLimited(device: DeviceKey): boolean {
+    const key = fingerprint(device)
+    return !this.#lookups.get(key)?.isRefused && this.#isHostBusy.get(key)?.() === true
+  }
+
   /** Calls Identity.verify without sharing or emitting the result. */
   async ask(device: DeviceKey): Promise<boolean> {
     return (await this.#ask(device)) === 'current'
@@ -137,9 +150,10 @@ export class Lookups {
     const markRetired = () => {
       otherwise = 'retired'
     }
+    const watchHost = (isBusy: () => boolean) => void this.#isHostBusy.set(fingerprint(device), isBusy)
     try {
       const verified = await this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, () =>
-        this.identity.verify(publicPart(device), { ...this.#store, markRetired }),
+        this.identity.verify(publicPart(device), { ...this.#store, markRetired, watchHost }),
       )
       return verified ? 'current' : otherwise
     } catch (cause) {
@@ -157,11 +171,12 @@ export class Lookups {
     const key = fingerprint(device)
     const known = this.#lookups.get(key)
     if (known && performance.now() < known.retryAt) return known
-    const lookup = {
+    const lookup: Lookup = {
       result: this.askAndRecord(device),
       startedAt: performance.now(),
       failures: known?.failures ?? 0,
       retryAt: Infinity,
+      isRefused: known?.isRefused,
     }
     // A key that has failed before is not worth waiting for.
     if (known) lookup.startedAt = known.startedAt
@@ -172,7 +187,12 @@ export class Lookups {
         if (standing === 'rejected') this.context.report(untrusted(device))
       },
       (error: unknown) => {
-        lookup.retryAt = performance.now() + backoff(++lookup.failures, MAX_RETRY_MS)
+        const { cause } = error as CatbirdError
+        const pause = cause instanceof HostPaused ? cause : undefined
+        lookup.failures++
+        lookup.isRefused = !pause && !UNANSWERED.includes((Object(cause) as Error).name)
+        const ms = pause ? pause.ms + Math.random() * SPREAD_MS : backoff(lookup.failures, MAX_RETRY_MS)
+        lookup.retryAt = performance.now() + Math.min(ms, MAX_RETRY_MS)
         this.context.report(error)
       },
     )

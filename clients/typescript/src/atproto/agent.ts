@@ -7,6 +7,10 @@ export interface AtprotoAgent {
   fetchHandler(path: string, init: RequestInit): Promise<Response>
 }
 
+/** An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not. */
+export const sessionOf = (agent: AtprotoAgent): AtprotoAgent =>
+  (agent as { sessionManager?: AtprotoAgent }).sessionManager ?? agent
+
 /** Calls a query at the user's PDS, or with `input` a procedure. With `type`, the input is bytes of that type. */
 export function callPds(
   agent: AtprotoAgent,
@@ -15,11 +19,9 @@ export function callPds(
   input?: object,
   type = 'application/json',
 ) {
-  // An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not.
-  const { sessionManager = agent } = agent as { sessionManager?: AtprotoAgent }
   const body = input instanceof Uint8Array ? new Uint8Array(input) : JSON.stringify(input)
   const init = input ? { method: 'POST', headers: { 'content-type': type }, body } : { method: 'GET' }
-  const send = (signal: AbortSignal) => sessionManager.fetchHandler(xrpcPath(method, params), { ...init, signal })
+  const send = (signal: AbortSignal) => sessionOf(agent).fetchHandler(xrpcPath(method, params), { ...init, signal })
   const timeoutMs = input instanceof Uint8Array ? BLOB_TIMEOUT_MS : undefined
   return requestJson(method, send, { mayBeEmpty: input !== undefined, timeoutMs })
 }

@@ -128,6 +128,6 @@ export class DeviceRecords {
   }
 
   #query(method: string, params: Record<string, string>, maxBytes?: number): Promise<Json> {
-    return this.documents.getForeign(new URL(xrpcPath(`com.atproto.${method}`, params), this.pds), maxBytes)
+    return this.documents.getForeign(new URL(xrpcPath(`com.atproto.${method}`, params), this.pds), 'key', maxBytes)
   }
 }

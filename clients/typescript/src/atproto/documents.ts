@@ -1,14 +1,19 @@
+import { BoundedMap } from '../base/boundedmap.js'
 import { CatbirdError } from '../base/errors.js'
 import { checkPlatform } from '../base/platform.js'
 import { trim } from '../model/input.js'
 import { checkAddresses, isLoopback, isPermitted, type Allowed } from './addresses.js'
+import { callPds, sessionOf, type AtprotoAgent } from './agent.js'
+import { Hosts, type Urgency } from './hosts.js'
 import type { RepositoryOptions } from './repository.js'
 import { isHandle } from './syntax.js'
 import { getBytes, getJson, XrpcError, xrpcPath } from './xrpc.js'
 
 export const RESOLVABLE_DID = /^did:(plc|web):([a-z0-9.-]+)$/
 
-const MAX_PAUSE_MS = 3_600_000
+const MAX_CACHED = 2000
+const KEEP_MS = 600_000
+const MAX_URL_LENGTH = 2000
 
 type Json = Record<string, unknown>
 type Query = (method: string, params: Record<string, string>) => Promise<Json>
@@ -18,7 +23,7 @@ const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : []
 export const servicesOf = (document: Json) => listOf(document.service).map(service => Object(service) as Json)
 
 /** Returns the DID that a handle points to, according to com.atproto.identity.resolveHandle. */
-export async function askResolver(handle: string, query: Query): Promise<string | undefined> {
+async function askResolver(handle: string, query: Query): Promise<string | undefined> {
   try {
     const { did } = await query('com.atproto.identity.resolveHandle', { handle })
     if (typeof did !== 'string') throw new Error('the response of the handle resolver has no DID')
@@ -36,102 +41,182 @@ function checkUrl(name: string, value: unknown): string {
   throw new CatbirdError('InvalidRequest', `${name} must be a URL that starts with https:// or http://`)
 }
 
-/** Reads DID documents, and what they point to: an account's PDS and its handle. */
+/** What the client uses of a DID document. */
+interface Summary {
+  /** It is missing if the client must not contact the PDS, and null if the document names none. */
+  pds?: string | null
+  /** The first valid handle, which the account only claims. */
+  handle?: string
+}
+
+interface Cached {
+  at: number
+  summary: Promise<Summary>
+  /** Known once the document has arrived. */
+  pdsOrigin?: string
+  verifiedHandle?: Promise<string | undefined>
+}
+
+const isGone = (error: unknown) => error instanceof XrpcError && (error.status === 404 || error.status === 410)
+
+/**
+ * Reads DID documents, and what they point to: an account's PDS and its handle.
+ *
+ * Only names and pictures use a cached document. The check of a key always fetches it, because a PDS that the account
+ * has left must not vouch for any key.
+ */
 export class Documents {
   readonly #plcDirectory: string
   readonly #allowed: Allowed
   readonly #fetch?: typeof fetch
-  readonly #resolver?: (handle: string) => Promise<string | undefined>
-  /** The directory's last request for a pause. */
-  #pause?: { until: number; error: XrpcError }
+  readonly #resolver?: (handle: string, urgency: Urgency) => Promise<string | undefined>
+  readonly #hosts = new Hosts()
+  readonly #cache = new BoundedMap<string, Cached>(MAX_CACHED)
 
-  constructor({
-    plcDirectory = 'https://plc.directory',
-    handleResolver,
-    fetch,
-    ...rest
-  }: Omit<RepositoryOptions, 'putRecord'>) {
+  /** Without a `handleResolver`, the PDS of `agent` resolves handles. */
+  constructor(
+    { plcDirectory = 'https://plc.directory', handleResolver, fetch, ...rest }: Omit<RepositoryOptions, 'putRecord'>,
+    agent?: AtprotoAgent,
+  ) {
     checkPlatform({ fetch })
     this.#plcDirectory = checkUrl('plcDirectory', plcDirectory)
     this.#allowed = { allowLocalhost: rest.allowLocalhost === true, allowPrivate: rest.allowPrivate === true }
     this.#fetch = fetch
-    if (typeof handleResolver === 'function') this.#resolver = handleResolver
+    if (typeof handleResolver === 'function') this.#resolver = handle => handleResolver(handle)
     else if (handleResolver !== undefined) {
       const url = checkUrl('handleResolver', handleResolver)
-      this.#resolver = handle => askResolver(handle, (...call) => getJson(new URL(xrpcPath(...call), url), fetch))
+      this.#resolver = (handle, urgency) =>
+        askResolver(handle, (...call) => this.#getJson(new URL(xrpcPath(...call), url), urgency))
+    } else if (agent) {
+      this.#resolver = (handle, urgency) => {
+        const fetchHandler: AtprotoAgent['fetchHandler'] = (path, init) =>
+          this.#hosts.send('your PDS', urgency, () => sessionOf(agent).fetchHandler(path, init))
+        return askResolver(handle, (...call) => callPds({ fetchHandler }, ...call))
+      }
     }
   }
 
-  /** Returns the URL of the account's PDS, or undefined if the client must not contact it. */
-  async pdsOf(did: string): Promise<string | undefined> {
-    const document = await this.#document(did)
-    if (!document) return undefined
-    const pds = servicesOf(document).find(({ id }) => id === '#atproto_pds' || id === `${did}#atproto_pds`)
-    if (!pds) throw new Error(`the document of ${did} names no PDS`)
-    const url = pds.serviceEndpoint
-    return typeof url === 'string' && isPermitted(url, this.#allowed) ? url : undefined
+  get resolvesHandles(): boolean {
+    return this.#resolver !== undefined
   }
 
-  documentOf(did: string): Promise<Json | undefined> {
-    return this.#document(did)
+  /** Returns the URL of the account's PDS, or undefined if the client must not contact it. */
+  async pdsOf(did: string, urgency: Urgency = 'key'): Promise<string | undefined> {
+    const known = this.#recent(did)?.pdsOrigin
+    if (urgency === 'key') {
+      if (did.startsWith('did:plc:')) this.#hosts.noteAccount(new URL(this.#plcDirectory).origin, did)
+      // Retries during a pause of the PDS must not use up the directory's limit too.
+      if (known) this.#admitKey(known, did)
+    }
+    const { pds } = await this.#lookUp(did, urgency).summary
+    if (pds === null) throw new Error(`the document of ${did} names no PDS`)
+    if (pds && urgency === 'key') this.#admitKey(new URL(pds).origin, did)
+    return pds
+  }
+
+  /** Reports whether the host at which a lookup of the account's key now waits is shared, and is not down. */
+  waitsForSharedHost(did: string): boolean {
+    const directory = did.startsWith('did:plc:') ? new URL(this.#plcDirectory).origin : undefined
+    const origin = this.#cache.get(did)?.pdsOrigin ?? directory
+    return origin !== undefined && this.#hosts.isSharedAndUp(origin)
+  }
+
+  #admitKey(origin: string, did: string): void {
+    this.#hosts.noteAccount(origin, did)
+    this.#hosts.check(origin, 'key')
+  }
+
+  /** Fetches the whole document, without the cache. */
+  async documentOf(did: string, urgency: Urgency = 'key'): Promise<Json | undefined> {
+    const [, method, host = ''] = RESOLVABLE_DID.exec(did) ?? []
+    const webUrl = `https://${host}/.well-known/did.json`
+    if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowed))) return undefined
+    const document = await (method === 'plc'
+      ? this.#getJson(new URL(`/${did}`, this.#plcDirectory), urgency)
+      : this.getForeign(webUrl, urgency))
+    if (!document.id) throw new Error(`the response for ${did} is not a DID document`)
+    return document.id === did ? document : undefined
   }
 
   /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
-  async getForeign(url: string | URL, maxBytes?: number): Promise<Json> {
+  async getForeign(url: string | URL, urgency: Urgency, maxBytes?: number): Promise<Json> {
     await this.#checkHost(new URL(url))
-    return getJson(url, this.#fetch, maxBytes)
+    return this.#getJson(url, urgency, maxBytes)
   }
 
-  /** Like getForeign, for a blob. */
+  /** Like getForeign, for a picture. */
   async getForeignBytes(url: URL, maxBytes: number): Promise<Uint8Array> {
     await this.#checkHost(url)
-    return getBytes(url, this.#fetch, maxBytes)
+    return getBytes(url, this.#fetchFrom(url, 'name'), maxBytes)
+  }
+
+  #getJson(url: string | URL, urgency: Urgency, maxBytes?: number): Promise<Json> {
+    return getJson(url, this.#fetchFrom(url, urgency), maxBytes)
+  }
+
+  #fetchFrom(url: string | URL, urgency: Urgency): typeof fetch {
+    const { origin } = new URL(url)
+    const send = this.#fetch ?? globalThis.fetch
+    return (...request) => this.#hosts.send(origin, urgency, () => send(...request))
   }
 
   async #checkHost({ hostname }: URL): Promise<void> {
     if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
   }
 
+  /** The result decides who gets messages, so nothing comes from the cache. */
   async resolve(handle: string): Promise<string | undefined> {
-    const did = isHandle(handle) ? await this.#resolver?.(handle) : undefined
-    return did && (await this.#claimedHandle(did)) === handle ? did : undefined
+    const did = isHandle(handle) ? await this.#resolver?.(handle, 'key') : undefined
+    return did && (await claimedHandle(this.#lookUp(did, 'key'))) === handle ? did : undefined
   }
 
-  async handleOf(did: string): Promise<string | undefined> {
-    const handle = await this.#claimedHandle(did)
-    return handle && (await this.#resolver?.(handle)) === did ? handle : undefined
+  handleOf(did: string): Promise<string | undefined> {
+    const cached = this.#lookUp(did, 'name')
+    const verify = async () => {
+      const handle = await claimedHandle(cached)
+      return handle && (await this.#resolver?.(handle, 'name')) === did ? handle : undefined
+    }
+    const forget = () => (cached.verifiedHandle = undefined)
+    // Only a success is kept: a new handle may resolve in a moment.
+    if (!cached.verifiedHandle) (cached.verifiedHandle = verify()).then(handle => handle ?? forget(), forget)
+    return cached.verifiedHandle
   }
 
-  /** Only the first valid handle in a document counts. */
-  async #claimedHandle(did: string): Promise<string | undefined> {
-    const document = await this.#document(did).catch((error: unknown) => {
-      if (error instanceof XrpcError && (error.status === 404 || error.status === 410)) return undefined
-      throw error
-    })
-    return listOf(document?.alsoKnownAs)
+  #recent(did: string): Cached | undefined {
+    const cached = this.#cache.get(did)
+    return cached && Math.abs(Date.now() - cached.at) < KEEP_MS ? cached : undefined
+  }
+
+  #lookUp(did: string, urgency: Urgency): Cached {
+    const recent = this.#recent(did)
+    if (recent && urgency === 'name') return recent
+    const cached: Cached = { at: Date.now(), summary: this.#summarize(did, urgency) }
+    this.#cache.set(did, cached)
+    cached.summary.then(
+      ({ pds }) => (cached.pdsOrigin = pds ? new URL(pds).origin : undefined),
+      () => this.#cache.get(did) === cached && this.#cache.delete(did),
+    )
+    return cached
+  }
+
+  async #summarize(did: string, urgency: Urgency): Promise<Summary> {
+    const document = await this.documentOf(did, urgency)
+    if (!document) return {}
+    const service = servicesOf(document).find(({ id }) => id === '#atproto_pds' || id === `${did}#atproto_pds`)
+    const url = service?.serviceEndpoint
+    const isUsable = typeof url === 'string' && url.length <= MAX_URL_LENGTH && isPermitted(url, this.#allowed)
+    const handle = listOf(document.alsoKnownAs)
       .map(name => (typeof name === 'string' && /^at:\/\/[\w.-]+$/.test(name) ? name.slice(5).toLowerCase() : ''))
       .find(isHandle)
+    return { pds: isUsable ? url : service ? undefined : null, handle }
   }
+}
 
-  async #askDirectory(did: string): Promise<Json> {
-    if (this.#pause && performance.now() < this.#pause.until) throw this.#pause.error
-    try {
-      return await getJson(new URL(`/${did}`, this.#plcDirectory), this.#fetch)
-    } catch (error) {
-      if (error instanceof XrpcError && error.retryAfter && (error.status === 429 || error.status === 503)) {
-        const ms = Number(error.retryAfter) * 1000 || Date.parse(error.retryAfter) - Date.now()
-        this.#pause = { until: performance.now() + Math.min(ms, MAX_PAUSE_MS), error }
-      }
-      throw error
-    }
-  }
-
-  async #document(did: string): Promise<Json | undefined> {
-    const [, method, host = ''] = RESOLVABLE_DID.exec(did) ?? []
-    const webUrl = `https://${host}/.well-known/did.json`
-    if (!method || (method === 'web' && !isPermitted(webUrl, this.#allowed))) return undefined
-    const document = await (method === 'plc' ? this.#askDirectory(did) : this.getForeign(webUrl))
-    if (!document.id) throw new Error(`the response for ${did} is not a DID document`)
-    return document.id === did ? document : undefined
+async function claimedHandle({ summary }: Cached): Promise<string | undefined> {
+  try {
+    return (await summary).handle
+  } catch (error) {
+    if (isGone(error)) return undefined
+    throw error
   }
 }

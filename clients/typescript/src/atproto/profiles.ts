@@ -7,14 +7,14 @@ const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>
 
 /** The profile is empty if there is no record, or if the client must not contact the PDS. */
 export async function readProfile(documents: Documents, did: string): Promise<PublicProfile> {
-  const pds = await documents.pdsOf(did)
+  const pds = await documents.pdsOf(did, 'name')
   return pds ? profileAt(documents, pds, did) : {}
 }
 
 async function profileAt(documents: Documents, pds: string, did: string): Promise<PublicProfile> {
   const path = xrpcPath('com.atproto.repo.getRecord', { repo: did, collection: 'app.bsky.actor.profile', rkey: 'self' })
   try {
-    const { displayName, avatar } = fieldsOf((await documents.getForeign(new URL(path, pds))).value)
+    const { displayName, avatar } = fieldsOf((await documents.getForeign(new URL(path, pds), 'name')).value)
     return { ...(typeof displayName === 'string' && { displayName }), pictureId: cidOf(avatar) }
   } catch (error) {
     if (error instanceof XrpcError && error.status < 500 && error.error === 'RecordNotFound') return {}
@@ -24,12 +24,12 @@ async function profileAt(documents: Documents, pds: string, did: string): Promis
 
 /** The user's own PDS has the user's address anyway. The document of a did:web is on a host that its owner has chosen. */
 export async function readNeighborProfile(documents: Documents, did: string, own: string): Promise<PublicProfile> {
-  const pds = did.startsWith('did:plc:') ? await documents.pdsOf(did) : undefined
-  return pds && pds === (await documents.pdsOf(own)) ? profileAt(documents, pds, did) : {}
+  const pds = did.startsWith('did:plc:') ? await documents.pdsOf(did, 'name') : undefined
+  return pds && pds === (await documents.pdsOf(own, 'name')) ? profileAt(documents, pds, did) : {}
 }
 
 export async function readPicture(documents: Documents, did: string, cid: string): Promise<Uint8Array | undefined> {
-  const pds = await documents.pdsOf(did)
+  const pds = await documents.pdsOf(did, 'name')
   const path = xrpcPath('com.atproto.sync.getBlob', { did, cid })
   return pds ? documents.getForeignBytes(new URL(path, pds), MAX_PORTRAIT_BYTES) : undefined
 }

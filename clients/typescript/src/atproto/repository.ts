@@ -45,14 +45,20 @@ export interface RepositoryOptions {
  * Any other response, such as that for a deactivated account, means that the key cannot be checked now.
  */
 export function repositoryIdentity(options: RepositoryOptions): Identity {
-  const documents = new Documents(options)
+  return identityWith(new Documents(options), options)
+}
+
+export function identityWith(
+  documents: Documents,
+  options: Pick<RepositoryOptions, 'putRecord' | 'deleteRecord'>,
+): Identity {
   const at = (repo: string, rkey: string) => ({ repo, collection: COLLECTION, rkey })
   // With swapRecord, a write cannot bring back a key that another device has deleted since it was read.
   const put = (did: string, deviceId: string, keys: Keys, swapRecord?: string | null) =>
     options.putRecord({ ...at(did, deviceId), record: toRecord(keys), ...(swapRecord !== undefined && { swapRecord }) })
 
   return {
-    ...(options.handleResolver !== undefined && {
+    ...(documents.resolvesHandles && {
       resolve: handle => documents.resolve(handle),
       handleOf: did => documents.handleOf(did),
     }),
@@ -62,7 +68,10 @@ export function repositoryIdentity(options: RepositoryOptions): Identity {
     pictureOf: (did, pictureId) => readPicture(documents, did, pictureId),
 
     async verify({ did, deviceId, signatureKey }, lookup) {
+      let isAnswered = false
+      lookup.watchHost?.(() => !isAnswered && documents.waitsForSharedHost(did))
       const found = await (await DeviceRecords.of(documents, did))?.get(deviceId)
+      isAnswered = true
       const key = encodeKey(signatureKey)
       if (key && found?.current === key) return true
       if (found?.retired.some(retired => retired.key === key)) lookup.markRetired?.()

@@ -12,7 +12,6 @@ export class XrpcError extends Error {
     source: string,
     readonly status: number,
     { error, message }: Record<string, unknown> = {},
-    readonly retryAfter: string | null = null,
   ) {
     const details = [error, message].filter(text => typeof text === 'string').join(': ')
     super(`${source} returned ${String(status)} ${JSON.stringify(details.slice(0, 200))}`)
@@ -29,7 +28,7 @@ export async function requestJson(
   const response = await send(AbortSignal.timeout(timeoutMs))
   const json = await readObject(response, maxBytes)
   if (response.ok && (json ?? mayBeEmpty)) return json ?? {}
-  throw new XrpcError(source, response.status, json, response.headers.get('retry-after'))
+  throw new XrpcError(source, response.status, json)
 }
 
 /** Fetches a JSON object. It follows no redirect, which could lead to a private address. */

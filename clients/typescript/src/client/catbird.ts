@@ -25,7 +25,7 @@ import {
   checkRetire,
   trim,
 } from '../model/input.js'
-import type { JoinRequest, OwnJoinRequest } from '../model/joining.js'
+import type { JoinRequest, OwnJoinRequest, PrivateService } from '../model/joining.js'
 import type { Person } from '../model/person.js'
 import { checkSubscription, type PushOptions, type PushOutcome, type PushSubscriptionData } from '../model/push.js'
 import type {
@@ -331,6 +331,11 @@ export class Catbird {
   /** Returns who asks to join through this account's links, or with `all` also through other admins', oldest first. */
   joinRequests(options?: { all?: boolean }): Promise<JoinRequest[]> {
     return this.#backend.call('joinRequests', options?.all === true)
+  }
+
+  /** Returns whether this account's links admit new people to a private service, or undefined on a public one. */
+  privateService(): Promise<PrivateService | undefined> {
+    return this.#backend.call('privateService')
   }
 
   /** Returns the DID of a handle, a profile's URL or a DID. Throws HandleNotFound. */

@@ -210,6 +210,7 @@ const ofLinks = ({ links, shares }: Components) =>
     refuse: (convoId, did) => links.refuse(convoId, did),
     askToJoin: link => links.ask(link),
     ownJoinRequests: ended => links.asked(ended),
+    privateService: () => links.privateService(),
     linkName: convoId => links.nameOf(convoId),
   }) satisfies Partial<Handlers<Operations>>
 

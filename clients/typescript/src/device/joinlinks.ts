@@ -7,7 +7,13 @@ import { equal, randomId, toBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { Serial } from '../base/serial.js'
-import type { JoinLink, JoinRequest, OwnJoinRequest } from '../model/joining.js'
+import {
+  toPrivateService,
+  type JoinLink,
+  type JoinRequest,
+  type OwnJoinRequest,
+  type PrivateService,
+} from '../model/joining.js'
 import type { ConversationInfo } from '../model/types.js'
 import { adminsIn, member } from '../protection/grants.js'
 import {
@@ -207,6 +213,10 @@ export class JoinLinks {
       found.push({ creator: record.by.did, name, at: new Date(until - LIFETIME_MS).toISOString(), ended: true })
     }
     return found
+  }
+
+  async privateService(): Promise<PrivateService | undefined> {
+    return toPrivateService((await this.context.api.call('getLinks', {})).private)
   }
 
   /** Returns the name in the link with which this device has asked to join the conversation. */

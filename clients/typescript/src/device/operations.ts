@@ -1,6 +1,6 @@
 import type { Input, Output } from '../api/http.js'
 import type { FileOperations } from '../files/files.js'
-import type { JoinLink, JoinRequest, OwnJoinRequest } from '../model/joining.js'
+import type { JoinLink, JoinRequest, OwnJoinRequest, PrivateService } from '../model/joining.js'
 import type { Person } from '../model/person.js'
 import type { Previewed } from '../model/preview.js'
 import type { PushOutcome, PushRegistration } from '../model/push.js'
@@ -69,6 +69,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   letIn(convoId: string, changeId: string, dids: string[], all?: boolean): Promise<void>
   refuse(convoId: string, did: string): Promise<void>
   askToJoin(link: JoinLink): Promise<string | undefined>
+  privateService(): Promise<PrivateService | undefined>
   linkName(convoId: string): Promise<string | undefined>
   ownJoinRequests(ended?: boolean): Promise<OwnJoinRequest[]>
   createHistoryRequest(input: Input<'createHistoryRequest'>): Promise<void>

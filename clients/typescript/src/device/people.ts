@@ -1,16 +1,26 @@
 import type { Context } from '../account/context.js'
 import { PeopleCache, toPerson, type StoredPerson } from '../account/peoplecache.js'
 import { toPortrait } from '../account/portrait.js'
+import { BoundedMap } from '../base/boundedmap.js'
 import { Slots } from '../files/slots.js'
-import { IDENTITY_TIMEOUT_MS, type Identity } from '../model/identity.js'
-import { toDisplayName, type Person } from '../model/person.js'
+import { HostPaused, IDENTITY_TIMEOUT_MS, type Identity } from '../model/identity.js'
+import { toDisplayName, type Person, type PublicProfile } from '../model/person.js'
 import { shownInfo } from '../state/standing.js'
 import type { Actors } from './actors.js'
 
 const CONCURRENT_LOOKUPS = 4
 const MAX_WAITING = 1000
 const REFRESH_MS = 3_600_000
+/** The pause after a failure. It grows fourfold with each further one, up to REFRESH_MS. */
 const RETRY_MS = 60_000
+
+/** A lookup that has not succeeded yet. The next attempt asks only for what is missing. */
+interface Progress {
+  startedAt: number
+  failures: number
+  hasHandle?: boolean
+  profile?: PublicProfile
+}
 
 /** Looks up the handles, names and pictures of the accounts that the user has chosen to talk to. */
 export class People {
@@ -18,6 +28,7 @@ export class People {
   readonly #slots = new Slots(CONCURRENT_LOOKUPS)
   /** The accounts whose lookup is running or has just ended, and when the next one may start. */
   readonly #resting = new Map<string, number>()
+  readonly #unfinished = new BoundedMap<string, Progress>(MAX_WAITING)
 
   constructor(
     private readonly context: Context,
@@ -65,29 +76,44 @@ export class People {
     for (const [other, until] of this.#resting) if (until <= performance.now()) this.#resting.delete(other)
     if (this.#resting.has(did) || this.#resting.size >= MAX_WAITING) return
     this.#resting.set(did, Infinity)
-    // After a failure, the app shows what it has until it asks again.
-    const rest = () => this.#resting.set(did, performance.now() + RETRY_MS)
-    this.#slots.run(() => this.#lookUp(did)).then(rest, rest)
+    const known = this.#unfinished.get(did)
+    const isRecent = known && Math.abs(Date.now() - known.startedAt) < REFRESH_MS
+    const progress = isRecent ? known : { startedAt: Date.now(), failures: known?.failures ?? 0 }
+    const rest = (ms: number) => this.#resting.set(did, performance.now() + Math.min(ms, REFRESH_MS))
+    const attempt = async () => {
+      const named = await this.#lookUp(did, progress)
+      if (named.status === 'rejected') throw named.reason as Error
+      rest(RETRY_MS)
+    }
+    // After a failure, the app shows what it has until it asks again. An attempt during a pause sends no request.
+    this.#slots.run(attempt).catch((error: unknown) => {
+      this.#unfinished.set(did, progress)
+      rest(error instanceof HostPaused || !this.context.online ? RETRY_MS : RETRY_MS * 4 ** progress.failures++)
+    })
   }
 
-  /** Stores each part when it arrives, because the handle must not wait for a slow PDS. */
-  async #lookUp(did: string): Promise<void> {
+  /** Stores each part when it arrives, because the handle must not wait for a slow PDS. Returns how the handle's lookup has ended. */
+  async #lookUp(did: string, progress: Partial<Progress> = {}): Promise<PromiseSettledResult<void>> {
+    this.#unfinished.delete(did)
     const { identity } = this
     const ask = <T>(call: () => Promise<T> | undefined) =>
       this.context.lifetime.limit(IDENTITY_TIMEOUT_MS, async () => {
         if (!this.#isContact(did)) throw new Error(`${did} is no longer in an accepted conversation`)
         return call()
       })
-    const [named] = await Promise.allSettled([
-      ask(() => identity.handleOf?.(did)).then(handle => this.#update(did, { handle })),
-    ])
-    const { displayName, pictureId } = (await ask(() => identity.profileOf?.(did))) ?? {}
+    const lookUpHandle = async () => {
+      if (!progress.hasHandle) await this.#update(did, { handle: await ask(() => identity.handleOf?.(did)) })
+      progress.hasHandle = true
+    }
+    const [named] = await Promise.allSettled([lookUpHandle()])
+    const { displayName, pictureId } = (progress.profile ??= (await ask(() => identity.profileOf?.(did))) ?? {})
     const stored = await this.#update(did, { displayName: toDisplayName(displayName) })
     if (pictureId !== stored.pictureId) {
       const data = pictureId === undefined ? undefined : await ask(() => identity.pictureOf?.(did, pictureId))
       await this.#update(did, { pictureId, picture: data && (await toPortrait(data)) })
     }
     if (named.status === 'fulfilled') await this.#update(did, { checkedAt: Date.now() })
+    return named
   }
 
   async #update(did: string, change: Partial<StoredPerson>): Promise<StoredPerson> {

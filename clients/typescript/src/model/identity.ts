@@ -4,6 +4,16 @@ import type { PublicProfile } from './person.js'
 
 export const IDENTITY_TIMEOUT_MS = 30_000
 
+/** A lookup has failed because of its host's rate limit. */
+export class HostPaused extends Error {
+  constructor(
+    message: string,
+    readonly ms: number,
+  ) {
+    super(message)
+  }
+}
+
 /**
  * Decides which devices belong to an account. The client never encrypts a message to a rejected
  * device: it first removes the device from the group. It also drops the device's messages.
@@ -48,6 +58,8 @@ export interface IdentityStore {
 export interface IdentityLookup extends IdentityStore {
   /** Call it before returning false for a retired key. Nothing is encrypted to it, but what it has signed stays valid. */
   markRetired?(): void
+  /** @internal Receives a function that reports whether the lookup waits for a busy host that many accounts share. */
+  watchHost?(isBusy: () => boolean): void
 }
 
 /** For development only: accepts the first key of each device, so the server can add fake devices. */

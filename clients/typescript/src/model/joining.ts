@@ -16,6 +16,29 @@ export interface SharedLink {
   full?: true
 }
 
+/** What the links of one account do on a private service. */
+export interface PrivateService {
+  /** Whether they admit accounts that the service has not allowed yet. */
+  mayInvite: boolean
+  /** Whom to ask for access, or for that right. It may be empty. */
+  contact: string
+}
+
+export function toPrivateService(value: unknown): PrivateService | undefined {
+  if (!value) return undefined
+  const { mayInvite, contact } = value as Record<string, unknown>
+  return { mayInvite: mayInvite === true, contact: typeof contact === 'string' ? contact.slice(0, 300) : '' }
+}
+
+/** What the server says about a link that has not ended. */
+export interface LinkStatus {
+  convoId: string
+  /** It takes no further request. */
+  full: boolean
+  /** The right of its creator, if the service is private. */
+  privateService?: PrivateService
+}
+
 /** An account that asks to be let into a conversation. */
 export interface JoinRequest {
   convoId: string

@@ -13,7 +13,7 @@ import { noteDeparted } from '../state/turnover.js'
 import { evictAgain } from './evicted.js'
 import type { Guard } from './guard.js'
 import type { Fetched } from './memberlist.js'
-import { Stalls } from './stalls.js'
+import { LIMIT_BUDGET_MS, Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
 /** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */
@@ -49,7 +49,7 @@ export class Roster {
   #blockedHereSince?: number
   /** The epoch and the members after the last refusal of a commit. */
   #refusedWith?: string
-  readonly #stalls = new Stalls()
+  readonly #stalls = new Stalls(leaf => this.context.lookups.isLimited(leaf))
 
   constructor(
     private readonly context: TaskContext,
@@ -249,13 +249,15 @@ export class Roster {
   /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */
   async #stalling({ peers }: Group): Promise<Leaf[]> {
     const open = peers.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
-    const overdue = (members: Member[]) =>
-      this.#stalls.note(open, did => members.find(m => m.did === did)?.accepted === false)
+    const isInvitee = (members: Member[], did: string) => members.find(m => m.did === did)?.accepted === false
+    const overdue = (members: Member[]) => this.#stalls.note(open, did => isInvitee(members, did))
     this.task.wakeWithin(STALL_CHECK_MS)
     if (overdue(this.#members).length === 0 || !(await this.#canLookUp())) return []
     this.invalidate() // No event says that an invitee has accepted.
     const { members } = await this.context.wait(() => this.trust.members.current())
-    return this.trust.lookUpAgain(peers, overdue(members))
+    const failing = await this.trust.lookUpAgain(peers, overdue(members))
+    // That attempt may have met a rate limit.
+    return failing.filter(leaf => this.#stalls.isOverdue(leaf, isInvitee(members, leaf.did)))
   }
 
   /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
@@ -276,10 +278,11 @@ export class Roster {
 
     if (state.current.blockedSince === undefined) await state.update(patchEvidence({ blockedSince: Date.now() }))
     this.#blockedHereSince ??= performance.now()
-    const overdue =
-      Math.abs(Date.now() - (state.current.blockedSince ?? 0)) > MAX_BLOCKED_MS &&
-      performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS
-    const failing = overdue && (await this.#canLookUp()) ? await this.trust.lookUpAgain(peers, unknown) : []
+    const blockedMs = Math.abs(Date.now() - (state.current.blockedSince ?? 0))
+    const isOverdue = (leaf: Leaf) => blockedMs > (context.lookups.isLimited(leaf) ? LIMIT_BUDGET_MS : MAX_BLOCKED_MS)
+    const overdue = performance.now() - this.#blockedHereSince > MIN_BLOCKED_HERE_MS ? unknown.filter(isOverdue) : []
+    const mayGiveUp = overdue.length > 0 && (await this.#canLookUp())
+    const failing = mayGiveUp ? (await this.trust.lookUpAgain(peers, overdue)).filter(isOverdue) : []
     if (failing.length > 0) return failing
     this.task.wakeWithin(
       unknown.reduce((ms, leaf) => Math.min(ms, Math.max(100, context.lookups.retryIn(leaf))), Infinity),

@@ -49,6 +49,8 @@ export interface NetworkOptions {
    * set, it decodes the %3A before the port of a did:web, and then refuses that audience.
    */
   didMethod?: 'web' | 'plc'
+  /** Settings of the PDSes, which have no rate limits by default. */
+  rateLimits?: { rateLimitsEnabled: true; rateLimitBypassIps?: string[] }
   /** The test runs the server itself. The PDSes reach its domain on this loopback port, and trust this authority. */
   hosted?: { domain: string; port: number; rootFile: string }
 }
@@ -73,12 +75,12 @@ export class Network {
   /** Resolves with the reason once one of the processes has ended. */
   readonly failure = once(this.failed.signal, 'abort').then(() => this.failed.signal.reason as Error)
 
-  static async start({ settings = {}, didMethod = 'web', hosted }: NetworkOptions = {}): Promise<Network> {
+  static async start({ settings = {}, didMethod = 'web', hosted, rateLimits }: NetworkOptions = {}): Promise<Network> {
     install()
     const network = new Network()
     process.once('exit', network.discard).once('SIGTERM', exit).once('SIGHUP', exit)
     try {
-      await network.startPdses(hosted)
+      await network.startPdses(hosted, rateLimits)
       if (hosted) return network
       const operator = await network.createAccount('catbird-operator')
       await network.publishPermissionSet(operator)
@@ -166,11 +168,12 @@ export class Network {
     })
   }
 
-  private async startPdses(hosted: NetworkOptions['hosted']): Promise<void> {
+  private async startPdses(hosted: NetworkOptions['hosted'], rateLimits = {}): Promise<void> {
     const child = fork(join(sources, 'serve.ts'), [installation, this.directory, this.adminPassword], {
       execPath: node22,
       execArgv: ['--no-warnings', '--import', join(sources, 'loopback.ts')],
       env: {
+        RATE_LIMITS: JSON.stringify(rateLimits),
         LOG_ENABLED: process.env.PDS_LOG ? 'true' : 'false',
         ...(hosted && { LOOPBACK_DOMAIN: `${hosted.domain}:${hosted.port}`, NODE_EXTRA_CA_CERTS: hosted.rootFile }),
       },

@@ -61,6 +61,16 @@ async function listen(server: Server, port = 0): Promise<number> {
 
 const urlOf = (port: number) => `http://localhost:${port}`
 
+const requests = { pds: 0, refused: 0, directory: 0, resolver: 0 }
+
+const counting =
+  (name: keyof typeof requests, app: RequestListener): RequestListener =>
+  (request, response) => {
+    requests[name]++
+    response.once('finish', () => (requests.refused += Number(response.statusCode === 429)))
+    app(request, response)
+  }
+
 async function startPds(plcUrl: string) {
   const server = createServer()
   const port = await listen(server)
@@ -76,15 +86,16 @@ async function startPds(plcUrl: string) {
     blobstoreDiskLocation: join(dataDirectory, 'blobs'),
     didPlcUrl: plcUrl,
     crawlers: [],
+    ...(JSON.parse(process.env.RATE_LIMITS ?? '{}') as object),
     inviteRequired: false,
     jwtSecret: randomBytes(32).toString('hex'),
     plcRotationKeyK256PrivateKeyHex: randomBytes(32).toString('hex'),
   })
   await ctx.sequencer.start()
-  return { server: server.on('request', app), port, ctx }
+  return { server: server.on('request', counting('pds', app)), port, ctx }
 }
 
-const plcUrl = urlOf(await listen(createServer(PlcServer.create({ db: Database.mock() }).app)))
+const plcUrl = urlOf(await listen(createServer(counting('directory', PlcServer.create({ db: Database.mock() }).app))))
 const hosts = [await startPds(plcUrl), await startPds(plcUrl)] as const
 
 /** Takes the place of DNS: answers com.atproto.identity.resolveHandle for the active accounts of both PDSes. */
@@ -95,6 +106,7 @@ const resolver = createServer(async (request, response) => {
     'access-control-allow-headers': '*',
   }
   if (request.method === 'OPTIONS') return void response.writeHead(204, headers).end()
+  requests.resolver++
   const handle = new URLSearchParams(request.url?.split('?')[1]).get('handle')?.toLowerCase() ?? ''
   const accounts = await Promise.all(hosts.map(({ ctx }) => ctx.accountManager.getAccount(handle)))
   const did = accounts.find(Boolean)?.did
@@ -104,6 +116,8 @@ const resolver = createServer(async (request, response) => {
 
 /** What a PDS's operator can do, and what its mail would contain. */
 const controls = {
+  /** Returns how many requests each service has received, and how many were refused with 429. */
+  requests: () => Promise.resolve(requests),
   async stop(pds: 0 | 1) {
     const closed = once(hosts[pds].server.close(), 'close')
     hosts[pds].server.closeAllConnections()
