@@ -40,7 +40,7 @@ func (rt *Router) checkLink(r *request, in *checkLinkInput) (out checkLinkOutput
 	if err := (&joinRequest{Creator: in.Creator, LinkKey: key}).validate(); err != nil {
 		return out, err
 	}
-	if err := rt.overload.check(r.endpoint, r.start, rt.config.Store.Backlog()); err != nil {
+	if err := rt.shed(classHint); err != nil {
 		return out, err
 	}
 	link, err := rt.liveLink(r, in.Creator, key)
