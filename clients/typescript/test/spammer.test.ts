@@ -8,10 +8,10 @@ import { joined, methodOf, newDid, open, pair, until } from './support/clients.j
 const hasNone = async (chat: Conversation, did: string) => (await chat.messagesOf(did)).length === 0
 
 test('a removal deletes what was posted while it was on its way, and is told from leaving', async t => {
-  let beforeRemoval: (() => Promise<unknown>) | undefined
+  const removal: { before?: () => Promise<unknown> } = {}
   const { alice, bob, aliceChat, bobChat, id } = await pair(t, {
     async fetch(url, init) {
-      if (methodOf(url) === 'leaveConvo') await beforeRemoval?.()
+      if (methodOf(url) === 'leaveConvo') await removal.before?.()
       return fetch(url, init)
     },
   })
@@ -23,7 +23,7 @@ test('a removal deletes what was posted while it was on its way, and is told fro
   await until(alice, 'change', () => aliceChat.info.lastMessage?.id === own)
   await assert.rejects(carolChat.remove(bob.did, { deleteMessages: true }), { code: 'NotAuthorized' })
 
-  beforeRemoval = () => Promise.all(['More', 'And more'].map(text => bobChat.post(text)))
+  removal.before = () => Promise.all(['More', 'And more'].map(text => bobChat.post(text)))
   await aliceChat.remove(bob.did, { deleteMessages: true })
   assert.ok(await hasNone(aliceChat, bob.did))
   const last = await aliceChat.post('He is gone')
