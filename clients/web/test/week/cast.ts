@@ -17,6 +17,7 @@ export interface Cast {
 export async function castOn(network: Network, stage: Stage): Promise<Cast> {
   const url = await serveApp(network, { signUpNeedsLink: true })
   let accounts = 0
+  const signedUp = new Set<string>()
   return {
     async withAccount(name, kind, displayName) {
       const { agent, did, handle, password } = await network.createAccount(name, accounts++ % 2 ? 1 : 0)
@@ -43,9 +44,11 @@ export async function castOn(network: Network, stage: Stage): Promise<Cast> {
         displayName,
         url,
         async signIn(page) {
-          await signUp(page, name)
+          const isNew = !signedUp.has(name)
+          signedUp.add(name)
+          await (isNew ? signUp(page, name) : submit(page, 'Your handle', `${name}.test`))
           await approveOAuth(page, 'a long password of my own')
-          await (displayName ? submit(page, 'Name', displayName) : press(page, 'Skip'))
+          if (isNew) await (displayName ? submit(page, 'Name', displayName) : press(page, 'Skip'))
         },
       }),
     withPreviousRelease: async name =>
