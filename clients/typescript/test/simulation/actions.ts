@@ -105,6 +105,7 @@ export function createGroup(
   return world.call(device, 'creates a conversation', inviteRefusals(world, others), async () => {
     const { id } = await device.client!.create({
       name: 'Climbing',
+      ...(world.mayShare && world.kind === 'protected' && { history: true }),
       members: [...others, ...hostile].map(account => account.did),
     })
     world.addGroup(id, device, [device.account, ...others], from)

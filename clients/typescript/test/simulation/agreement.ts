@@ -6,7 +6,15 @@ type Member = { did: string; admin?: boolean }
 
 const sorted = (dids: string[]) => [...dids].sort().join()
 const settingsOf = (info: ConversationInfo) =>
-  JSON.stringify([info.protected, info.policy, info.name, info.description, info.picture?.data.join()])
+  JSON.stringify([
+    info.protected,
+    info.policy,
+    info.name,
+    info.description,
+    info.picture?.data.join(),
+    info.pins,
+    info.history,
+  ])
 
 /** Returns where the devices of a conversation differ from each other or the server, once everything has settled. */
 export async function disagreements(world: World): Promise<string[]> {

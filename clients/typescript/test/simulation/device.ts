@@ -177,7 +177,9 @@ export class Device {
     const sending = (tab ?? this.clock).run(async () => {
       const chat = (tab ?? this).client?.conversation(convo)
       if (!chat) throw new CatbirdError('Closed', 'the app is not running')
-      if (draft) message.postedAs = await chat.post({ ...draft, text }, options)
+      const noteSetting = () => void (message.settings ??= new Set()).add(chat.info.history === true)
+      noteSetting()
+      if (draft) message.postedAs = await chat.post({ ...draft, text }, options).finally(noteSetting)
       else await chat.send(text, options)
     })
     const outcome = await sending.then(() => 'resolved', codeOf)

@@ -10,7 +10,7 @@ import { finish, pause, waitFor, type Steps } from './steps.js'
 import type { World } from './world.js'
 
 /** Waits until there are no problems. */
-type Until = (problems: () => string[] | Promise<string[]>) => Promise<void>
+export type Until = (problems: () => string[] | Promise<string[]>) => Promise<void>
 
 const MONTH_MS = 30 * 86_400_000
 

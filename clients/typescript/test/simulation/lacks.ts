@@ -20,7 +20,7 @@ export interface Renaming extends Span {
 const FIRST: Record<Field, string> = { name: 'Climbing', description: '', picture: '' }
 const MAX_INSTALLATIONS = 12
 
-const hasHappened = (world: World, ...kinds: Cause['kind'][]) =>
+export const hasHappened = (world: World, ...kinds: Cause['kind'][]) =>
   world.ledger.causes.some(({ kind }) => kinds.includes(kind))
 
 const valueOf = (info: ConversationInfo, field: Field) =>

@@ -1,6 +1,7 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { reviewExcuses, type Excuse } from './excuses.js'
 import { Ledger, type Cause, type Gap, type View } from './ledger.js'
 
 /** Alice sends a, b and c at seq 1, 2 and 3. Returns the problems if Bob shows `texts`. */
@@ -118,6 +119,18 @@ describe('the ledger of the simulation', () => {
     assert.equal(check('acb', [], [], returned({})), '')
     for (const other of [{ leftAt: 35 }, { remover: 'carol' }, { readAt: 35 }])
       assert.match(check('acb', [], [], returned(other)), /shows b out of order/)
+  })
+
+  test('counts an excuse only in a check that has passed, and objects to too many', () => {
+    let ledger = new Ledger()
+    const excused = (hasPassed: boolean) => {
+      check('ac', gap('expired', 2, 2), expiry(2), used => (ledger = used))
+      ledger.excuses.endRound(hasPassed)
+      return ledger.excuses.applied
+    }
+    assert.deepEqual([excused(false), excused(true)], [[], ['expired']])
+    assert.deepEqual(reviewExcuses([['expired']]).exceeded, [])
+    assert.match(reviewExcuses([Array<Excuse>(1000).fill('expired')]).exceeded.join(), /1000 of \d+ +expired/)
   })
 
   test('lets a restore explain lost keys only until the device reads a later message', () => {

@@ -2,8 +2,9 @@
 // exactly once, in order, on every device that was in the group, or a justified gap covers it.
 // Times are logical: they only order the records.
 import type { Attachment } from '@catbird/client'
+import { Excuses } from './excuses.js'
 import type { Draft } from './posts.js'
-import { mayFollowDeletion, mayFollowOwn, mayFollowRemoval, mayStayHeld } from './limits.js'
+import { mayFollowDeletion, mayFollowOwn, mayFollowRemoval, whyHeld } from './limits.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -41,6 +42,8 @@ export interface Sent extends Span, Holder {
   deviceless?: string[]
   /** Its account may have sent it again for a new device. */
   sentAgain?: boolean
+  /** Whether its device has shown the group as sharing its history, at the start and the end of each attempt. */
+  settings?: Set<boolean>
 }
 
 /** A time during which an account certainly was, or was not, a member. */
@@ -97,6 +100,8 @@ export interface View extends Holder {
   archived?: string[]
 }
 
+const FAILED = ['UnconfirmedMembers', 'NotProtected', 'GroupBroken', 'OutcomeUnknown']
+
 const overlaps = (a: Span, b: Span) => a.from <= b.to && b.from <= a.to
 
 export class Ledger {
@@ -122,6 +127,7 @@ export class Ledger {
   readonly breakable = new Set<string>()
   /** When a device has first shown each conversation as protected. */
   readonly protectedAt = new Map<string, number>()
+  readonly excuses = new Excuses()
   #time = 0
 
   now(): number {
@@ -131,6 +137,7 @@ export class Ledger {
   /** Returns the violations of the promise. `views` has an entry for each remaining device and each conversation. */
   check(views: View[]): string[] {
     const problems = [...this.sent.values()].flatMap(m => [...this.#checkOutcome(m), ...this.#checkTold(m)])
+    for (const { text, outcome } of this.sent.values()) this.excuses.any(text, { sendFailed: FAILED.includes(outcome) })
     for (const view of views) {
       const found = [...this.#checkShown(view), ...this.#checkGaps(view), ...this.#checkMissing(view, views)]
       problems.push(...found.map(problem => `${view.device} in ${view.convo}: ${problem}`))
@@ -153,6 +160,11 @@ export class Ledger {
     return this.doubts.some(
       doubt => doubt.device === call.device && doubt.convo === call.convo && overlaps(doubt, call),
     )
+  }
+
+  /** Reports whether the account was certainly no member while the message was sent. */
+  wasOutside(m: Sent, account: string): boolean {
+    return this.#periodOf(m, account)?.member === false
   }
 
   /** Reports whether the run explains the message's outcome. */
@@ -208,16 +220,27 @@ export class Ledger {
       else {
         const tab = m.inBackground ? `${m.device}, background` : m.device
         const late = m.from < (latest.get(tab)?.from ?? 0)
-        const isOvertaken = ordered.some(other => other.seq >= seq && !mayFollowOwn(this, m, other.m, view))
-        const mayWait = this.mayBeHeld(m, view.device) || mayFollowDeletion(m, view) || mayFollowRemoval(this, m, view)
-        if ((late && !this.#isSecondChance(m, view)) || (isOvertaken && !mayWait)) yield `shows ${text} out of order`
-        if (this.#periodOf(m, view.account)?.member === false) yield `shows ${text}, sent while it was no member`
+        const overtakers = ordered.flatMap(other => (other.seq >= seq ? [other.m] : []))
+        const isRepeated = () =>
+          this.excuses.any(`${text} ${view.device}`, { lateRepetition: this.#isSecondChance(m, view) })
+        if ((late && !isRepeated()) || !this.#mayFollow(m, overtakers, view)) yield `shows ${text} out of order`
+        if (this.wasOutside(m, view.account)) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
         if (!late) latest.set(tab, m)
         if (!this.mayBeRenumbered(m)) ordered.push({ m, seq })
       }
       seen.add(text)
     }
+  }
+
+  #mayFollow(m: Sent, overtakers: Sent[], view: View): boolean {
+    if (overtakers.length === 0) return true
+    return this.excuses.any(`${m.text} ${view.device}`, {
+      lateAfterUpgrade: overtakers.every(other => mayFollowOwn(this, m, other, view)),
+      lateAfterWait: this.mayBeHeld(m, view.device),
+      lateAfterDeletion: mayFollowDeletion(m, view),
+      lateAfterRemoval: mayFollowRemoval(this, m, view),
+    })
   }
 
   /** Reports whether the device had a question, or could not look up the sender or an inviter, before it showed `m`. */
@@ -262,12 +285,12 @@ export class Ledger {
     for (const m of this.sent.values()) {
       if (m.withdrawn || (!m.fresh && view.imported?.includes(m.text))) continue
       if (m.convo !== view.convo || m.outcome !== 'resolved' || view.messages.some(s => s.text === m.text)) continue
-      const missing = m.fresh
-        ? view.member
-        : this.#isOwed(m, view) &&
-          !this.#isUntraceable(m, view, views) &&
-          !view.gaps.some(g => this.#covers(g, m, view))
-      if (missing && held > 0 && mayStayHeld(this, m, view)) held--
+      const subject = `${m.text} ${view.device}`
+      const isExcused = () =>
+        view.gaps.some(gap => this.excuses.any(subject, { [gap.reason]: this.#covers(gap, m, view) })) ||
+        this.excuses.any(subject, { untraceable: this.#isUntraceable(m, view, views) })
+      const missing = m.fresh ? view.member : this.#isOwed(m, view) && !isExcused()
+      if (missing && held > 0 && this.excuses.any(subject, whyHeld(this, m, view))) held--
       else if (missing)
         yield `lacks ${m.text} of ${m.device} (seq ${[...m.seqs]}), with gaps ${JSON.stringify(view.gaps)} and ${view.held ?? 0} held`
     }

@@ -36,15 +36,17 @@ export function mayFollowRemoval(ledger: Ledger, m: Sent, view: View): boolean {
   return !hasReadBetween(ledger, view, back, removal.from)
 }
 
-/** Whether a documented limit keeps the device from confirming that the sender was a member. */
-export function mayStayHeld(ledger: Ledger, m: Sent, view: View): boolean {
+/** Returns which documented limits keep the device from confirming that the sender was a member. */
+export function whyHeld(ledger: Ledger, m: Sent, view: View) {
   const upgrade = upgradeAfter(ledger, m) ?? 0
   const later = ledger.removals.filter(r => r.convo === m.convo && m.from < r.from)
   const isAskedAfter = (from: number) => ledger.wasInDoubt({ device: view.device, convo: m.convo, from, to: Infinity })
   const hasEnded =
     later.some(r => r.removed === view.account || (r.removed === m.account && isAskedAfter(r.from))) ||
     ledger.causes.some(c => c.kind === 'replace' && c.convo === m.convo)
-  const hasLeftUnproven = later.some(r => r.removed === m.account && r.from < upgrade)
-  const hasEndedUnconfirmed = hasEnded && view.unconfirmed?.includes(m.account) === true
-  return hasLeftUnproven || hasEndedUnconfirmed || mayFollowRemoval(ledger, m, view)
+  return {
+    heldSinceUpgrade: later.some(r => r.removed === m.account && r.from < upgrade),
+    heldUnconfirmed: hasEnded && view.unconfirmed?.includes(m.account) === true,
+    heldAfterRemoval: mayFollowRemoval(ledger, m, view),
+  }
 }

@@ -4,8 +4,9 @@ import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { Cluster } from '../support/cluster.js'
 import { releasedUrl } from '../support/released.js'
+import { reviewExcuses } from './excuses.js'
 import { simulate } from './run.js'
-import { reasonsIn, summarize, type Tally } from './tally.js'
+import { countEach, summarize, type Tally } from './tally.js'
 
 const STEPS = 30
 const MAX_PROCESSES = 4
@@ -31,7 +32,7 @@ async function runHere(seeds: number[]): Promise<boolean> {
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
-        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, ${tally.events.length} events, questions: ${reasonsIn(tally).join(', ') || 'none'}, gaps: ${[...reasons].join(', ') || 'none'}`,
+        `seed ${seed} (${kind}${[...(attacks ?? [])].map(name => `, ${name}`).join('')}): ${ledger.sent.size} sent, ${shown} shown, ${imports} imports, ${tally.events.length} events, excuses: ${countEach(tally.excuses)}, gaps: ${[...reasons].join(', ') || 'none'}`,
       )
     } catch (error) {
       failed.push(seed)
@@ -59,4 +60,11 @@ const seeds = parseSeeds(process.env.SEED || '1-200')
 releasedUrl() // A build during a run would stop all devices.
 const processes = process.send ? 1 : Math.min(seeds.length, availableParallelism(), MAX_PROCESSES)
 process.exitCode = (await (processes > 1 ? runInChildren(seeds, processes) : runHere(seeds))) ? 0 : 1
-if (!process.send) console.log(`\n${summarize(tallies)}`)
+if (!process.send) {
+  const { lines, exceeded } = reviewExcuses(tallies.map(tally => tally.excuses))
+  console.log(['', summarize(tallies), 'How often each excuse has applied, and its ceiling:', ...lines].join('\n'))
+  if (exceeded.length > 0) {
+    console.log(['', 'These excuses are above their ceiling:', ...exceeded].join('\n'))
+    process.exitCode = 1
+  }
+}

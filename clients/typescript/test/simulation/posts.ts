@@ -31,7 +31,11 @@ interface Target {
 const EMOJI = '👍'
 
 /** Picks one of the latest messages that a device has shown. */
-function pickTarget(world: World, random: Random, fits: (target: Target) => boolean = () => true): Target | undefined {
+export function pickTarget(
+  world: World,
+  random: Random,
+  fits: (target: Target) => boolean = () => true,
+): Target | undefined {
   const choice = pickChat(world, random)
   if (!choice) return undefined
   const { device, chat } = choice
@@ -44,20 +48,26 @@ function pickTarget(world: World, random: Random, fits: (target: Target) => bool
 
 const isAuthor = ({ device, message }: Target) => message.sender === device.account.did
 
+/** Returns the errors that any message may have which the device sends now. */
+export function messageRefusals(world: World, device: Device, chat: Conversation): (code: string) => boolean {
+  const { ledger } = world
+  const usual = refusals(world, device, chat)
+  const call = { convo: chat.id, device: device.name, account: device.account.name, from: ledger.now() }
+  return outcome => usual(outcome) || ledger.allows({ ...call, to: ledger.now(), text: '', outcome, seqs: new Set() })
+}
+
 export function amend(world: World, target: Target, kind: Amendment['kind'], call: (id: string) => Promise<void>) {
   const { device, chat, message, sent } = target
   const amendment: Amendment = { kind, target: sent, by: device, resolved: false }
   world.amendments.push(amendment)
-  const usual = refusals(world, device, chat)
-  const asMessage = { convo: chat.id, device: device.name, account: device.account.name, from: world.ledger.now() }
-  if (kind === 'delete') sent.deletedAt ??= asMessage.from
+  const usual = messageRefusals(world, device, chat)
+  if (kind === 'delete') sent.deletedAt ??= world.ledger.now()
   // A clock that is ahead hides the messages under a timer until the server has answered.
   const mayBeHidden = () => device.clock.isAhead && world.withdrawals.settings.length > 0
   const isRefusal = (outcome: string) =>
     usual(outcome) ||
     (outcome === 'MessageNotFound' && (sent.withdrawn === true || mayBeHidden())) ||
-    (outcome === 'NotAuthorized' && kind === 'delete' && !isAuthor(target)) || // The role may be gone.
-    world.ledger.allows({ ...asMessage, to: world.ledger.now(), text: kind, outcome, seqs: new Set() })
+    (outcome === 'NotAuthorized' && kind === 'delete' && !isAuthor(target)) // The role may be gone.
   return world.call(device, `calls ${kind} for ${sent.text} in ${chat.id}`, isRefusal, async () => {
     await call(message.id).catch((error: unknown) => {
       amendment.refused = !INTERRUPTED.includes(codeOf(error))

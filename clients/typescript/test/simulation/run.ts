@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../support/cluster.js'
-import { actions, createGroup, refusals, replaceGroup, send } from './actions.js'
+import { actions, createGroup, refusals, replaceGroup, send, type Action } from './actions.js'
 import { disagreements } from './agreement.js'
 import { archivedTexts, archiveProblems, importedTexts, moveHistory } from './archives.js'
+import { copyActions, copyProblems } from './copies.js'
 import { doubts } from './doubts.js'
 import { endConversations, recallCreators } from './endings.js'
 import { faults, type End } from './faults.js'
@@ -10,10 +11,14 @@ import { fileProblems } from './files.js'
 import type { Hostile } from './hostile.js'
 import { lackProblems } from './lacks.js'
 import type { View } from './ledger.js'
+import { pinActions, pinProblems } from './pins.js'
+import { ask, isPoll, pollActions, pollProblems } from './polls.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
+import { addLatecomer, shareActions } from './shares.js'
 import type { Steps } from './steps.js'
 import { stories } from './stories.js'
+import { reasonsIn } from './tally.js'
 import { timelineProblems } from './timelines.js'
 import { withdrawalProblems } from './withdrawals.js'
 import { World } from './world.js'
@@ -25,6 +30,8 @@ const SETTLE_MS = Number(process.env.SETTLE_MS ?? 60_000)
 // Replaces the seed's choice of faults and stories.
 const FAULTS = process.env.FAULTS?.split(',').filter(Boolean)
 const STORIES = process.env.STORIES?.split(',').filter(Boolean)
+
+const clubActions = [...pollActions, ...pinActions, ...copyActions, ...shareActions]
 
 type Listed = { id: string; replacedBy?: string }
 
@@ -38,7 +45,9 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
     await recallCreators(world, problems => until(world, problems))
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
+    await addLatecomer(world, problems => until(world, problems))
     await endConversations(world, problems => until(world, problems))
+    world.tally.excuses = [...world.ledger.excuses.applied, ...reasonsIn(world.tally)]
     const imports = world.archives.filter(archive => archive.attempt?.resolved).length
     return {
       ledger: world.ledger,
@@ -63,6 +72,7 @@ async function populate(world: World): Promise<void> {
   await until(world, () => world.devices.filter(d => !d.client).map(d => `${d.name} does not open`))
   await world.hostile?.register()
   await createGroup(world, creator!, founders.slice(1), world.hostile && [world.hostile.mallory])
+  for (const chat of creator!.client!.conversations()) await ask(world, creator!, chat, world.seed % 3 === 0)
   await world.tend()
 }
 
@@ -98,7 +108,8 @@ async function play(world: World, steps: number, untold: string[]): Promise<void
     }
     const call = (random.chance(0.35) && random.pick(actions)!(world, random)) || send(world, random)
     if (random.chance(0.8)) await whileBusy(world, call)
-    await post(world, world.random(`post ${step}`))
+    await post(world, world.random(`post ${step}`), postActions)
+    await post(world, world.random(`club ${step}`), clubActions)
     const moving = moveHistory(world, world.random(`archive ${step}`))
     if (moving) await whileBusy(world, moving)
     const chance = world.random(`story ${String(step)}`)
@@ -123,8 +134,8 @@ async function advance(told: Set<Steps>): Promise<void> {
   }
 }
 
-async function post(world: World, random: Random): Promise<void> {
-  const call = random.chance(0.7) ? random.pick(postActions)!(world, random) : undefined
+async function post(world: World, random: Random, choices: Action[]): Promise<void> {
+  const call = random.chance(0.7) ? random.pick(choices)!(world, random) : undefined
   if (call && random.chance(0.7)) await whileBusy(world, call)
 }
 
@@ -204,6 +215,9 @@ async function settle(world: World): Promise<View[]> {
   await until(world, () => archiveProblems(world))
   await until(world, () => withdrawalProblems(world))
   await until(world, () => lackProblems(world))
+  await until(world, () => pollProblems(world))
+  await until(world, () => pinProblems(world))
+  await until(world, () => copyProblems(world))
   return collectViews(world)
 }
 
@@ -285,6 +299,7 @@ async function collectViews(world: World): Promise<View[]> {
           m.sender !== world.hostile?.mallory.did &&
           ![...world.guests.values()].some(({ account }) => account.did === m.sender) &&
           !m.erased &&
+          !isPoll(m) &&
           (m.typed?.kind ?? 'message') === 'message',
       ),
       gaps: device.gaps(convo),
@@ -305,6 +320,7 @@ async function until(world: World, problems: () => string[] | Promise<string[]>)
   for (let pause = 20; ; pause = Math.min(1.5 * pause, 1000)) {
     await world.tend()
     const found = await problems()
+    world.ledger.excuses.endRound(found.length === 0)
     if (found.length === 0) return
     if (found.length < fewest) [fewest, deadline] = [found.length, Date.now() + SETTLE_MS]
     if (Date.now() > deadline) throw new Error([...new Set([...world.problems, ...found])].join('\n'))

@@ -2,15 +2,19 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { cluster } from '../support/clients.js'
+import { reviewExcuses } from './excuses.js'
 import { simulate } from './run.js'
+import { countEach } from './tally.js'
 
 /** These stories wait for many seconds, or build a release. */
 const SLOW = ['oversleeping', 'frozenTab', 'oldRelease', 'succession']
 
 describe('the simulation', () => {
   for (const seed of [3, 6]) {
-    test(`keeps the promise with seed ${seed}`, async () => {
-      const { ledger, views } = await simulate(cluster, seed, 10, SLOW)
+    test(`keeps the promise with seed ${seed}`, async t => {
+      const { ledger, views, tally } = await simulate(cluster, seed, 10, SLOW)
+      t.diagnostic(`judged: ${countEach(tally.judged)}; excuses: ${countEach(tally.excuses)}`)
+      assert.deepEqual(reviewExcuses([tally.excuses]).exceeded, [])
 
       const view = views.find(v => v.member && v.messages.length > 0)!
       const dropped = view.messages.pop()!

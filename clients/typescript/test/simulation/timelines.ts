@@ -18,6 +18,8 @@ export async function timelineProblems(world: World): Promise<string[]> {
     const complete = shown.filter(({ device }) => hasMissedNothing(world, device, sent))
     const amendments = world.amendments.filter(a => a.target === sent)
     const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
+    for (const [i, a] of amendments.entries())
+      world.ledger.excuses.any(`${sent.text} ${String(i)}`, { changeLost: a.resolved && !lasting.includes(a) })
     // The deletion of a former member leaves the ciphertext, and later calls find nothing to delete.
     const deletion = amendments.find(a => a.kind === 'delete' && (lasting.includes(a) || mayLeaveCiphertext(world, a)))
     problems.push(
@@ -88,6 +90,8 @@ function* compare(world: World, sent: Sent, views: Shown[], amendments: Amendmen
     ])
   const [first, ...others] = views
   for (const other of others) {
+    const editOrder = other.entry.text !== first?.entry.text && mayDifferInOrder(world, amendments)
+    world.ledger.excuses.any(`${sent.text} ${other.device.name}`, { editOrder })
     if (first && describe(other) !== describe(first))
       yield `${sent.text} is ${describe(first)} on ${first.device.name}, but ${describe(other)} on ${other.device.name}`
   }

@@ -260,10 +260,10 @@ async function undeleted(world: World): Promise<string[]> {
   return problems
 }
 
-/** An account that had never been a member when a message was sent keeps no edit of it. */
+/** An account that had never been a member when a message was sent keeps no edit of it, unless that has a proof. */
 function* editsForNewcomers(world: World): Generator<string> {
   const { causes, periods } = world.ledger
-  if (causes.some(({ kind }) => ['restore', 'rollback', 'replace'].includes(kind))) return
+  if (world.mayShare || causes.some(({ kind }) => ['restore', 'rollback', 'replace'].includes(kind))) return
   for (const { kind, target } of world.amendments) {
     for (const device of kind === 'edit' ? world.remaining : []) {
       const first = periods.find(({ convo, account }) => convo === target.convo && account === device.account.name)

@@ -3,6 +3,7 @@ import { Account } from './account.js'
 import type { Archive } from './archives.js'
 import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
+import type { Copied } from './copies.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
 import { Files } from './files.js'
 import type { Guest } from './guest.js'
@@ -10,6 +11,8 @@ import { Hostile } from './hostile.js'
 import type { Missed, Renaming } from './lacks.js'
 import { Ledger } from './ledger.js'
 import { Membership } from './membership.js'
+import type { Pinning } from './pins.js'
+import type { Asked } from './polls.js'
 import type { Amendment } from './posts.js'
 import { Random } from './random.js'
 import type { Tally } from './tally.js'
@@ -32,6 +35,8 @@ export class World {
   readonly accounts = ['alice', 'bob', 'carol', 'dave'].map(name => new Account(name))
   readonly kind: (typeof KINDS)[number]
   protection: 'off' | 'preferred' | 'required'
+  /** Whether groups share their history. In the other runs, the setting is never on. */
+  readonly mayShare: boolean
   readonly hostile?: Hostile
   /** The accounts, including hostile ones. */
   readonly everybody: Account[]
@@ -55,8 +60,11 @@ export class World {
   readonly archives: Archive[] = []
   readonly renamings: Renaming[] = []
   readonly missed: Missed[] = []
+  readonly polls: Asked[] = []
+  readonly pinnings: Pinning[] = []
+  readonly copied: Copied[] = []
   readonly files = new Files()
-  readonly tally: Tally = { events: [], questions: [] }
+  readonly tally: Tally = { events: [], questions: [], excuses: [], judged: [] }
   /** Violations that the ledger does not check. */
   readonly problems: string[] = []
   /** The calls other than send() that have not returned. */
@@ -74,6 +82,7 @@ export class World {
   ) {
     this.kind = KINDS[seed % KINDS.length]!
     this.protection = this.kind === 'protected' ? 'required' : 'off'
+    this.mayShare = this.kind !== 'plain' && seed % 8 < 4
     if (seed % 5 === 0 || process.env.ATTACKS) this.hostile = new Hostile(this)
     this.everybody = [...this.accounts, ...(this.hostile?.accounts ?? [])]
   }

@@ -1,0 +1,84 @@
+// Counts what the judges let pass. An excuse that applies more often than usual hides a fault.
+import { REASONS, type Reason } from './doubts.js'
+
+type Row = [ceiling: number, text: string]
+
+const question = (reason: Reason, ceiling: number): Row => [ceiling, `a question, because ${REASONS[reason]}`]
+
+/** Each excuse, with how often it may apply in an average run. A message counts once for each device. */
+const EXCUSES = {
+  expired: [8, 'a message is missing, because it has expired on the server'],
+  keysLost: [12, 'a message is missing, because the device had no keys'],
+  undecryptable: [3, 'a message is missing, because a store or the database has gone back, or a member has attacked'],
+  untrusted: [4, "a message is missing, because its sender's key was deleted"],
+  unverified: [1, "a message is missing, because its sender's PDS was down"],
+  restored: [6, 'a message is missing, because a restore has lost it'],
+  untraceable: [4, 'a message is missing without a gap, because nothing is left to tell the device of it'],
+  heldSinceUpgrade: [0.5, 'a message stays held, because its sender has left before an upgrade'],
+  heldUnconfirmed: [0.5, 'a message stays held, because its sender was unconfirmed at the end of a membership'],
+  heldAfterRemoval: [0.5, 'a message stays held, because the device has removed its sender without reading the return'],
+  lateRepetition: [4, 'a message is late, because it was repeated or sent again'],
+  lateAfterUpgrade: [0.5, "a message is late, because an upgrade has let the account's own ones pass"],
+  lateAfterWait: [4, 'a message is late, because it has waited for a lookup or an answer'],
+  lateAfterDeletion: [0.5, 'a message is late on its own device, because it was deleted first'],
+  lateAfterRemoval: [0.5, 'a message is late, because the device had removed its sender'],
+  sendFailed: [3, 'a send has ended with a question, a broken or plain group, or an unknown outcome'],
+  changeLost: [3, 'an edit, a deletion or a reaction need not last, because of a restore'],
+  editOrder: [0.5, 'devices show different edits, because those were repeated or held'],
+  otherVotes: [0.5, 'devices with all votes show different totals, because a restore has given them different entries'],
+  restore: question('restore', 5),
+  accomplice: question('accomplice', 2),
+  deletedKey: question('deletedKey', 2),
+  refusedRemoval: question('refusedRemoval', 0.3),
+  absence: question('absence', 0.5),
+  readdition: question('readdition', 0.3),
+  noBookmark: question('noBookmark', 0.5),
+  oldBookmark: question('oldBookmark', 0.3),
+  lateStart: question('lateStart', 0.3),
+  outage: question('outage', 1),
+  lateBookmark: question('lateBookmark', 1),
+} satisfies Record<string, Row>
+
+/** One fault can cause many excuses in a run. So that a few runs do not fail by chance, they get the ceilings of more. */
+const SPARE_RUNS = 10
+
+export type Excuse = keyof typeof EXCUSES
+
+export const isExcuse = (name: string): name is Excuse => name in EXCUSES
+
+/** A check is repeated until it passes, and only the excuses of that round count. */
+export class Excuses {
+  readonly #kept = new Map<string, Excuse>()
+  readonly #round = new Map<string, Excuse>()
+
+  /** Reports whether one of the excuses applies to `subject`, and counts the first that does. */
+  any(subject: string, excuses: Partial<Record<Excuse, boolean>>): boolean {
+    const name = Object.keys(excuses)
+      .filter(isExcuse)
+      .find(name => excuses[name])
+    if (name) this.#round.set(`${name} ${subject}`, name)
+    return name !== undefined
+  }
+
+  endRound(hasPassed: boolean): void {
+    for (const [key, name] of hasPassed ? this.#round : []) this.#kept.set(key, name)
+    this.#round.clear()
+  }
+
+  get applied(): Excuse[] {
+    return [...this.#kept.values()]
+  }
+}
+
+/** Takes the excuses of each run. Returns a line for every excuse, and the lines of those that are above their ceiling. */
+export function reviewExcuses(runs: Excuse[][]): { lines: string[]; exceeded: string[] } {
+  const rows = Object.entries(EXCUSES).map(([name, [perRun, text]]) => {
+    const count = runs.flat().filter(other => other === name).length
+    const ceiling = Math.floor(perRun * (runs.length + SPARE_RUNS))
+    return { count, ceiling, line: `${String(count).padStart(7)} of ${String(ceiling).padEnd(5)} ${name}: ${text}` }
+  })
+  return {
+    lines: rows.map(row => row.line),
+    exceeded: rows.filter(row => row.count > row.ceiling).map(row => row.line),
+  }
+}
