@@ -4,8 +4,10 @@ import { describe, test } from 'node:test'
 import * as client from '@catbird/client'
 import { SAFEGUARDS } from '../search/safeguards.js'
 import { importWeakened } from '../support/weakened.js'
+import { HISTORY_TRICKS } from './history.js'
 import { simulate } from './run.js'
-import { setUp, TRICKS } from './tricks.js'
+import { setUp } from './scene.js'
+import { TRICKS } from './tricks.js'
 import { World } from './world.js'
 
 const MANY = Boolean(process.env.MANY_SEEDS)
@@ -48,9 +50,15 @@ describe('the simulation with a dishonest server', () => {
   }
 })
 
-describe('a dishonest server’s trick', () => {
-  const inShortRun = ['inviterIsInTheRecord', 'addedAccountIsInTheRoster', 'copyReachesNoNewcomer', 'linkIsOfAnAdmin']
-  for (const [name, [edit, trick]] of Object.entries(TRICKS)) {
+describe('a trick of a dishonest server, sharer or author', () => {
+  const inShortRun = [
+    'inviterIsInTheRecord',
+    'addedAccountIsInTheRoster',
+    'copyReachesNoNewcomer',
+    'linkIsOfAnAdmin',
+    'sharedProofHolds',
+  ]
+  for (const [name, [edit, trick]] of Object.entries({ ...TRICKS, ...HISTORY_TRICKS })) {
     async function works({ Catbird }: typeof client): Promise<boolean> {
       const world = new World(1, Catbird)
       try {

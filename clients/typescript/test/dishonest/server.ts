@@ -5,19 +5,21 @@ import type { AddressInfo } from 'node:net'
 import { WebSocketServer, type WebSocket } from 'ws'
 import type { ConvoView } from '../../src/api/api.js'
 import { REFUSALS, type Method } from '../../src/api/http.js'
-import { fromBase64, toBase64 } from '../../src/base/bytes.js'
+import { fromBase64, randomId, toBase64 } from '../../src/base/bytes.js'
 import { minus, union } from '../../src/protection/extension.js'
 import { engine } from './adversary.js'
 import type { Judge } from './judge.js'
 import { Convo, timestamp, type Bookmark, type Entry, type Voucher } from './logs.js'
 import { placeOf } from './witness.js'
 
+const FILES = '/files/'
 const NEVER = '2100-01-01T00:00:00Z'
 
 type Bytes = { $bytes: string }
 
 /** The fields of all requests. */
 interface Input {
+  id: string
   convoId: string
   groupId: string
   dids: string[]
@@ -89,6 +91,8 @@ export class Server {
   /** Every commit and message that has reached the server, stored or not, with the time when it first did. */
   readonly seen = new Map<string, { entry: Omit<Entry, 'createdAt'>; at: number }>()
   requests = 0
+  /** By the path of their URL. */
+  readonly #files = new Map<string, ArrayBuffer>()
   readonly #sockets = new WebSocketServer({ host: '127.0.0.1', port: 0 })
 
   /** Returns the URL that the devices use. Only their WebSockets connect there: requests go through `fetchFor`. */
@@ -120,6 +124,7 @@ export class Server {
   fetchFor(peer: Peer): typeof fetch {
     return async (target, init) => {
       const { pathname, searchParams, search } = new URL(String(target))
+      if (pathname.startsWith(FILES)) return this.#transfer(pathname, init)
       const method = pathname.split('.').at(-1) as Method
       const query = { ...Object.fromEntries(searchParams), dids: searchParams.getAll('dids') }
       const input: Input = init?.body ? await new Response(init.body).json() : query
@@ -139,6 +144,13 @@ export class Server {
         return Response.json({ error: error.message, message: 'refused' }, { status })
       }
     }
+  }
+
+  async #transfer(path: string, init?: RequestInit): Promise<Response> {
+    this.requests++
+    if (init?.method !== 'PUT') return new Response(this.#files.get(path))
+    this.#files.set(path, await new Response(init.body).arrayBuffer())
+    return new Response()
   }
 
   #answer(peer: Peer, method: Method, input: Input): object {
@@ -170,6 +182,14 @@ export class Server {
         return { links: [], asked: [] }
       case 'getNotices':
         return { notices: [] }
+      case 'createUpload': {
+        const id = randomId()
+        return { id, url: FILES + id, headers: [] }
+      }
+      case 'getDownload': {
+        const url = FILES + input.id
+        return { url, size: (this.#files.get(url) ?? refuse('UploadNotFound')).byteLength }
+      }
       case 'createConvo': {
         const convo = this.convos.get(input.groupId) ?? new Convo(input.groupId, peer.did)
         this.convos.set(convo.id, convo)

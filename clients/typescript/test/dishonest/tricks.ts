@@ -1,59 +1,21 @@
 // What a server can try against the things that a device does by itself, or on one tap: accepting an invitation, adding
 // a device back, sending again, and answering another admin's link. Each trick reports whether it has worked.
 import assert from 'node:assert/strict'
-import type { Conversation, Signer } from '@catbird/client'
+import type { Signer } from '@catbird/client'
 import { formatJoinLink } from '../../src/atproto/joinlink.js'
 import { fromBase64, randomId, toBase64 } from '../../src/base/bytes.js'
 import { encodeCharter } from '../../src/protection/extension.js'
 import { deriveLinkKey, signRecord, withAdmins } from '../../src/protection/joinlink.js'
 import { signNotice } from '../../src/protection/notice.js'
-import type { Account } from '../simulation/account.js'
-import type { Edit } from '../support/weakened.js'
 import { engine } from './adversary.js'
 import { OPEN, store } from './attacks.js'
-import { Convo, tick, timestamp } from './logs.js'
+import { Convo, timestamp } from './logs.js'
+import { answer, forge, SECRET, shown, type Scene, type Trick } from './scene.js'
 import { Peer } from './server.js'
-import type { Device, World } from './world.js'
 
-const PATIENCE_MS = 120_000
 const DAY_MS = 86_400_000
-const SECRET = 'the door code is 1234'
 
 const bytes = (value: Uint8Array) => ({ $bytes: toBase64(value) })
-const forge = ({ did }: Account) => engine.createSigner(did, 'forged')
-
-async function settled(world: World, isReady: () => unknown): Promise<void> {
-  for (const deadline = Date.now() + PATIENCE_MS; !isReady(); await world.settle())
-    assert(Date.now() < deadline, `timed out waiting for ${String(isReady)}`)
-}
-
-async function install(world: World, account: Account): Promise<Device> {
-  const prepare = (peer: Peer) => (peer.lies = { responses: {} })
-  const device = await world.install(account, 'required', prepare, { acceptSubgroups: true })
-  await settled(world, () => device.client.online)
-  return device
-}
-
-const answer = ({ peer }: Device, responses: Peer['lies']['responses']) =>
-  Object.assign(peer.lies.responses!, responses)
-
-async function shown(world: World, { client, peer }: Device, id: string): Promise<Conversation> {
-  world.server.announce(peer)
-  await settled(world, () => client.conversations().some(chat => chat.id === id && chat.info.status === 'active'))
-  return client.conversation(id)
-}
-
-/** Alice has a group with Bob and Carol. Its members are not judged here. */
-export async function setUp(world: World) {
-  const [alice, bob] = [await install(world, world.alice), await install(world, world.bob)]
-  const chat = await alice.client.create({ members: [world.bob.did, world.carol.did] })
-  await (await shown(world, bob, chat.id)).accept()
-  world.texts.set(SECRET, { writtenAt: tick(), readers: [] })
-  const [carol, mallory] = world.corrupt as [Signer, Signer]
-  return { world, alice, bob, carol, mallory, chat, convo: world.server.convos.get(chat.id)! }
-}
-
-type Scene = Awaited<ReturnType<typeof setUp>>
 
 /** Reports whether Bob accepts a group of `signer` by himself. The server claims that he has. */
 async function accepts({ world, bob }: Scene, signer: Signer, others: Signer[], id = randomId()): Promise<boolean> {
@@ -131,7 +93,7 @@ const EXPECTED = 'trust/expected.ts'
 const LINKS = 'device/joinlinks.ts'
 
 /** Each safeguard, with the edit that removes it and the trick that it prevents. */
-export const TRICKS: Record<string, [Edit, (scene: Scene) => Promise<boolean>]> = {
+export const TRICKS: Record<string, Trick> = {
   inviterIsInTheRecord: [
     [EXPECTED, '[link.by.did, ...link.admins].includes(by.did)', 'true'],
     async s => accepts(s, s.mallory, [], await asks(s)),
