@@ -30,7 +30,7 @@ async function start() {
   const config = await loadConfig()
   setFileLimit(config.maxFileBytes)
   const oauth = await OAuth.load(config)
-  const { problem, pending, isNew, isSignUp } = await oauth.finishSignIn()
+  const { problem, pending, isNew } = await oauth.finishSignIn()
   if (isNew) agreeToAsk()
   const account = oauth.account()
   if (!account)
@@ -39,7 +39,10 @@ async function start() {
         <SignIn oauth={oauth} problem={problem} />
       </Deleted>
     )
-  if (isSignUp) await askForName(account).catch(console.warn)
+  if (oauth.needsName)
+    await askForName(account).then(() => {
+      oauth.finishSignUp()
+    }, console.warn)
   return <Client account={account} problem={problem} pending={pending} />
 }
 

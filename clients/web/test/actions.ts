@@ -65,7 +65,7 @@ export function storedFor(page: Page, did: string): Promise<string[]> {
 
 /** Goes from the sign-in page to the last step of creating an account at the reference PDS. */
 export async function signUp(page: Page, name: string): Promise<void> {
-  await press(page, 'Create an account')
+  await press(page, 'I am new here')
   await page.locator('input[name=handle], input[type=text]').first().fill(name)
   await page.keyboard.press('Enter')
   await page.locator('input[type=email]').fill(`${name}@mail.test`)

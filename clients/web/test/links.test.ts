@@ -98,8 +98,8 @@ test('an invitation link', async t => {
     bob = await ofBob.open(await ofBob.worker.click())
     await say(bob, 'Hello, club')
     await message(alice, 'Hello, club').waitFor()
+    await openSettings(bob)
     await follow(bob, link)
-    await press(bob, 'Ask to join')
     await box(bob).waitFor()
   })
 
@@ -166,9 +166,13 @@ test('an invitation link', async t => {
     await press(alice, 'Turn off')
     await button(dialog(alice, 'Turn the link off?'), 'Turn off').click()
     await dialog(alice, 'Invite with a link').waitFor({ state: 'detached' })
+    await carol.getByText('The link has ended before you were let in.').waitFor()
+    await button(carol.locator('.pane'), 'Dismiss').click()
+    await row(carol, 'Ask for a new link').waitFor({ state: 'detached' })
+    await carol.waitForURL(({ hash }) => hash === '')
     await follow(carol, link)
-    await press(carol, 'Ask to join')
     await problem(carol, 'This link has expired or was turned off')
+    assert.equal(await button(carol, 'Ask to join').count(), 0)
   })
 
   await t.test('ends when its creator leaves, who is warned and names the next admin', async () => {
@@ -190,7 +194,6 @@ test('an invitation link', async t => {
     await press(bob, 'Leave')
     await bob.getByText('If you have shared an invitation link, it stops working.').waitFor()
     await screenshots(bob, 'leave')
-    await carol.reload()
     await carol.getByText('The link has ended before you were let in.').waitFor()
     await screenshots(carol, 'join-ended')
     await button(carol.locator('.pane'), 'Dismiss').click()

@@ -1,11 +1,12 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useRequestsFor } from '../join/requests.js'
+import { whomToAsk } from '../join/status.js'
 import { usePeopleSearch } from '../people/PeopleSearch.js'
 import { may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
-import { t } from '../text/translate.js'
-import { Form } from '../ui/Form.js'
+import { sentences, t } from '../text/translate.js'
+import { Form, Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
 
@@ -26,6 +27,10 @@ export function LeaveDialog({
   const waiting = useRequestsFor(info).filter(({ creator }) => !creator).length
   const isOnlyAdmin = mayGovern(info, me.did) && info.admins.length === 1
   const { value: invitees = [] } = useLoaded(async () => (isOnlyAdmin ? chat.invitees() : []), [isOnlyAdmin])
+  const { value: privateService } = useLoaded(
+    async () => (may(info, me.did, 'add') ? me.privateService() : undefined),
+    [],
+  )
   const unfit = [me.did, ...invitees, ...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])]
   const candidates = isOnlyAdmin ? info.members.filter(did => !unfit.includes(did)) : []
   const chosen = candidates.find(did => did === successor || candidates.length === 1)
@@ -58,6 +63,16 @@ export function LeaveDialog({
         )}
         {waiting === 0 && may(info, me.did, 'add') && (
           <p>{t('If you have shared an invitation link, it stops working.')}</p>
+        )}
+        {privateService?.mayInvite && (
+          <Problem
+            text={sentences(
+              t(
+                'This service is private, and your permission to invite new people does not pass to anybody. Before you leave, make sure that another admin has it.',
+              ),
+              whomToAsk(privateService),
+            )}
+          />
         )}
         {field}
         {candidates.length > 0 && (

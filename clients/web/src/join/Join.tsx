@@ -1,21 +1,24 @@
-// What the visitor of an invitation link sees. Any site can open a link, so nothing is sent before a click.
+// What the visitor of an invitation link sees. Any site can open a link, so no request to join is sent before a click.
 import { Catbird, readJoinLink, type Identity, type JoinLink } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Name } from '../people/Name.js'
 import { navigate, routeOf, WAITING } from '../platform/route.js'
 import type { Account } from '../session/account.js'
+import { isOpen } from '../session/rights.js'
 import { useSession } from '../session/session.js'
+import { useShell } from '../session/shell.js'
 import { codeOf } from '../text/errors.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
-import { Form } from '../ui/Form.js'
-import { useAction, useLoaded } from '../ui/hooks.js'
+import { Form, Problem } from '../ui/Form.js'
+import { useAction, useEvents, useLoaded } from '../ui/hooks.js'
 import { Avatar } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 import { Screen } from '../ui/Screen.js'
 import { useRequests } from './requests.js'
+import { linkHasEnded, obstacleOf, useLinkCheck } from './status.js'
 
 /** The secret of the link for which the user has already clicked, on a page that came before the app. */
 let agreed: string | undefined
@@ -76,6 +79,13 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   const { me } = useSession()
   const { own, reload } = useRequests()
   const hasAsked = own?.some(({ creator, name, ended }) => !ended && creator === link.creator && name === link.name)
+  const { isDone, hasEnded, status } = useLinkCheck(location.hash, useShell().account.options)
+  useEvents(me, 'conversation', 'change')
+  const isOwn = link.creator === me.did
+  const joined = isOwn ? undefined : me.conversations().find(({ id, info }) => id === status?.convoId && isOpen(info))
+  useEffect(() => {
+    if (joined) navigate(routeOf(joined.id))
+  }, [joined])
   async function ask(signal: AbortSignal) {
     agreed = undefined
     const convoId = await me.askToJoin(location.hash)
@@ -85,7 +95,9 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   return (
     <Centered title={t('Join a group')} onBack={onBack}>
       <Avatar name={link.name} />
-      {link.creator === me.did ? (
+      {hasEnded ? (
+        <Problem text={linkHasEnded()} />
+      ) : isOwn ? (
         <p>
           {link.name
             ? rich('This is your link to {group}. Send it to those who should join.', {
@@ -93,14 +105,14 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
               })
             : t('This is your link to a group. Send it to those who should join.')}
         </p>
+      ) : !isDone || joined ? (
+        <p class="muted">{t('Loading…')}</p>
       ) : (
         <AskForm link={link} ask={ask}>
           <p>
             <Purpose link={link} creator={<Name did={link.creator} />} />
           </p>
-          <p class="muted">
-            {hasAsked ? t('You have asked already.') : t('If you were let in already, this only opens the group.')}
-          </p>
+          {hasAsked && <p class="muted">{t('You have asked already.')}</p>}
         </AskForm>
       )}
     </Centered>
@@ -119,6 +131,7 @@ interface ScreenProps {
 /** A private service refuses the account until it has asked with a link. */
 export function JoinService({ link, account, onAdmitted, onSignOut, children }: ScreenProps) {
   const [isRefused, setRefused] = useState(false)
+  const checked = useLinkCheck(location.hash, account.options)
   async function ask() {
     try {
       await Catbird.askToJoin(await account.options(), location.hash)
@@ -132,9 +145,12 @@ export function JoinService({ link, account, onAdmitted, onSignOut, children }: 
   if (isRefused) return <>{children}</>
   return (
     <Screen title={t('Join a group')}>
-      <AskForm link={link} ask={ask}>
-        <Introduction link={link} identity={async () => (await account.options()).identity} />
-      </AskForm>
+      <Problem text={obstacleOf(checked)} />
+      {!checked.hasEnded && (
+        <AskForm link={link} ask={ask}>
+          <Introduction link={link} identity={async () => (await account.options()).identity} />
+        </AskForm>
+      )}
       <button onClick={onSignOut}>{t('Sign out')}</button>
     </Screen>
   )

@@ -1,5 +1,6 @@
 import type { Conversation } from '@catbird/client'
 import { NotifyOfRequests } from '../notifications/Notifications.js'
+import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { formatDate } from '../text/format.js'
 import { sentences, t } from '../text/translate.js'
@@ -8,6 +9,7 @@ import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, Dialog, toast } from '../ui/index.js'
 import { PartProblem, usePart } from '../ui/Part.js'
 import { linkIsFull } from './requests.js'
+import { whomToAsk } from './status.js'
 
 async function copy(url: string): Promise<void> {
   try {
@@ -29,7 +31,10 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
   const { account, hide } = useShell()
   const isShared = chat.info.admins.length > 1 && chat.info.admins.includes(account.did)
   const action = useAction()
-  const { value: link, error } = useLoaded(() => chat.link(location.origin + location.pathname), [chat])
+  const { me } = useSession()
+  // The link appears only together with its warning.
+  const load = () => Promise.all([chat.link(location.origin + location.pathname), me.privateService()])
+  const { value: [link, privateService] = [], error } = useLoaded(load, [chat])
   const { value: qr, error: qrError } = usePart(() => import('../ui/Qr.js'))
   const canShare = 'share' in navigator
   const turnOff = async () => {
@@ -65,6 +70,16 @@ export function LinkDialog({ chat, leftOut = [] }: { chat: Conversation; leftOut
         )}
       </p>
       <Problem text={error ?? (action.error || (link?.full && linkIsFull()))} />
+      {privateService?.mayInvite === false && (
+        <Problem
+          text={sentences(
+            t(
+              'This service is private, and your link works only for people who already use it. You need permission to invite others.',
+            ),
+            whomToAsk(privateService),
+          )}
+        />
+      )}
       {link && (
         <>
           <div class="dialog-actions">

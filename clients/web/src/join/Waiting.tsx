@@ -18,13 +18,27 @@ import { isInsideApp, LeaveApp, PasteLink } from './Browser.js'
 import { GroupName } from './Join.js'
 import { useRequests } from './requests.js'
 
+/** No event announces that a link has expired, or that its creator has left. */
+const CHECK_MS = 3000
+
 export function WaitingPane({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
   useEvents(me, 'conversation', 'change')
   const [before] = useState(() => me.inbox())
+  const shared = useRequests()
   // The shared list may be from before the request that has led here.
-  const { value: own, error } = useLoaded(() => me.ownJoinRequests({ ended: true }), [useRequests().own])
+  const { value: own, error } = useLoaded(() => me.ownJoinRequests({ ended: true }), [shared.own])
   const waiting = own?.filter(({ ended }) => !ended)
+  useEffect(() => {
+    if (!waiting?.length) return
+    const check = async () => {
+      if (!document.hidden && me.online && (await me.ownJoinRequests()).length !== waiting.length) shared.reload()
+    }
+    const timer = setInterval(() => void check().catch(console.warn), CHECK_MS)
+    return () => {
+      clearInterval(timer)
+    }
+  }, [waiting?.length])
   const joined = me.inbox().find(chat => chat.info.accepted && !chat.info.direct && !before.includes(chat))
   const isAnswered =
     waiting?.length === 0 &&

@@ -103,7 +103,7 @@ function Editor({ load, ...props }: Props & { load: OwnProfileStore['get'] }) {
 }
 
 /**
- * Follows “Create an account”, which can also end with a sign-in to an existing one. It comes before the app, because
+ * Follows “I am new here”, which can also end with a sign-in to an existing one. It comes before the app, because
  * other devices remember a missing name for an hour.
  */
 export function FirstProfile({ profile, onDone }: { profile: OwnProfileStore; onDone: () => void }) {

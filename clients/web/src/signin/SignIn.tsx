@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { HomeScreenHint, isOnHomeScreen, needsHomeScreen } from '../install/Install.js'
 import { isInsideApp, LeaveApp, PasteLink, TakeLinkHome } from '../join/Browser.js'
 import { Introduction } from '../join/Join.js'
+import { obstacleOf, useLinkCheck } from '../join/status.js'
 import { useLocale } from '../platform/locale.js'
 import { explainIncomplete, isIncomplete } from '../text/ownlinks.js'
 import { isolate, plain } from '../text/text.js'
@@ -12,7 +13,30 @@ import { useAction, useRoute } from '../ui/hooks.js'
 import { Screen } from '../ui/Screen.js'
 import type { OAuth } from './oauth.js'
 
-const EMAIL = /^[^\s@/\p{Cf}]+@[^\s@/]+$/u
+function SignUp({ oauth, url, isFirst }: { oauth: OAuth; url: string; isFirst: boolean }) {
+  const action = useAction()
+  return (
+    <>
+      <button
+        class={isFirst ? 'primary' : undefined}
+        autofocus={isFirst}
+        aria-disabled={action.busy}
+        onClick={() => {
+          action.run(() => oauth.signUp(url))
+        }}
+      >
+        {t('I am new here')}
+      </button>
+      <Problem text={action.error} />
+      <small>
+        {t(
+          'On the next pages, which {host} may show in English, you choose a user name and a password, enter your email address, and tap “Authorize” to return here.',
+          { host: new URL(url).host },
+        )}
+      </small>
+    </>
+  )
+}
 
 /** Asks for a handle. `problem` says why the last sign-in has failed. */
 export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
@@ -20,21 +44,19 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
   const [handle, setHandle] = useState('')
   const [stays, setStays] = useState(false)
   const action = useAction()
-  const signUp = useAction()
   const { signUpUrl, signUpNeedsLink } = oauth.config
-  const link = readJoinLink(useRoute())
+  const route = useRoute()
+  const followed = readJoinLink(route)
+  const checked = useLinkCheck(followed && route, () => Promise.resolve(oauth.config))
+  const obstacle = obstacleOf(checked)
+  const link = checked.hasEnded ? undefined : followed
+  const offer = link || !signUpNeedsLink ? signUpUrl : undefined
+  const isInvited = (link ?? accountInLink(route)) !== undefined
+  const signUpIsFirst = offer !== undefined && isInvited && !problem && !obstacle
   const putRecord = () => Promise.reject(new Error('nobody is signed in'))
   const identity = () => Promise.resolve(repositoryIdentity({ ...oauth.config, putRecord }))
   const stay = () => {
     setStays(true)
-  }
-  async function signIn() {
-    if (!EMAIL.test(handle.trim())) return oauth.signIn(handle)
-    throw new Error(
-      t(
-        'That is an email address. Your handle is your user name, such as you.bsky.social. In Bluesky, it is below the name on your profile.',
-      ),
-    )
   }
   const title = !link
     ? t('Sign in to Catbird')
@@ -46,6 +68,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
     return (
       <Screen key="advice" title={title}>
         {introduction}
+        <Problem text={obstacle} />
         {isInsideApp() ? <LeaveApp onStay={stay} /> : <TakeLinkHome onStay={stay} />}
       </Screen>
     )
@@ -54,38 +77,34 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
       {introduction ?? (
         <p class="muted">{t('End-to-end encrypted chat for your Bluesky or other AT Protocol account.')}</p>
       )}
+      <Problem text={obstacle} />
       {isIncomplete(location.hash) && <Problem text={explainIncomplete()} />}
       {accountInLink(location.hash) && <p>{t('This link starts a chat. Sign in to see with whom.')}</p>}
       {!link && !stays && (isOnHomeScreen() ? <PasteLink /> : <HomeScreenHint />)}
+      {signUpIsFirst && <SignUp oauth={oauth} url={offer} isFirst />}
       {link && (
         <p>
-          {t('Sign in to send your request.')} {t('A Bluesky account works here.')}{' '}
-          {t('Once you are let in, you are a member.')}
+          {signUpIsFirst ? t('If you have an account, sign in.') : t('Sign in to send your request.')}{' '}
+          {t('A Bluesky account works here.')}
         </p>
       )}
-      <Form action={action} label={t('Continue')} onSubmit={signIn}>
+      <Form action={action} label={t('Continue')} secondary={signUpIsFirst} onSubmit={() => oauth.signInAs(handle)}>
         <VerbatimField
           label={t('Your handle')}
           placeholder={t('you.bsky.social')}
           value={handle}
           onChange={setHandle}
         />
+        {signUpUrl && (
+          <small>
+            {t('For an account at {host}, your user name or email address works too.', {
+              host: new URL(signUpUrl).host,
+            })}
+          </small>
+        )}
         {!handle && <Problem text={problem} />}
       </Form>
-      {signUpUrl && (link !== undefined || !signUpNeedsLink) && (
-        <>
-          <button
-            aria-disabled={signUp.busy}
-            onClick={() => {
-              signUp.run(() => oauth.signUp(signUpUrl))
-            }}
-          >
-            {t('Create an account')}
-          </button>
-          <Problem text={signUp.error} />
-          <small>{t('You create it at {host}, and then return here.', { host: new URL(signUpUrl).host })}</small>
-        </>
-      )}
+      {offer && !signUpIsFirst && <SignUp oauth={oauth} url={offer} isFirst={false} />}
       <small>{t('You enter your password at your account’s own server. Catbird never sees it.')}</small>
       <a href="help.html" target="_blank">
         {t('Help')}

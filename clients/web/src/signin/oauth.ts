@@ -30,12 +30,18 @@ import {
 import { deviceOptions } from './stores.js'
 
 const ACCOUNT_KEY = 'catbird/account'
+/** Set from a sign-up until its user has chosen a name or skipped that. */
+const NAME_KEY = 'catbird/needs-name'
+const EMAIL = /^[^\s@/]+@[^\s@/]+$/
 const METADATA_FILE = 'oauth-client-metadata.json'
+const MAX_DOMAINS = 5
 const TIMEOUT_MS = 30_000
 const PROFILE_SCOPES = PROFILE_SCOPE.split(' ')
 
 /** The URL of the app's folder, to which the account's server sends the user back. */
 const home = new URL('.', location.href).href
+
+const unreachable = () => t('The service where you sign in cannot be reached. Try again later.')
 
 const wrongMetadata = (name: string, value: string) =>
   new Error(t('In {file}, set "{name}" to {value}.', { file: METADATA_FILE, name, value }))
@@ -71,8 +77,10 @@ function accountIn(text: string): string {
   return account.startsWith('did:') ? account : account.toLowerCase()
 }
 
+type Resolver = Extract<BrowserOAuthClientOptions['handleResolver'], { resolve: unknown }>
+
 /** The library's own resolver takes HandleNotFound, a PDS's answer for its own domains, for a failure. */
-const resolverAt = (service: string): BrowserOAuthClientOptions['handleResolver'] => ({
+const resolverAt = (service: string): Resolver => ({
   async resolve(handle, { signal } = {}) {
     const url = new URL('/xrpc/com.atproto.identity.resolveHandle', service)
     url.searchParams.set('handle', handle)
@@ -121,8 +129,6 @@ export interface Outcome {
   pending?: Pending | undefined
   /** Whether the user comes from the sign-in page. */
   isNew?: boolean
-  /** Whether the user has chosen to create an account. */
-  isSignUp?: boolean | undefined
 }
 
 function explain(error: unknown, params: URLSearchParams): string {
@@ -162,8 +168,37 @@ export class OAuth {
     return new OAuth(client, config, metadata.scope?.split(' ') ?? [])
   }
 
+  /** Like signIn, for whatever the user knows. What is no handle leads to the server at which the app creates accounts. */
+  async signInAs(text: string): Promise<void> {
+    const account = accountIn(text)
+    const server = this.config.signUpUrl
+    const isEmail = EMAIL.test(account)
+    if (isEmail && !server)
+      throw new Error(
+        t(
+          'That is an email address. Your handle is your user name, such as you.bsky.social. In Bluesky, it is below the name on your profile.',
+        ),
+      )
+    if (!server || (!isEmail && /[.:]/.test(account))) return this.signIn(text)
+    // Without a handle, the server's own page asks who the user is. It takes an email address, but not as a hint.
+    const handle = isEmail ? undefined : await this.completeHandle(account, server).catch(() => undefined)
+    await this.authorize(handle ?? server, {}).catch((cause: unknown) => {
+      throw cause instanceof OAuthResolverError ? new Error(unreachable(), { cause }) : cause
+    })
+  }
+
+  /** Returns the first existing handle that consists of the name and one of the server's domains. */
+  private async completeHandle(name: string, server: string): Promise<string | undefined> {
+    const response = await fetchWithTimeout(new URL('/xrpc/com.atproto.server.describeServer', server))
+    const { availableUserDomains } = (await response.json()) as { availableUserDomains: string[] }
+    const resolver = resolverAt(this.config.handleResolver)
+    for (const domain of availableUserDomains.slice(0, MAX_DOMAINS))
+      if (await resolver.resolve(name + domain)) return name + domain
+    return undefined
+  }
+
   /** Goes to the sign-in page of the account's server. */
-  async signIn(text: string, errand: Errand = {}): Promise<void> {
+  private async signIn(text: string, errand: Errand = {}): Promise<void> {
     const account = accountIn(text)
     try {
       await this.authorize(account, errand).catch((error: unknown) => {
@@ -175,7 +210,7 @@ export class OAuth {
     } catch (cause) {
       if (!(cause instanceof OAuthResolverError)) throw cause
       const text = errand.did
-        ? t('The service where you sign in cannot be reached. Try again later.')
+        ? unreachable()
         : isUnknown(cause)
           ? t('No account was found for “{name}”. Check the spelling.', { name: account })
           : t('“{name}” cannot be looked up at the moment. Check your connection, and try again.', { name: account })
@@ -214,9 +249,19 @@ export class OAuth {
     const outcome =
       params && (await this.callback(params).catch((error: unknown) => ({ problem: explain(error, params) })))
     const isSignedIn = localStorage.getItem(ACCOUNT_KEY) !== null
-    if (outcome || !isSignedIn) restoreLink()
-    if (outcome && isSignedIn) forgetLink()
+    if (outcome || !isSignedIn || this.needsName) restoreLink()
+    if (outcome && isSignedIn && !this.needsName) forgetLink()
     return outcome ?? {}
+  }
+
+  /** Whether the user has created an account, and has not finished the page for its name. The link is kept until then. */
+  get needsName(): boolean {
+    return localStorage.getItem(NAME_KEY) !== null
+  }
+
+  finishSignUp(): void {
+    localStorage.removeItem(NAME_KEY)
+    forgetLink()
   }
 
   private async callback(params: URLSearchParams): Promise<Outcome> {
@@ -226,9 +271,10 @@ export class OAuth {
       await this.revoke(session.did)
       return { problem: pdsTooOld() }
     }
-    localStorage.setItem(ACCOUNT_KEY, session.did)
     const { did, pending, isSignUp } = JSON.parse(state ?? '{}') as Errand
-    return did === session.did ? { pending } : { isNew: did === undefined, isSignUp }
+    if (isSignUp) localStorage.setItem(NAME_KEY, '')
+    localStorage.setItem(ACCOUNT_KEY, session.did)
+    return did === session.did ? { pending } : { isNew: did === undefined }
   }
 
   /** It deletes the tokens even if their server is unreachable. */
@@ -264,7 +310,7 @@ export class OAuth {
       endSession: async () => {
         await this.revoke(did)
         await clearOAuthDatabase().catch(console.warn)
-        forgetLink()
+        this.finishSignUp()
         localStorage.removeItem(ACCOUNT_KEY)
         location.replace(home)
       },

@@ -20,6 +20,8 @@ interface Props {
   /** The label of the submit button. */
   label: string
   danger?: boolean
+  /** Another button on the page is the main one. */
+  secondary?: boolean
   /** A second button. */
   other?: ComponentChildren
   onSubmit: (signal: AbortSignal) => Promise<unknown>
@@ -27,7 +29,7 @@ interface Props {
 }
 
 /** Fields, the error of the last attempt, and a submit button. */
-export function Form({ action, label, danger, other, onSubmit, children }: Props) {
+export function Form({ action, label, danger, secondary, other, onSubmit, children }: Props) {
   return (
     <form
       class="stack"
@@ -40,7 +42,7 @@ export function Form({ action, label, danger, other, onSubmit, children }: Props
       <Problem text={action.error} />
       <div class="dialog-actions">
         {other}
-        <button class={danger ? 'primary danger' : 'primary'} aria-disabled={action.busy}>
+        <button class={danger ? 'primary danger' : secondary ? undefined : 'primary'} aria-disabled={action.busy}>
           {action.busy && <span class="spinner" />}
           {label}
         </button>

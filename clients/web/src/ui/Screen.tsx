@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
-/** A page that replaces the app while no client is open. Its field or else its title gets the focus. */
+/** A page that replaces the app while no client is open. A button with `autofocus`, its field or else its title gets the focus. */
 export function Screen({ title, children }: { title: string; children: ComponentChildren }) {
   const ref = useRef<HTMLElement>(null)
   useLayoutEffect(() => {
     document.title = 'Catbird'
-    const target = ref.current?.querySelector('input') ?? ref.current?.querySelector('h1')
+    const target = ref.current?.querySelector<HTMLElement>('[autofocus], input') ?? ref.current?.querySelector('h1')
     target?.focus()
   }, [title])
   return (

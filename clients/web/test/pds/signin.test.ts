@@ -269,7 +269,7 @@ const sizeOf = (page: Page, picture: Buffer) =>
     return [width, height]
   }, picture.toString('base64'))
 
-test('“Create an account” with a sign-in to an existing one shows its profile, and keeps what is not changed', async () => {
+test('“I am new here” with a sign-in to an existing one shows its profile, and keeps what is not changed', async () => {
   const hana = await network.createAccount('hana')
   const page = await visit()
   const uploaded = await hana.agent.fetchHandler('/xrpc/com.atproto.repo.uploadBlob', {
@@ -288,7 +288,7 @@ test('“Create an account” with a sign-in to an existing one shows its profil
   }
 
   await page.route(/getRecord.*actor\.profile/, route => route.abort())
-  await press(page, 'Create an account')
+  await press(page, 'I am new here')
   await page
     .getByRole('button', { name: /^(back|cancel|sign in)$/i })
     .first()

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after } from 'node:test'
 import { Network } from '../../../typescript/test/pds/network.js'
-import { press, problem, submit } from '../actions.js'
+import { press } from '../actions.js'
 import { button } from '../chat-support.js'
 import { castOn } from './cast.js'
 import { each, Stage } from './stage.js'
@@ -88,9 +88,6 @@ stage.play({
       await alice.letsIn(choir, [erin])
       await alice.says(choir, 'Bring the red folder')
       await erin.visits(async visit => {
-        await submit(visit.page, 'Your handle', 'erin@example.com')
-        await problem(visit.page, 'Your handle is your user name')
-        await visit.photograph()
         const end = truth.begin({ kind: 'signedIn', device: erin })
         await erin.account.signIn(visit.page)
         await visit.page.getByText(/alice\.test\)? invited you to “Choir”\. This device cannot verify that/).waitFor()

@@ -15,7 +15,7 @@ export const ABOUT_MEMBERS = [
 
 /** The alerts that are no errors. */
 export const GOOD_NEWS =
-  /^(Sign in to Catbird|That is an email address\..*|Join a group|Your name and picture|Join “.+”|The link is copied\.|Muted on all your devices\..*|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\. The backup reaches up to .+)$/
+  /^(Sign in to Catbird|Join a group|Your name and picture|Join “.+”|The link is copied\.|Muted on all your devices\..*|Received \d+ messages?\.|Your history was sent\.|The automatic backup is on\. This code opens it\.|Your messages are back\. The backup reaches up to .+)$/
 
 export const NOT_DELIVERED = /^Not delivered to .+, who had no device/
 

@@ -1,0 +1,38 @@
+// What the server says about a link, so that nobody creates an account or waits in vain.
+import { checkLink, type LinkStatus, type Options, type PrivateService } from '@catbird/client'
+import { isolate, plain } from '../text/text.js'
+import { sentences, t } from '../text/translate.js'
+import { useLoaded } from '../ui/hooks.js'
+
+export interface Checked {
+  /** Whether the check has succeeded or failed. After a failure, the link counts as working. */
+  isDone: boolean
+  hasEnded: boolean
+  status?: LinkStatus
+}
+
+/** Checks the link in `route`, if there is one. */
+export function useLinkCheck(route: string | undefined, options: () => Promise<Pick<Options, 'service'>>): Checked {
+  const load = async () => (route ? { route, status: await checkLink(route, await options()) } : undefined)
+  const { value, error } = useLoaded(load, [route])
+  const found = value?.route === route ? value : undefined
+  return { isDone: !!found || error !== undefined, hasEnded: !!found && !found.status, status: found?.status }
+}
+
+export const linkHasEnded = () => t('This link has expired or was turned off. Ask for a new one.')
+
+export const whomToAsk = ({ contact }: PrivateService) =>
+  contact ? t('Ask {contact}.', { contact: isolate(plain(contact)) }) : t('Ask whoever runs this chat.')
+
+/** Returns what would stop somebody who does not use the service yet. */
+export function obstacleOf({ hasEnded, status }: Checked): string | undefined {
+  if (hasEnded) return linkHasEnded()
+  if (status?.privateService?.mayInvite === false)
+    return sentences(
+      t('This service is private, and this link works only for people who already use it. Others need permission.'),
+      whomToAsk(status.privateService),
+    )
+  return status?.full
+    ? t('Too many people have asked with this link. Tell whoever sent it, and try again when they have let some in.')
+    : undefined
+}
