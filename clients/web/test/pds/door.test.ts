@@ -80,8 +80,10 @@ test('a user name and an email address lead to the sign-in, and a member’s lin
     const page = await visit(home)
     await submit(page, 'Your handle', typed)
     const name = page.locator('input[name=username]')
-    if (typed.includes('@')) await name.fill(typed)
-    else assert.equal(await name.inputValue(), 'helga.test')
+    if (typed.includes('@')) {
+      await press(page, 'Sign in') // The PDS also offers a new account.
+      await name.fill(typed)
+    } else assert.equal(await name.inputValue(), 'helga.test')
     await approveOAuth(page, PASSWORD)
     await list(page).waitFor()
     await page.context().close()
