@@ -8,7 +8,7 @@ import { inRealTime } from './clock.js'
 import type { Device } from './device.js'
 import type { Until } from './endings.js'
 import { Guest } from './guest.js'
-import { hasHappened } from './lacks.js'
+import { hasHappened, isProfileLost } from './lacks.js'
 import type { Sent } from './ledger.js'
 import { profileRefusals } from './pins.js'
 import { screenOf } from './polls.js'
@@ -103,7 +103,8 @@ async function differences(world: World, sharer: Device, own: Conversation, thei
       problems.push(`shows ${screen.totals} for ${question}, and not ${String(totals)}`)
     else if (screen.totals !== undefined) shared.push('shared totals')
   }
-  if (theirs.info.pins?.join() !== own.info.pins?.join()) problems.push('has other pins')
+  const hasOtherPins = theirs.info.pins?.join() !== own.info.pins?.join()
+  if (hasOtherPins && !isProfileLost(world, own.id)) problems.push('has other pins')
   return { problems: problems.map(problem => `the latecomer in ${own.id} ${problem}`), shared }
 }
 
