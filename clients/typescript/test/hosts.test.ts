@@ -75,33 +75,33 @@ for (const [what, headers, status, seconds] of [
   ['no header that a browser can read', {}, 429, 5],
 ] as const)
   test(`each origin gets its own pause, with ${what}`, async t => {
-    const skip = skipper(t)
+    const advance = skipper(t)
     for (const origin of [DIRECTORY, PDS, RESOLVER]) {
       const net = new Internet()
       const lookUp = async () => (origin === RESOLVER ? net.identity.resolve?.('bob.test') : net.key())
       net.intercept = url => (url.origin === origin ? refusal(headers, status) : undefined)
       await assert.rejects(lookUp, /pause/)
       const sent = net.requests.length
-      skip(seconds - 1)
+      advance(seconds - 1)
       await assert.rejects(lookUp, /pause/)
       assert.equal(net.requests.length, sent)
       net.pds = 'https://other.example'
       if (origin !== DIRECTORY) assert.equal(await net.key('did:plc:carol'), false)
       Object.assign(net, { pds: PDS, intercept: undefined })
-      skip(1)
+      advance(1)
       assert(await lookUp())
     }
   })
 
 test('a pause without a time grows with each refusal', async t => {
-  const [net, skip] = [new Internet(), skipper(t)]
+  const [net, advance] = [new Internet(), skipper(t)]
   net.intercept = url => (url.origin === PDS ? refusal() : undefined)
-  for (let second = 0; second < 300; second++, skip(1)) await assert.rejects(net.key)
+  for (let second = 0; second < 300; second++, advance(1)) await assert.rejects(net.key)
   assert.equal(net.count(PDS), 8)
 })
 
 test('names leave half of a limit to keys, and keys a tenth to sign-ins', async t => {
-  const [net, skip] = [new Internet(), skipper(t)]
+  const [net, advance] = [new Internet(), skipper(t)]
   const leave = (remaining: number) => {
     const reset = String(Math.floor(Date.now() / 1000) + 200)
     net.headers = { 'ratelimit-limit': '3000', 'ratelimit-remaining': String(remaining), 'ratelimit-reset': reset }
@@ -116,10 +116,10 @@ test('names leave half of a limit to keys, and keys a tenth to sign-ins', async 
   await net.key()
   await assert.rejects(net.key, /pause/)
   leave(2999)
-  skip(202)
+  advance(202)
   await net.key()
   await assert.rejects(net.name, /pause/)
-  skip(30)
+  advance(30)
   await net.name()
 })
 

@@ -176,7 +176,7 @@ export class Documents {
       const handle = await claimedHandle(cached)
       return handle && (await this.#resolver?.(handle, 'name')) === did ? handle : undefined
     }
-    const forget = () => (cached.verifiedHandle = undefined)
+    const forget = (): unknown => (cached.verifiedHandle = undefined)
     // Only a success is kept: a new handle may resolve in a moment.
     if (!cached.verifiedHandle) (cached.verifiedHandle = verify()).then(handle => handle ?? forget(), forget)
     return cached.verifiedHandle

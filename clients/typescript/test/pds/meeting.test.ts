@@ -133,6 +133,7 @@ test('sixty people join and chat within the rate limit of their PDS', { timeout:
 })
 
 test('at an address that the PDS exempts, each device asks once for each thing', { timeout: TIMEOUT_MS }, async t => {
+  // The PDS reads this from PDS_RATE_LIMIT_BYPASS_IPS, which docs/host.md explains.
   await useOwnNetwork(t, { rateLimits: { rateLimitsEnabled: true, rateLimitBypassIps: ['127.0.0.1'] } })
   const [people, pairs] = [12, 12 * 12]
   const phones = await meet(t, people)
