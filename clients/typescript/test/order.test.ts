@@ -1,10 +1,20 @@
 // tier: more
-// The order of an invitation's messages, with the moment of the user's consent and of each lookup under control.
+// The order of held messages, with the moment of the user's consent and of each lookup under control.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Options } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
-import { copyableStore, identity, joined, methodOf, open, reaches, storedTexts, until } from './support/clients.js'
+import {
+  assertTexts,
+  copyableStore,
+  identity,
+  joined,
+  methodOf,
+  open,
+  reaches,
+  storedTexts,
+  until,
+} from './support/clients.js'
 
 const ALL = ['1', '2', '3', '4', '5', '6']
 
@@ -118,4 +128,31 @@ test('messages keep their order if a sender has left the group, and the app stop
   const resumed = restarted.conversation(chat.id)
   await until(restarted, 'change', () => resumed.info.messageCount === ALL.length)
   assert.deepEqual(await storedTexts(resumed), ALL)
+})
+
+test("a slow lookup keeps its message's place if it answers before the next sender's", async t => {
+  const store = copyableStore()
+  const [alice, bob, carol, dave] = await Promise.all([open(t), open(t, { store }), open(t), open(t)])
+  const chat = await alice.create({ members: [bob.did] })
+  await joined(bob, chat.id)
+  await bob.close()
+  await chat.add(carol.did, dave.did)
+  await (await joined(carol, chat.id)).send('first')
+  await (await joined(dave, chat.id)).send('second')
+
+  // Bob asks for Dave's key only after he has stopped waiting for Carol's.
+  const [askedForDave, knowsCarol] = [new Deferred(), new Deferred()]
+  const verify: typeof identity.verify = async (device, own) => {
+    if (device.did === carol.did) await askedForDave.promise
+    if (device.did === dave.did) await (askedForDave.resolve(), knowsCarol.promise)
+    return identity.verify(device, own)
+  }
+  const opened = await store.open()
+  const set: typeof opened.set = async (key, value) => {
+    await opened.set(key, value)
+    if (key.startsWith('verdicts/') && Buffer.from(value).includes(carol.did)) knowsCarol.resolve()
+  }
+  const slow = { store: { open: async () => ({ ...opened, set }) }, identity: { ...identity, verify } }
+  const again = await open(t, { ...bob.options, ...slow })
+  await assertTexts(again.conversation(chat.id), 'first', 'second')
 })

@@ -1,4 +1,4 @@
-import { nameOf } from '../account/lookups.js'
+import { fingerprint } from '../account/lookups.js'
 import type { Entry } from '../api/api.js'
 import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
@@ -277,8 +277,9 @@ export class Entries {
       Object.assign(item, await this.#asTyped(item, header), header.firstSent && { firstSent: header.firstSent })
       if (header.proof) item.proof = { key: result.sender.signatureKey.slice(), bytes: header.proof }
     }
+    const trusted = await this.#checkSender(result.sender)
     const linked = await followLink(this.context, this.state, result, entry, header)
-    const delivered = await this.#deliver(result.sender, item)
+    const delivered = await this.#deliver(result.sender, item, trusted)
     // The notice of its deletion may have come first.
     const mayBeDeleted =
       (header?.firstSent ?? item.firstSent) !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
@@ -332,18 +333,26 @@ export class Entries {
     return isNeverPlain(current) ? this.guard.isAdmin(did) : current.creator === did
   }
 
-  async #deliver(sender: Leaf, item: Item): Promise<Patch> {
+  /** Only a clone of this device's store can have sent with its key, and may have used more keys than the log shows. */
+  #isClone(sender: Leaf): boolean {
+    return fingerprint(sender) === fingerprint(this.context.signer)
+  }
+
+  async #checkSender(sender: Leaf): Promise<boolean | undefined> {
+    if (this.#isClone(sender)) return true
+    const trusted = this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender)
+    await this.holds.releaseDue() // Other lookups may have answered in the meantime.
+    return trusted
+  }
+
+  async #deliver(sender: Leaf, item: Item, trusted?: boolean): Promise<Patch> {
     const { context, state } = this
-    // Only a clone of this device's store can have sent with its key, and may have used more keys than the log shows.
-    const fromClone =
-      nameOf(sender) === nameOf(context.signer) && equal(sender.signatureKey, context.signer.signatureKey)
-    const trusted = fromClone || (this.holds.delays(sender) ? undefined : await this.trust.checkSender(sender))
     if (trusted === false) return noteGapAt('untrusted', item)
     this.#repetitions.add(item)
     if (!trusted || !this.holds.admits(sender.did)) return this.holds.add(sender, item)
     if (item.byAdmin && !this.guard.upholdsAdmin(item.sender)) delete item.byAdmin
     await this.holds.noteStored(item)
-    return [await context.messages.write(item), fromClone && keysMayBeUsed(state.current)]
+    return [await context.messages.write(item), this.#isClone(sender) && keysMayBeUsed(state.current)]
   }
 
   async #skipMessage(entry: Entry, message: Uint8Array, header?: Header): Promise<Patch> {

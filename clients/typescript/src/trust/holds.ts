@@ -82,7 +82,13 @@ export class Holds {
   /** Call it before a message of `did` is read. It brings the roster up to date, and first shows what waited for that. */
   async prepareFor(did: string): Promise<void> {
     if (!this.admits(did)) await this.guard.settle(false)
-    if (this.state.current.rosterLog !== this.#reviewedWith) await this.#releaseDecided()
+    await this.releaseDue()
+  }
+
+  /** Shows the messages whose wait has ended, so that the next one does not pass them. */
+  async releaseDue(): Promise<void> {
+    const isDue = ({ dormant, sender }: Kept) => !dormant && this.trust.has(sender) && this.admits(sender.did)
+    if (this.state.current.rosterLog !== this.#reviewedWith || this.#all.some(isDue)) await this.#releaseDecided()
   }
 
   /** Returns the patch that holds a message. */

@@ -91,6 +91,11 @@ export class Trust implements KeyHolder {
       if (verdict?.verified) await this.accept(sender)
       return verdict && standingOf(verdict) !== 'rejected' ? true : undefined
     }
+    // An answer that is too late for this message still keeps the next ones from passing it.
+    lookups.ofSender(sender).then(
+      late => late === 'current' && this.#keys.add(fingerprint(sender)),
+      () => undefined,
+    )
     const standing = await this.state.mailbox.wait(lookups.ofSenderPromptly(sender))
     if (standing === 'current') await this.accept(sender)
     return standing && standing !== 'rejected'

@@ -7,6 +7,7 @@ import {
   type MessageEntry,
   type Store,
 } from '@catbird/client'
+import { PATIENCE_MS } from '../../src/account/lookups.js'
 import { importClient, releasedUrl } from '../support/released.js'
 import type { Account } from './account.js'
 import { Clock, inRealTime } from './clock.js'
@@ -229,16 +230,18 @@ export class Device {
 
   async #noteFailure({ did, signatureKey }: DeviceKey, lookup: Promise<boolean>): Promise<boolean> {
     const { ledger } = this.world
-    const [key, from] = [signatureKey.join(), ledger.now()]
+    const [key, from, startedAt] = [signatureKey.join(), ledger.now(), performance.now()]
     const hasFailed = await lookup.then(
       () => false,
       () => true,
     )
+    const span = { device: this.name, account: this.#namesOf([did]).join(), from, to: Infinity }
+    // On a busy machine, the device stops waiting for a lookup that then succeeds.
+    if (performance.now() - startedAt >= PATIENCE_MS) ledger.failedLookups.push({ ...span, to: ledger.now() })
     const failed = this.#failedLookups.get(key)
     if (failed?.to === Infinity) {
       if (!hasFailed) failed.to = ledger.now()
     } else if (hasFailed) {
-      const span = { device: this.name, account: this.#namesOf([did]).join(), from, to: Infinity }
       this.#failedLookups.set(key, span)
       ledger.failedLookups.push(span)
     }

@@ -121,7 +121,7 @@ export class Ledger {
   readonly bookmarks: (Holder & { convo: string; at: number })[] = []
   /** The times during which devices have shown something as unconfirmed, or an accepted invitation. */
   readonly doubts: (Span & { device: string; convo: string })[] = []
-  /** The times from a device's failed lookup of one of an account's keys until one of that key has succeeded. */
+  /** The times from a device's failed or overdue lookup of an account's key until one of that key has succeeded. */
   readonly failedLookups: (Span & Holder)[] = []
   /** The conversations that a hostile member can break, because they were plain. */
   readonly breakable = new Set<string>()
