@@ -104,6 +104,25 @@ test('the messages of an unconfirmed account appear when the user approves it', 
   await assertTexts(bobChat, 'before', 'one', 'two')
 })
 
+test('an approval that crosses the departure of its account shows the messages, and lets nobody back in', async t => {
+  const { alice, bob, mallory, aliceChat, bobChat, id } = await Liar.start(t)
+  const commit = await enter(mallory, alice.did, id)
+  await store(alice.did, id, commit, mallory.did)
+  await write(mallory.did, commit.group, 'one')
+  const shown = await until(bob, 'change', () => bobChat.info.held === 1 && bobChat.info.unconfirmed)
+  await aliceChat.remove(mallory.did)
+  await aliceChat.send('gone')
+  await assertTexts(bobChat, 'before', 'gone')
+  await bobChat.approve(shown)
+  await bobChat.send('approved')
+  assert.deepEqual(await storedTexts(bobChat), ['before', 'gone', 'one', 'approved'])
+
+  const back = await enter(mallory, alice.did, id)
+  await store(alice.did, id, back, mallory.did)
+  await write(mallory.did, back.group, 'two')
+  await until(bob, 'change', () => bobChat.info.held === 1 && bobChat.info.unconfirmed)
+})
+
 test('an unconfirmed account is shown as typing only after the user has approved it', async t => {
   const { alice, bob, mallory, bobChat, id } = await Liar.start(t)
   const commit = await enter(mallory, alice.did, id)

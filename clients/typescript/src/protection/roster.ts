@@ -88,7 +88,7 @@ export function apply(before: Roster, event: RosterEvent, self: string): Roster 
   const roster = succeed(change(before, event, self), before, self)
   const isSettled = roster.provisional && (event.kind === 'encrypt' || unconfirmedIn(roster).length === 0)
   const welcomed = event.kind === 'commit' && may(before, event, 'add') ? event.welcomed : undefined
-  const writers = writersAfter(before, roster, event.at, welcomed)
+  const writers = writersAfter(before, roster, event, welcomed)
   return { ...roster, ...(writers && { writers }), ...(isSettled && { provisional: undefined }) }
 }
 

@@ -1,7 +1,7 @@
 // Whose messages count besides those of the roster's members. Pure. See docs/protocol.md.
 import { both, minus, union } from './extension.js'
 import { member, membersIn, type Grant } from './grants.js'
-import type { Roster } from './roster.js'
+import type { Roster, RosterEvent } from './roster.js'
 
 const MAX_WRITERS = 10_000
 
@@ -24,8 +24,13 @@ export function formerMembers({ granted, writers = [], former = [] }: Roster): s
   )
 }
 
-/** Returns the writers after an event at the time `at`. `welcomed` are the members of a welcome that counts. */
-export function writersAfter(before: Roster, after: Roster, at: number, welcomed: Grant[] = []): Writer[] | undefined {
+/** Returns the writers after an event. `welcomed` are the members of a welcome that counts. */
+export function writersAfter(
+  before: Roster,
+  after: Roster,
+  event: RosterEvent,
+  welcomed: Grant[] = [],
+): Writer[] | undefined {
   const { writers = [] } = before
   const removed = after.removed.map(old => old.grant)
   const present = (grants: Grant[]) => minus(both(grants, after.state), removed)
@@ -33,7 +38,12 @@ export function writersAfter(before: Roster, after: Roster, at: number, welcomed
   const ended = membersIn(minus([...before.granted, ...minus(named, present(named))], after.granted))
   const vouched = after.provisional ? minus(after.former?.map(member) ?? [], named) : []
   const added = membersIn(minus(present([...welcomed, ...vouched]), after.granted))
-  if (ended.length + added.length === 0) return before.writers
-  const all = [...writers, ...ended.map(did => ({ did, until: at })), ...added.map(did => ({ did }))]
+  // An approval can cross the departure of its account.
+  const approved = event.kind === 'approve' ? minus(event.grants, after.state) : []
+  const gone = after.removed
+    .filter(old => approved.includes(old.grant))
+    .flatMap(({ grant, at }) => membersIn([grant]).map(did => ({ did, until: at })))
+  if (ended.length + added.length + gone.length === 0) return before.writers
+  const all = [...writers, ...gone, ...ended.map(did => ({ did, until: event.at })), ...added.map(did => ({ did }))]
   return [...new Map(all.map(writer => [writer.did, writer])).values()].slice(-MAX_WRITERS)
 }

@@ -162,6 +162,8 @@ export class Judge {
   #hasEncrypted = false
   /** The last state in which each account could write, as a value of `entered`. */
   readonly #wroteIn = new Map<Grant, number>()
+  /** The last state that had each grant. An approval counts up to there, even if it comes later. */
+  readonly #lastIn = new Map<Grant, number>()
 
   allows = (grant: Grant) => this.#verdict.allowed.has(grant)
   allowsProfile = (hash: string) => this.#verdict.profiles.has(hash)
@@ -265,6 +267,9 @@ export class Judge {
     for (const bookmark of this.#bookmarks) this.#verdict.start(bookmark)
     this.#verdict.succeed()
     const { allowed, welcomed, vouched, entered } = this.#verdict
+    for (const grant of this.#verdict.epoch?.grants ?? []) this.#lastIn.set(grant, entered)
+    for (const grant of fact?.kind === 'approve' ? fact.grants : [])
+      this.#wroteIn.set(grant, Math.max(this.#lastIn.get(grant) ?? -1, this.#wroteIn.get(grant) ?? -1))
     for (const grant of [...allowed, ...welcomed, ...vouched])
       this.#wroteIn.set(grant, Math.max(entered, this.#wroteIn.get(grant) ?? 0))
   }
