@@ -309,6 +309,30 @@ test('a device does not show what a deleted key has signed, and asks no host of 
   assert.deepEqual([asked.has(keys[0]!.did), carol.errors], [false, []])
 })
 
+test('a newcomer gets a vote and an edit from a clock that is ahead, and counts the vote after the closing', async t => {
+  const ahead: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'createSession' || !response.ok) return response
+    const serverTime = new Date(Date.now() + 60_000).toISOString()
+    return Response.json({ ...((await response.json()) as object), serverTime })
+  }
+  const [{ bob, aliceChat, bobChat, id }, carol] = await Promise.all([club(t), open(t)])
+  const poll = await aliceChat.post(newPoll({ question: 'Day?', options: ['Fri', 'Sat'] }))
+  const note = await bobChat.post('at six')
+  await bob.close()
+  const hasty = (await open(t, { ...bob.options, fetch: ahead })).conversation(id)
+  await hasty.edit(note, 'at seven')
+  await hasty.vote(poll, 1)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await entryWhere(carolChat, entry => entry.id === note)
+  assert.equal((await carolChat.entry(note))?.text, 'at seven')
+  await hasTotals(carolChat, poll, [0, 1])
+  await aliceChat.closePoll(poll)
+  const closed = await entryWhere(carolChat, entry => entry.poll?.closed !== undefined)
+  assert.deepEqual([totalsOf(closed.poll!, true)?.totals, closed.poll?.closed?.late], [[0, 1], []])
+})
+
 describe('the checks of an entry', async () => {
   const [convoId, joinedAt] = [randomId(), 1_800_000_000_000]
   const [bob, eve, stolen, stranger, down] = await Promise.all([
@@ -319,7 +343,7 @@ describe('the checks of an entry', async () => {
     engine.createSigner('did:plc:down', 'phone'),
   ])
   const receiver: Receiver = {
-    ...{ engine, convoId, joinedAt, sharedBy: 'did:plc:alice' },
+    ...{ engine, convoId, joinedAt, sharedAt: joinedAt + 1000, sharedBy: 'did:plc:alice' },
     isInRoster: did => did !== stranger.did,
     isGenuine: async ({ did, deviceId }) => (did === down.did ? undefined : deviceId !== stolen.deviceId),
   }
@@ -371,10 +395,15 @@ describe('the checks of an entry', async () => {
     assert.deepEqual(await outcome(message, await vote(eve, '01'.repeat(32))), [[1, false]])
   })
 
-  test('refuse a message whose edit fails, unless the log has that edit', async () => {
+  test('refuse a message whose edit fails', async () => {
     assert.deepEqual(await outcome(message, await edit(stolen)), [])
     assert.deepEqual(await outcome(message, await edit(bob, '01'.repeat(32))), [])
-    assert.deepEqual(await outcome(message, await edit(bob, target, joinedAt + 1)), [[1, true]])
+  })
+
+  test('keep an edit from after the device has joined, but not with a time after the share', async () => {
+    const timeOf = async (time: number) => (await check(message, await edit(bob, target, time)))[0]?.items[1]?.createdAt
+    assert.equal(await timeOf(joinedAt + 1), new Date(joinedAt + 1).toISOString())
+    assert.equal(await timeOf(joinedAt + 5000), new Date(receiver.sharedAt).toISOString())
   })
 
   test('take back the totals for a vote that fails or has to wait, but not for that of a former member', async () => {

@@ -48,7 +48,7 @@ type Logged = { at: string; seq: number }
 interface Votes {
   reactions?: { emoji?: string; sender: string; source: Logged }[]
   withdrawn?: Record<string, string>
-  /** A time by which the server had them all. A shared vote has only its voter's time, which is earlier. */
+  /** A time by which the server had them all. A shared vote has only its voter's time, which can be off. */
   asOf?: string
 }
 

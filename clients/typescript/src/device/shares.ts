@@ -19,6 +19,7 @@ import { both, minus } from '../protection/extension.js'
 import { notSharing, sharesHistory } from '../protection/extras.js'
 import { membersIn } from '../protection/grants.js'
 import { noteFetched, settleShare } from '../state/sharing.js'
+import type { Item } from '../state/snapshot.js'
 import { rosterIn, shownInfo } from '../state/standing.js'
 import { importPage } from '../timeline/transfer.js'
 import { hasAllSince } from '../timeline/votes.js'
@@ -199,7 +200,7 @@ export class Shares {
     if (size <= 0 || size > MAX_BYTES + 1024) throw damaged('with the shared messages is too large')
     const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
     const history = this.#historyOf(actor.id)
-    const receiver = this.#receiverOf(history, item.sender)
+    const receiver = this.#receiverOf(history, item)
     const keep = async (threads: Thread[]) => {
       const { kept, isDecided } = await checkThreads(receiver, threads)
       const now = this.context.api.session.clock.earliest()
@@ -221,7 +222,7 @@ export class Shares {
     return isDecided
   }
 
-  #receiverOf({ id: convoId, state, rows, registeredAt }: History, sharedBy: string): Receiver {
+  #receiverOf({ id: convoId, state, rows, registeredAt }: History, pointer: Item): Receiver {
     const { arrival, info, trusted } = state.current
     const { joinedAt = 0, rejoinedAt = joinedAt } = rows.progress
     const roster = new Set(membersIn(rosterIn(state.current, state.self).granted))
@@ -229,7 +230,8 @@ export class Shares {
     return {
       engine: this.context.engine,
       convoId,
-      sharedBy,
+      sharedBy: pointer.sender,
+      sharedAt: Date.parse(pointer.createdAt),
       joinedAt: arrival?.at === undefined ? Math.max(rejoinedAt, registeredAt) : Date.parse(arrival.at),
       isInRoster: did => roster.has(did) || (info.members.includes(did) ? undefined : false),
       isGenuine: key => {

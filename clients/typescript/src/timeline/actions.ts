@@ -111,7 +111,7 @@ export async function plan(
       const hasAll = action.hasReadAll && !message.pendingChange && (await hasAllSince(history, message))
       const { text } = await view.contentOf(message)
       const { anchor, info } = history.snapshot
-      const votes = hasAll ? { ...row, asOf: row.source.seq === 0 ? anchor?.createdAt : undefined } : undefined
+      const votes = hasAll ? { ...row, asOf: anchor?.createdAt } : undefined
       const closing = closingOf(text, poll, action.heading, info.members, votes)
       return plan(history, view, message, { kind: 'edit', target: action.target, ...closing }, now)
     }

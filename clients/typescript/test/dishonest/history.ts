@@ -140,7 +140,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
 
   // A dishonest author, with the sharer's help
   sharedMessageIsEarlier: [
-    [CHECK, "if (time > joinedAt) return 'late'", ''],
+    [CHECK, 'time > joinedAt &&', 'false &&'],
     shares(s => [entry(s, s.carol, SECRET, { at: tick() + HOUR_MS })]),
   ],
   sharedContentNamesItsAuthor: [

@@ -13,6 +13,8 @@ export interface Receiver {
   sharedBy: string
   /** When the device has joined the group, in milliseconds. */
   joinedAt: number
+  /** When the server has stored the message that announces the share. No entry can be later. */
+  sharedAt: number
   isInRoster(did: string): boolean | undefined
   /** Reports whether the key is current or retired. */
   isGenuine(key: DeviceKey): Promise<boolean | undefined>
@@ -25,11 +27,10 @@ export interface Checked {
   hasAllVotes: boolean
 }
 
-/** The device reads a `late` entry in the log, if it was ever sent. */
-type Verdict = { id: string; item: Item; meaning: Meaning } | 'late' | 'stranger' | 'invalid' | 'undecided'
+type Verdict = { id: string; item: Item; meaning: Meaning } | 'stranger' | 'invalid' | 'undecided'
 
 async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): Promise<Verdict> {
-  const { engine, convoId, sharedBy, joinedAt } = receiver
+  const { engine, convoId, sharedBy, joinedAt, sharedAt } = receiver
   // This comes before the lookup, so that no stranger's host sees the device's address.
   const isMember = receiver.isInRoster(author.did)
   if (!isMember) return isMember === undefined ? 'undecided' : 'stranger'
@@ -39,10 +40,12 @@ async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): 
   const id = idOf(raw, convoId)
   const time = await openProof(engine, author, id, proof)
   if (time === undefined) return 'invalid'
-  if (time > joinedAt) return 'late'
+  // The device may never read a later edit or vote in the log: it can be in a gap, or its author's clock is ahead.
+  if (time > joinedAt && meaning.kind === 'message') return 'invalid'
   const isGenuine = await receiver.isGenuine(author)
   if (!isGenuine) return isGenuine === undefined ? 'undecided' : 'invalid'
-  const signed = { createdAt: new Date(time).toISOString(), proof: { key: author.signatureKey, bytes: proof } }
+  const createdAt = new Date(Math.min(time, sharedAt)).toISOString()
+  const signed = { createdAt, proof: { key: author.signatureKey, bytes: proof } }
   return { id, meaning, item: { ...raw, ...signed, seq: 0, deviceId: author.deviceId, sharedBy } }
 }
 
@@ -60,7 +63,7 @@ export async function checkThreads(receiver: Receiver, threads: Thread[]) {
     const checked = { id: first.id, items: [first.item], hasAllVotes }
     for (const [i, entry] of entries.entries()) {
       const verdict = verdicts[i]
-      if (i === 0 || verdict === 'late' || verdict === 'stranger') continue
+      if (i === 0 || verdict === 'stranger') continue
       if (typeof verdict === 'object' && verdict.meaning.target === first.id) checked.items.push(verdict.item)
       // Without its edit, the message would show a text that its author has taken back.
       else if (isEdit(entry)) return []
