@@ -26,7 +26,7 @@ test('the manual', async t => {
     await screenshots(help, 'help')
     await help.getByRole('link', { name: 'does not tamper with the app' }).click()
     assert.equal(await help.locator(':target').innerText(), 'Security')
-    assert.equal(await help.locator(':target + ul > li').count(), 10)
+    assert.equal(await help.locator(':target + ul > li').count(), 11)
   })
 
   await t.test('the site can be read and searched in a folder', async () => {
