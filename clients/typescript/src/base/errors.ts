@@ -1,6 +1,6 @@
 /** The errors that the client raises itself. Their comments are the table in docs/typescript.md. */
 export type ClientErrorCode =
-  | 'ArchiveDamaged' // The archive is damaged or incomplete. Nothing was imported. Use another copy.
+  | 'ArchiveDamaged' // The archive is damaged or incomplete. Nothing was imported. Use another archive.
   | 'ArchiveTooNew' // A later version of this package has written the archive. Upgrade it.
   | 'Closed' // `close()` was called. Stored changes continue after the next `open()`.
   | 'DeviceRemoved' // The account has removed this device. Start again with an empty store and a new `deviceId`.
@@ -18,7 +18,7 @@ export type ClientErrorCode =
   | 'NotProtected' // The conversation is plain. Members must update their apps, or after a restore its creator must come online.
   | 'OutcomeUnknown' // A message may have arrived, and cannot safely be repeated. Let the user decide.
   | 'PdsTooOld' // OAuth needs version 0.5.1 or later of the account's PDS. Signing in again does not help.
-  | 'PictureUnreadable' // A picture cannot be decoded here, so its metadata cannot be removed. Offer to send it as a file.
+  | 'PictureUnreadable' // A picture cannot be decoded here, so its metadata cannot be removed. Let the user send it as a file.
   | 'PlatformUnsupported' // The JavaScript runtime lacks an API. The message says what to install.
   | 'ProfileMissing' // The device lacks the fields that `setProfile()` would keep. Try later, or pass all three.
   | 'PushEnded' // The push service has ended the subscription, and `subscribeInBrowser` got no other. Get a new endpoint.
@@ -26,7 +26,7 @@ export type ClientErrorCode =
   | 'QueueFull' // Too many changes or calls wait. Let earlier ones finish.
   | 'SignedOut' // The user must sign in again. Queued changes are kept.
   | 'StoreFailed' // The store is unusable or belongs to another device, or `storeKey` is wrong. Fix that, and reopen it.
-  | 'StoreFull' // A file does not fit, or `fetchFilesTotal` is reached. The client continues. Offer `freeFiles()`.
+  | 'StoreFull' // A file does not fit, or `fetchFilesTotal` is reached. The client continues. Suggest `freeFiles()`.
   | 'StoreLocked' // Another process or tab uses the store. Close it.
   | 'StoreTooNew' // A later version of this package has written the store. It was not changed. Upgrade the package.
   | 'TimedOut' // `loadInbox()`, `readNotification`, `readPush` or a handler of messages has reached its time limit.
@@ -38,9 +38,9 @@ export type ClientErrorCode =
   | 'Unexpected' // A bug. See `cause`, and report it.
   | 'UnknownField' // An event: `post()` or `edit()` has sent a message without a field that you passed. Use `custom`.
   | 'UntrustedDevice' // The identity has rejected a device. The client removes it, and drops its messages.
-  | 'UploadFailed' // A file's bytes do not arrive. Offer to retry. The operator should check the proxy or CORS rules.
+  | 'UploadFailed' // A file's bytes do not arrive. Let the user retry. The operator should check the proxy or CORS rules.
   | 'WrongAccount' // The archive belongs to another account.
-  | 'VideoUnreadable' // A video is damaged, or its format's metadata cannot be removed. Offer to send it as a file.
+  | 'VideoUnreadable' // A video is damaged, or its format's metadata cannot be removed. Let the user send it as a file.
   | 'WrongRecoveryCode' // The code is mistyped, or belongs to another archive.
 
 export type ErrorCode = ClientErrorCode | (string & {})

@@ -275,7 +275,7 @@ export interface Gap {
   toSeq: number
   /** For `newDevice`, when the last of them was sent, if that is known. */
   until?: string
-  /** The number of stored messages that come before the gap. Show a notice there. */
+  /** The number of stored messages that come before the gap. Show the gap there. */
   position: number
 }
 
