@@ -23,7 +23,7 @@ func TestLinkCheckNeedsOnlyThePublicKey(t *testing.T) {
 	key := base64.StdEncoding.EncodeToString(linkKey.SignatureKey)
 	e.checkLink(alice, key).want(t, conversation.LinkNotFound)
 	fillLink(e)
-	if got, want := e.checkLink(alice, key).want(t, "").body, (obj{"convoId": group, "full": true}); !reflect.DeepEqual(obj(got), want) {
+	if got, want := e.checkLink(alice, key).want(t, "").body, (obj{"convoId": group, "full": true}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	e.checkLink(bob, key).want(t, conversation.LinkNotFound)
