@@ -126,7 +126,7 @@ export function pollOf(first: Version, votes: Votes, members: string[], edit?: V
   const counted = new Map<string, { sender: string; voters: string[] }>()
   const optionOf = new Map(poll.options.map(option => [emojiKey(option.emoji), option]))
   let hasOmitted = false
-  for (const { emoji = '', sender, source } of (votes.reactions ?? []).toSorted((a, b) =>
+  for (const { emoji = '', sender, source } of [...(votes.reactions ?? [])].sort((a, b) =>
     byArrival(a.source, b.source),
   )) {
     const option = optionOf.get(emojiKey(emoji))

@@ -200,7 +200,7 @@ export class View {
     first ??= contentIn(await this.#itemAt(message, row.source))
     if (!readPoll(first)) return undefined
     // The author chooses the order of edits, and could put a later one first.
-    const source = row.edits?.toSorted(byArrival)[0]
+    const source = row.edits?.slice().sort(byArrival)[0]
     const edit = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
     return pollOf(first, row, [...this.#members], edit)
   }

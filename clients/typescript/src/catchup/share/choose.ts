@@ -24,7 +24,7 @@ async function versionsOf(history: History, row: MessageRow, members: Set<string
   if (row.erased || !members.has(row.sender)) return undefined
   const { edits = [] } = row
   // The first edit of a poll closes it, and no later one counts.
-  const edit = edits.length > 1 && (await isPoll(history, row)) ? edits.toSorted(byArrival)[0] : edits.at(-1)
+  const edit = edits.length > 1 && (await isPoll(history, row)) ? [...edits].sort(byArrival)[0] : edits.at(-1)
   const versions: Signed[] = []
   for (const source of edit ? [row.source, edit] : [row.source]) {
     const signed = await signedAt(history, source)
