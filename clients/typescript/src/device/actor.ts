@@ -268,6 +268,13 @@ export class Actor {
     return this.#awaitStep()
   }
 
+  /** Like catchUp, and also waits for a join, which takes one step to prepare its commit and one to submit it. */
+  catchUpAndJoin(): Promise<void> {
+    return this.#awaitStep(async () => {
+      for (let n = 0; n < MAX_READINGS && this.#state.current.info.status === 'joining'; n++) await this.#awaitStep()
+    })
+  }
+
   /**
    * Reports whether the device has the whole log, after giving it a moment to read that. It relies on live events. With
    * `isFinal`, it sends its outbox and then asks the server instead.

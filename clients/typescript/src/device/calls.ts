@@ -75,7 +75,7 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
         const listed = timelines.follower.histories.get(id)?.counted
         return listed && (listed.lastSeq > stored.seq || !stored.group)
       })
-      await Promise.all(behind.map(actor => actor.catchUp()))
+      await Promise.all(behind.map(actor => actor.catchUpAndJoin()))
     },
     async countUnsent() {
       await context.lifetime.saved()
