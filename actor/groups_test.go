@@ -77,7 +77,7 @@ func TestGroupIsLoadedByCommitsAndEvictedWhenIdle(t *testing.T) {
 }
 
 func TestGroupsAreBoundedInBytes(t *testing.T) {
-	for _, limit := range []int{1, 4000} { // room for no group, and for a few
+	for _, limit := range []int{1, 4000} { // the first limit has room for no group, and the second for a few
 		h := newHarness(t, func(c *Config) { c.GroupBytes = limit })
 		var all []*protectedConvo
 		for id := range byte(5) {

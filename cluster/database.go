@@ -23,8 +23,8 @@ func (c *Cluster) SetDatabase(id uint64) {
 // uses the cluster's database.
 func (c *Cluster) Admitted() bool { return c.guard == nil || c.guard.Admitted() }
 
-// DatabaseProblem returns the cause and the cure if the cluster uses another database than this
-// node, and otherwise "".
+// DatabaseProblem explains that the cluster uses another database than this node, and how to fix that. It returns "" if
+// there is no such problem.
 func (c *Cluster) DatabaseProblem() string {
 	if c.guard == nil {
 		return ""
@@ -32,8 +32,8 @@ func (c *Cluster) DatabaseProblem() string {
 	return c.guard.Problem()
 }
 
-// JoinProblem returns the cause and the cure if this node does not start because it cannot meet the other
-// nodes, or because they are too old, and otherwise "".
+// JoinProblem explains that this node does not start because it cannot reach the other nodes, or because their release
+// is too old, and how to fix that. It returns "" if there is no such problem.
 func (c *Cluster) JoinProblem() string {
 	if c.guard == nil {
 		return ""
@@ -41,7 +41,7 @@ func (c *Cluster) JoinProblem() string {
 	return cmp.Or(c.Monitor.Problem(), c.guard.UpgradeProblem())
 }
 
-// awaitAdmission waits until this node is admitted, and its own view shows that.
+// awaitAdmission waits until this node is admitted, and its own view of the members shows that.
 func (c *Cluster) awaitAdmission(ctx context.Context) error {
 	changes, cancel := c.guard.Subscribe()
 	defer cancel()
@@ -56,7 +56,7 @@ func (c *Cluster) awaitAdmission(ctx context.Context) error {
 	return nil
 }
 
-// setAdmitted puts this node into the ring of all nodes, or takes it out.
+// setAdmitted records whether this node is admitted, which adds it to every node's ring or removes it.
 func (c *Cluster) setAdmitted(admitted bool) {
 	c.changeState(func() { c.admitted = admitted })
 	if !admitted && c.cfg.OnExcluded != nil {

@@ -12,8 +12,8 @@ type Incarnation struct {
 	Started time.Time
 }
 
-// CompareSubscriptions publishes the number of this node's subscriptions, and returns those of the other ready nodes
-// that have published theirs. It does not block.
+// CompareSubscriptions publishes the number of this node's subscriptions, and returns the numbers that the other ready
+// nodes have published. It does not block.
 func (c *Cluster) CompareSubscriptions(own int) map[Incarnation]int {
 	c.Members.SetSubscriptions(own)
 	others := map[Incarnation]int{}

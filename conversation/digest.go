@@ -38,5 +38,6 @@ func DigestOf(v any) []byte {
 	return h.Sum(nil)
 }
 
-// unnamedField is the tag of GroupInfo, which release 21f0b9e hashes without a name.
+// unnamedField is the digest tag of the field GroupInfo. Release 0.2 hashed that field without a name, and its digest
+// must not change.
 const unnamedField = "omitempty"

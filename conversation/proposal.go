@@ -7,8 +7,8 @@ import (
 	"catbird/mls"
 )
 
-// protect validates a message of a protected conversation, and adds a proposal to the group.
-// The caller has checked the group and the epoch in its header.
+// protect validates a message of a protected conversation. If the message is a proposal, protect adds it to the group's
+// pending proposals. The calling function has already checked the group and the epoch in the message's header.
 func (c Send) protect(env Env, caller string, content ContentType, ch Change, s State) (Change, State, error) {
 	var err error
 	switch {
@@ -63,7 +63,7 @@ func (g *Group) withProposal(env Env, caller string, message []byte) (*Group, er
 	return &next, nil
 }
 
-// checkProposal allows an account to propose changes to its own leaves.
+// checkProposal refuses a proposal unless it updates or removes one of the caller's own leaves.
 func (g *Group) checkProposal(caller string, p *mls.Proposal) error {
 	sender := g.public.Leaf(p.Sender.Index)
 	switch {

@@ -14,9 +14,9 @@ const (
 	ReasonInvalidCredential  mls.Reason = "InvalidCredential"  // an identity is invalid, changed, or not unique
 	ReasonInvalidExtension   mls.Reason = "InvalidExtension"   // the extensions of the context or GroupInfo are invalid
 	ReasonInvalidAdmins      mls.Reason = "InvalidAdmins"      // there is no admin, or one is not an accepted member
-	ReasonMembersMismatch    mls.Reason = "MembersMismatch"    // the commit changes other members than the request
+	ReasonMembersMismatch    mls.Reason = "MembersMismatch"    // the commit changes other members than the request names
 	ReasonKeyPackageMismatch mls.Reason = "KeyPackageMismatch" // the commit adds other key packages than the request names
-	ReasonWelcomeMismatch    mls.Reason = "WelcomeMismatch"    // the welcome has other recipients than the commit adds
+	ReasonWelcomeMismatch    mls.Reason = "WelcomeMismatch"    // the welcome's recipients are not the devices that the commit adds
 	ReasonNotPrivate         mls.Reason = "NotPrivate"         // an application message is not encrypted
 	ReasonRemovedDevice      mls.Reason = "RemovedDevice"      // the sender's leaf belongs to a removed device
 	ReasonGroupLost          mls.Reason = "GroupLost"          // the server does not know the current tree

@@ -5,9 +5,11 @@ import "time"
 // The defaults for how long application messages and their files are kept.
 const (
 	// ShortRetention is the default with PostgreSQL, and for an embedded database that release 0.6 or an earlier one
-	// has created. Nothing younger is ever evicted.
+	// has created. Messages and files that are younger than this are never evicted, that is, deleted early to free
+	// space.
 	ShortRetention = 30 * 24 * time.Hour
-	// LongRetention is the default for other embedded databases. Messages that have it are evictable.
+	// LongRetention is the default for other embedded databases. Messages that are stored under this default can be
+	// evicted.
 	LongRetention = 365 * 24 * time.Hour
 )
 

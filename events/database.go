@@ -28,15 +28,15 @@ func (h *Hub) resetLocked() {
 			clear(s.convos)
 		}
 	}
-	for name := range h.convos { // an entry stays until its channel is left
+	for name := range h.convos { // an entry must stay until the hub has unsubscribed from its channel
 		h.convos[name] = &convo{id: name, rev: -1}
 		h.tasks.unused = append(h.tasks.unused, name)
 	}
 	h.signal()
 }
 
-// fromOtherDatabase reports whether the sender of n used another database than this node does. One
-// of the two has not noticed a replacement yet, or has a wrong DATABASE_URL.
+// fromOtherDatabase reports whether the node that sent n used another database than this node does. In that case, one
+// of the two nodes has not yet detected that the database was replaced, or has a wrong DATABASE_URL.
 func (h *Hub) fromOtherDatabase(n *notification) bool {
 	return n.Database != h.publisher.database.Load()
 }

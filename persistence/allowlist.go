@@ -9,10 +9,11 @@ type AllowList interface {
 	SetAccess(ctx context.Context, account string, action Action) error
 	// ListAccess returns up to limit entries, ordered by account, that come after the account after.
 	ListAccess(ctx context.Context, after string, limit int) ([]Decision, error)
-	// AllowInviting lets an allowed account invite, until its entry is next replaced.
+	// AllowInviting gives an allowed account the right to let visitors in with its links. The right ends when SetAccess
+	// next replaces the account's entry.
 	AllowInviting(ctx context.Context, account string) error
-	// AdmitVisitor allows an account and records its inviter. It does nothing if the account has an entry or a ban, or
-	// unless the inviter may invite.
+	// AdmitVisitor allows an account and records its inviter. It does nothing if the account already has an entry or a
+	// ban, or if the inviter lacks the right to invite.
 	AdmitVisitor(ctx context.Context, account, inviter string) error
 	// Admissions returns one result for each of accounts, in their order.
 	Admissions(ctx context.Context, accounts []string) ([]Admission, error)
@@ -26,5 +27,5 @@ type AllowList interface {
 type Admission struct {
 	Access    Action // "" without an entry
 	MayInvite bool
-	InvitedBy string // the account whose link has let it in, or ""
+	InvitedBy string // the account whose link has let this account in, or ""
 }

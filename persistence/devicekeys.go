@@ -7,8 +7,9 @@ import (
 
 // DeviceKeys stores the public keys with which devices start sessions. A key is deleted with its device.
 type DeviceKeys interface {
-	// SaveDeviceKey stores or replaces the key of a device, and reports whether it did. It does not if the device is
-	// not registered or has the id "", or if the account has revoked the tokens that were issued in the second issued.
+	// SaveDeviceKey stores or replaces the key of a device, and reports whether it did. issued is the Unix time at
+	// which the request's token was issued. SaveDeviceKey stores nothing if the device is not registered or has the id
+	// "", or if the account has revoked the tokens of that time.
 	SaveDeviceKey(ctx context.Context, did, device string, key []byte, issued int64) (saved bool, err error)
 	// DeviceKey returns what is stored about the key of a device.
 	DeviceKey(ctx context.Context, did, device string) (DeviceKey, error)

@@ -9,30 +9,34 @@ import (
 	"catbird/conversation"
 )
 
-// Uploads records the files in the blob store: who owns them, who may download them, and when they go.
+// Uploads records the files in the blob store: who owns them, who may download them, and when they are deleted.
 //
-// An upload is live until it expires. It expires [conversation.UnattachedLife] after its creation or, once
-// messages have it, when the last of them expires or is deleted. From then on nobody can use it, and it
-// does not count towards the quota. Its record stays until its bytes are gone and no URL can bring them
-// back, so a crash leaves no file behind.
+// An upload is live until it expires. If no message refers to it, it expires [conversation.UnattachedLife] after its
+// creation. Otherwise it expires when the last message that refers to it expires or is deleted. From then on nobody can
+// use it, and it does not count towards the quota. Its record stays until its bytes are deleted and no upload URL can
+// store them again, so a crash leaves no file behind.
 type Uploads interface {
-	// CreateUpload records an upload and returns its id. If a live upload has the same account, conversation
-	// and key, it returns that one's id, or IdempotencyConflict. It returns QuotaExceeded beyond the limits.
+	// CreateUpload records an upload and returns its id. If a live upload has the same account, conversation and key,
+	// CreateUpload returns that upload's id, or IdempotencyConflict if the size or the hash differs. It returns
+	// QuotaExceeded if the upload exceeds a limit.
 	CreateUpload(ctx context.Context, u NewUpload) (id string, err error)
 	// UploadBytes returns the size of the uploads of all accounts, which [NewUpload.Total] limits. An expired
 	// upload counts until TakeExpiredUploads has returned it.
 	UploadBytes(ctx context.Context) (int64, error)
-	// PendingUploads returns those of an account's live uploads with these ids that are not confirmed.
+	// PendingUploads returns the account's live uploads that have one of these ids and are not confirmed.
 	PendingUploads(ctx context.Context, account string, ids []string) ([]Upload, error)
-	// ConfirmUploads records that the bytes of uploads have arrived. Only then can a message have them.
+	// ConfirmUploads records that the bytes of uploads have arrived. Only then can a message refer to the uploads.
 	ConfirmUploads(ctx context.Context, account string, ids []string) error
-	// FindUpload returns a live upload if it belongs to the caller's account, or if a message has it and the
-	// caller is a member, or a former member who can read that message. A member gets earlier files too, because others
-	// can share the messages that have their keys. Otherwise it returns UploadNotFound. convo is "" for a private upload.
+	// FindUpload returns a live upload that the caller may download, and otherwise UploadNotFound. An account may
+	// download its own uploads. If a message refers to the upload, every member may download it, and so may a former
+	// member who can read that message. Members also get files from before they joined, because other members can share
+	// the messages that contain the files' keys. convo is "" for a private upload.
 	FindUpload(ctx context.Context, convo, caller, id string) (Upload, error)
-	// UploadsWithHash returns the newest live uploads of a conversation that have this hash and a message.
+	// UploadsWithHash returns the newest live uploads of a conversation that have this hash, and that a message refers
+	// to.
 	UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]Upload, error)
-	// DeleteUpload ends an account's upload. It does nothing if there is none, or if a message or a backup has it.
+	// DeleteUpload ends an account's upload. It does nothing if the upload does not exist, or if a message or a backup
+	// refers to it.
 	DeleteUpload(ctx context.Context, convo, account, id string) error
 
 	// TakeExpiredUploads returns uploads whose bytes the caller must delete. It returns each of them again
@@ -52,10 +56,10 @@ type NewUpload struct {
 	Key         string // the idempotency key, or ""
 	Size        int64
 	SHA256      []byte
-	// Life is how long the upload lasts without a message, and Writable how long its bytes may still arrive.
+	// Life is how long the upload lasts if no message refers to it. Writable is how long its bytes may still arrive.
 	Life, Writable time.Duration
-	// Quota and MaxCount limit the bytes and the number of the account's uploads: of those for backups if Backup
-	// is set, and otherwise of the rest.
+	// Quota limits the total size of the account's uploads, and MaxCount their number. If Backup is set, the limits
+	// apply to the uploads for backups. Otherwise they apply to all other uploads.
 	Quota, MaxCount int64
 	// Total limits the bytes of all accounts together, unless it is 0.
 	Total int64
@@ -68,7 +72,7 @@ type Upload struct {
 	Confirmed bool
 }
 
-// ExpiredUpload is an upload whose bytes must be deleted. If Final is false, they can arrive again later.
+// ExpiredUpload is an upload whose bytes must be deleted. If Final is false, a client can still upload the bytes again.
 type ExpiredUpload struct {
 	ID    string
 	Final bool
@@ -77,22 +81,23 @@ type ExpiredUpload struct {
 	CreatedAt time.Time
 }
 
-// HeldAccount has the held uploads, so that they name nobody and count towards no limit. It is not a DID.
+// HeldAccount replaces the account of an upload whose deletion is postponed, so that the upload names nobody and counts
+// towards no limit. It is not a DID.
 const HeldAccount = "held"
 
 // UploadUsage is what an account's uploads use.
 type UploadUsage struct {
-	Bytes        int64 // of live uploads
-	DeletedBytes int64 // of the other uploads that still have a record
-	Count        int64 // of both kinds
+	Bytes        int64 // the size of the live uploads
+	DeletedBytes int64 // the size of the other uploads that still have a record
+	Count        int64 // the number of uploads of both kinds
 	Total        int64 // the bytes of all accounts
 }
 
 // minDeletedBytes is how much an account can upload and delete in a short time, however small its quota.
 const minDeletedBytes = 1 << 30
 
-// CheckLimits returns QuotaExceeded unless u fits. Deleted uploads have a limit of their own, because their
-// URLs stay valid for some minutes: without it, an account could store any amount for that long.
+// CheckLimits returns QuotaExceeded unless u fits. Deleted uploads have a limit of their own, because their upload URLs
+// stay valid for some minutes. Without that limit, an account could store any amount of data for that long.
 func (u *NewUpload) CheckLimits(used UploadUsage) error {
 	switch {
 	case u.Size > u.Quota-used.Bytes && u.Backup != "":

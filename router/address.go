@@ -7,20 +7,21 @@ import (
 	"strings"
 )
 
-// origin is where a request comes from, as far as the limits of addresses need it. Each field is a result of
-// networkOf.
+// origin identifies where a request comes from, for the limits per address. Each field is a result of networkOf.
 type origin struct {
 	client netip.Addr
-	// gateway is set if client is only the claim of a private address, which is probably a proxy but may be a client
-	// that forges the header. A claim therefore never counts toward the limit of a client that arrives in another way,
-	// and all claims of one gateway also share a limit.
+	// gateway is the private address that named client in X-Forwarded-For, if that address is not known to be a proxy.
+	// It is probably a proxy, but may be a client that forges the header. Requests through a gateway therefore never
+	// count toward the limit of the same client address on another path. All requests through one gateway also share a
+	// limit.
 	gateway netip.Addr
 }
 
 // clientsPerGateway is the shared limit of a gateway, as a multiple of the limit of one client.
 const clientsPerGateway = 10
 
-// originOf follows X-Forwarded-For from its end, for as long as the address that wrote an entry is a proxy.
+// originOf returns the origin of a request. It follows X-Forwarded-For from its end, for as long as the address that
+// wrote an entry is a proxy.
 func (c *Config) originOf(hr *http.Request) (o origin) {
 	address, _ := parseAddress(hr.RemoteAddr) // connections without an address share one limit
 	// A request over TLS has passed no proxy of the operator, even if a port mapping gives it a private address.
@@ -74,7 +75,8 @@ func inNetworks(a netip.Addr, networks []netip.Prefix) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
-// networkOf returns an IPv4 address itself, and the /64 network of an IPv6 address, within which a client can choose.
+// networkOf returns an IPv4 address unchanged. For an IPv6 address, it returns the /64 network, because a client can
+// choose any address in that network.
 func networkOf(a netip.Addr) netip.Addr {
 	if a.Is6() {
 		return netip.PrefixFrom(a, 64).Masked().Addr()

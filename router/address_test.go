@@ -101,11 +101,12 @@ func TestClientsOfAGateway(t *testing.T) {
 	for i := range clientsPerGateway {
 		client := fmt.Sprint("198.51.100.", i)
 		e.serve(requestFrom(gateway, client)).want(t, conversation.AuthenticationRequired)
-		for range 2 * clientsPerGateway { // these cost the next client nothing
+		for range 2 * clientsPerGateway { // refused requests must not use up the gateway's shared limit
 			e.serve(requestFrom(gateway, client)).want(t, conversation.RateLimitExceeded)
 		}
 	}
-	// If the gateway is a client that makes addresses up, it reaches a limit, and has not used up those of others.
+	// If the gateway is really a client that invents addresses, it reaches the gateway's limit. It does not use up the
+	// limits of the addresses that it has named.
 	e.serve(requestFrom(gateway, "198.51.100.200")).want(t, conversation.RateLimitExceeded)
 	e.serve(requestFrom("198.51.100.0:1", "")).want(t, conversation.AuthenticationRequired)
 	e.serve(requestFrom("10.0.0.2:1", "198.51.100.0")).want(t, conversation.AuthenticationRequired)

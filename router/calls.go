@@ -17,9 +17,9 @@ import (
 	"catbird/router/xrpc"
 )
 
-// call is a request in a frame of the subscription: the input of a method, and its name. It runs the same
-// handler as over HTTP, after the same checks. Only the token is not verified again, because the
-// subscription ends with its session.
+// call is a request that a client sends in a frame of its subscription. It has the name and the input of a method. A
+// call runs the same handler as a request over HTTP, after the same checks. Only the token is not verified again,
+// because the subscription ends with its session.
 type call struct {
 	ID      *int64     `json:"id"`
 	Method  string     `json:"method" xrpc:"required"`
@@ -74,7 +74,8 @@ func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io
 	} else if invalid == nil {
 		invalid = conversation.NewError(conversation.MethodNotFound, "this method cannot be called over a subscription")
 	}
-	// A mark is stored and published even if the client disconnects right after it.
+	// The call has its own context, so that a read mark is stored and published even if the client disconnects right
+	// after sending it.
 	c, ctx := s.BeginCall(persistence.Patient(context.Background()))
 	err := rt.admitCall(r, limitKey(caller, r.endpoint))
 	if err == nil {
@@ -126,7 +127,7 @@ func (rt *Router) endCall(r *request, c *events.Call, id *int64, err error) {
 		rt.metrics.errors[outcome.Err.Code].Inc()
 		if outcome.Status == http.StatusInternalServerError && !errors.Is(err, errPanic) {
 			level = slog.LevelError
-		} else if r.mayHaveWritten { // no limit bounds the calls that were not admitted
+		} else if r.mayHaveWritten { // calls that were not admitted stay at the debug level, because nothing limits their number
 			level = slog.LevelInfo
 		}
 	}

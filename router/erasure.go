@@ -50,7 +50,7 @@ func (rt *Router) exportAccount(r *request, in *exportAccountInput) (ExportPage,
 	size := int64(len(page.Records)) * memberSize
 	for i := range page.Records {
 		if data := page.Records[i].Data; data != nil {
-			size += 3 * int64(len(data.Bytes)) // with its encoding
+			size += 3 * int64(len(data.Bytes)) // the bytes, and their encoding in the response
 		}
 	}
 	return page, rt.inFlight.reserve(r, size)
@@ -104,7 +104,7 @@ func (rt *Router) deleteAccount(r *request, in *deleteAccountInput) (deleteAccou
 	if err := rt.config.Store.RequestErasure(r.ctx, account); err != nil {
 		return deleteAccountOutput{}, err
 	}
-	if err := rt.config.Verifier.DeleteAccessTokens(r.ctx, r.caller, ""); err != nil { // the erasure repeats it
+	if err := rt.config.Verifier.DeleteAccessTokens(r.ctx, r.caller, ""); err != nil { // the erasure deletes the tokens too
 		rt.log.WarnContext(r.ctx, "cannot end the sessions of a deleted account yet", "request_id", r.tracing.id, "error", err)
 	}
 	return deleteAccountOutput{}, nil
@@ -118,7 +118,8 @@ func viewErasure(at *time.Time) *xrpc.Time {
 	return viewKnownTime(at.UTC())
 }
 
-// checkNotErasing refuses the service tokens of an account that is being erased, which has no access tokens.
+// checkNotErasing refuses the service tokens of an account that is being erased. Access tokens need no check, because
+// such an account has none.
 func (rt *Router) checkNotErasing(r *request) error {
 	if auth.IsAccessToken(r.token) {
 		return nil

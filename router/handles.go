@@ -16,7 +16,8 @@ import (
 
 const (
 	handleTimeout = 10 * time.Second
-	// A lookup waits for a host that the caller has chosen, so one address gets only a part of all lookups.
+	// A lookup waits for a host that the caller has chosen, and that host can be slow. One client address may therefore
+	// use only a small part of the concurrent lookups.
 	maxHandleLookups           = 512
 	maxHandleLookupsPerAddress = 32
 )
@@ -28,7 +29,7 @@ type handleResolver struct {
 
 	mu       sync.Mutex
 	running  int
-	byOrigin map[origin]int // without a client: all lookups through that gateway
+	byOrigin map[origin]int // running lookups; a key without a client counts all lookups through its gateway
 }
 
 // HandleResolver returns a handler of com.atproto.identity.resolveHandle for the chat app, because browsers cannot

@@ -6,8 +6,9 @@ import (
 	"catbird/conversation"
 )
 
-// linkCheck returns the endpoint /xrpc/_link. It is not in the table, and has no name, because it takes no token: the
-// visitor of a link may have no account yet. The public link key shows that the caller has the link, and cannot sign a request.
+// linkCheck returns the endpoint /xrpc/_link. It is not in the table of endpoints, and has no name, because it takes no
+// token: the visitor of a link may have no account yet. The caller sends the link's public key. That key shows that the
+// caller has the link, but is not enough to sign a request to join.
 func linkCheck() endpoint {
 	e := query("_link", (*Router).checkLink)
 	e.name, e.nsid, e.op = "", "_link", "check_link"
@@ -51,7 +52,8 @@ func (rt *Router) checkLink(r *request, in *checkLinkInput) (out checkLinkOutput
 	return checkLinkOutput{link.Convo, link.Used >= conversation.MaxJoinRequests, access}, err
 }
 
-// accessOf returns nil on a public service.
+// accessOf returns whether an account's links let visitors into a private service, and whom visitors can contact. It
+// returns nil on a public service.
 func (rt *Router) accessOf(r *request, account string) (*privateAccess, error) {
 	gate := rt.config.Gate
 	if gate == nil || !gate.Private() {

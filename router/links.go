@@ -40,8 +40,8 @@ func (rt *Router) checkMayLink(r *request, convo, did string) error {
 	return err
 }
 
-// keepLink reports whether the creator of a stored link may still add, and otherwise deletes the link. The store cannot
-// compute that, because the permission is in the MLS state.
+// keepLink reports whether the creator of a stored link may still add members. If not, it deletes the link. The store
+// cannot make this check, because the permission is in the MLS state.
 func (rt *Router) keepLink(r *request, convo, creator string, key []byte) (bool, error) {
 	err := rt.checkMayLink(r, convo, creator)
 	if code := conversation.CodeOf(err); code == conversation.NotAuthorized || code == conversation.NotMember {
@@ -107,7 +107,8 @@ func (rt *Router) putLink(r *request, in *putLinkInput) (out linkOutput, err err
 	}, admins...)
 }
 
-// listedAdmins returns the other admins that a record lists. Anybody else could be pestered with events.
+// listedAdmins returns the accounts that a link's record lists and that are admins of the group, except the caller.
+// Other listed accounts are dropped, so that a link cannot be used to flood them with events.
 func (rt *Router) listedAdmins(r *request, convo string, record []byte) ([]string, error) {
 	_, listed := conversation.SplitLinkRecord(record)
 	if len(listed) == 0 {
@@ -120,7 +121,8 @@ func (rt *Router) listedAdmins(r *request, convo string, record []byte) ([]strin
 	return slices.DeleteFunc(slices.Clone(adminsOf(roster)), func(did string) bool { return did == r.caller || !slices.Contains(listed, did) }), nil
 }
 
-// creatorOf returns the creator of a link that is the caller's own or shared with the caller, and otherwise "".
+// creatorOf returns the creator of a link if the link is the caller's own or is shared with the caller. Otherwise it
+// returns "".
 func (rt *Router) creatorOf(r *request, named string, key []byte) (string, error) {
 	account := conversation.Account(r.caller)
 	link := joinRequest{Creator: cmp.Or(named, account), LinkKey: key}
@@ -142,7 +144,8 @@ type deleteLinkInput struct {
 	Creator string     `json:"creator"`
 }
 
-// deleteLink turns a link off that the caller answers. It succeeds if there is none.
+// deleteLink deletes a link that is the caller's own or is shared with the caller. It succeeds if there is no such
+// link.
 func (rt *Router) deleteLink(r *request, in *deleteLinkInput) (out linkOutput, err error) {
 	creator, err := rt.creatorOf(r, in.Creator, in.LinkKey)
 	if creator == "" {
@@ -151,7 +154,8 @@ func (rt *Router) deleteLink(r *request, in *deleteLinkInput) (out linkOutput, e
 	return out, rt.config.Store.DeleteLink(r.ctx, creator, in.LinkKey)
 }
 
-// endLinksOf deletes the caller's links unless their records name another device, and returns their conversations.
+// endLinksOf deletes the caller's links, except those whose record names another device than device. It returns the
+// conversations of the deleted links.
 func (rt *Router) endLinksOf(r *request, device string) (convos []string, err error) {
 	links, err := rt.config.Store.ListLinks(r.ctx, conversation.Account(r.caller))
 	for _, l := range links {
@@ -199,7 +203,8 @@ type getLinksOutput struct {
 	Private *privateAccess `json:"private,omitempty"`
 }
 
-// getLinks returns the links that the caller's account answers, and the requests that it has made.
+// getLinks returns the caller's own links, the links that other admins have shared with the caller, and the caller's
+// own requests to join.
 func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error) {
 	account := conversation.Account(r.caller)
 	asked, err := rt.config.Store.OwnRequests(r.ctx, account)
@@ -227,7 +232,8 @@ func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error)
 	return out, err
 }
 
-// permittedLinks returns an account's links to the groups to which it may still add, and deletes the others.
+// permittedLinks returns an account's links to the groups to which it may still add members, and deletes its other
+// links.
 func (rt *Router) permittedLinks(r *request, creator string) (kept []persistence.Link, err error) {
 	links, err := rt.config.Store.ListLinks(r.ctx, creator)
 	permitted := map[string]bool{}
@@ -319,7 +325,8 @@ type refuseJoinRequestInput struct {
 	Creator string     `json:"creator"`
 }
 
-// refuseJoinRequest hides a request from all who answer its link. It succeeds if there is none.
+// refuseJoinRequest hides a request to join from the link's creator, and from the admins with whom the link is shared.
+// It succeeds if there is no such request.
 func (rt *Router) refuseJoinRequest(r *request, in *refuseJoinRequestInput) (out linkOutput, err error) {
 	if !conversation.IsValidDID(in.DID) {
 		return out, conversation.NewError(conversation.InvalidRequest, "did: is not a DID")

@@ -22,7 +22,8 @@ type putNoticeOutput struct {
 	Stamp []byte `json:"stamp"` // never nil
 }
 
-// putNotice stores a signed deletion or timer.
+// putNotice stores a notice: a signed statement that a message was deleted, or that the timer for disappearing messages
+// has changed.
 func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput, err error) {
 	convo, err := r.setConvo(in.ConvoID)
 	kind := conversation.NoticeKind(in.Kind)
@@ -41,7 +42,8 @@ func (rt *Router) putNotice(r *request, in *putNoticeInput) (out putNoticeOutput
 	return rt.putOwnNotice(r, convo, kind, in)
 }
 
-// putOwnNotice stores a notice of the caller. Like a commit, it can use the reserve of the quota of bytes.
+// putOwnNotice stores a notice that the caller has signed. Like a commit, a notice may use the reserve of the account's
+// storage quota.
 func (rt *Router) putOwnNotice(r *request, convo string, kind conversation.NoticeKind, in *putNoticeInput) (out putNoticeOutput, err error) {
 	if err := rt.config.Quotas.CheckBytes(r.caller, true); err != nil {
 		return out, err
@@ -86,7 +88,9 @@ func (rt *Router) checkMaySetTimer(r *request, convo string) error {
 	return err
 }
 
-// passOnNotice announces a deletion, and stores it again if a restore has lost it. It has passed the quota of its sender before.
+// passOnNotice handles a deletion notice that the server has stamped before, and that a member sends again. It
+// announces the notice, and stores it again if a restore has lost it. It checks no quota, because the notice passed its
+// sender's quota when it was first stored.
 func (rt *Router) passOnNotice(r *request, convo string, in *putNoticeInput) error {
 	if conversation.NoticeKind(in.Kind) != conversation.NoticeDeletion {
 		return errBadStamp

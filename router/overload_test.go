@@ -10,7 +10,7 @@ import (
 	"catbird/mls/mlstest"
 )
 
-// lasting returns an overload whose pressure has outlasted a burst at the returned time.
+// lasting returns an overload and a time. At that time, the overload has lasted for burstTolerance.
 func lasting() (*overload, time.Time) {
 	now := time.Unix(1e9, 0)
 	return &overload{first: now.Add(-burstTolerance), last: now}, now
@@ -80,7 +80,7 @@ func TestSendsCompleteAtFiveTimesSaturation(t *testing.T) {
 	for name, mix := range map[string][]class{"everyday": everyday, "only sends": {classSend}} {
 		t.Run(name, func(t *testing.T) {
 			var o overload
-			var waiting []time.Time // since when
+			var waiting []time.Time // when each waiting call has arrived
 			var offered, admitted [classes]float64
 			var lastRefusal time.Time
 			start, arrivals := time.Unix(1e9, 0), 0
@@ -147,7 +147,7 @@ func TestRequestsAreRefusedInTheOrderOfTheirClasses(t *testing.T) {
 	e.rt.overload.first, e.rt.overload.last = o.first, o.last
 	own, other := mlstest.NewClient(1, alice), mlstest.NewClient(1, bob)
 	pair := mlstest.NewGroup([]byte("other"), own).Commit(own, mlstest.Change{Add: []*mlstest.KeyPackage{other.KeyPackage()}}).Next
-	commit := func(change mlstest.Change) response { // the group is another, so it changes nothing
+	commit := func(change mlstest.Change) response { // the commit is for another group, so it changes nothing
 		return e.post(alice, "commit", obj{"convoId": group, "commit": base64Of(string(pair.Commit(own, change).Message))})
 	}
 	stored := 0

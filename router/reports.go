@@ -80,7 +80,8 @@ func (rt *Router) reportMessage(r *request, in *reportMessageInput) (out reportM
 	sender, evidence := in.Sender, make([]moderation.Evidence, len(versions))
 	for i, v := range versions {
 		evidence[i], sender, err = rt.examine(r, v, sender)
-		// Predecessors may be gone. So may the first conversation, but then the report names none of its entries.
+		// If the request names the sender, a version may be in a conversation that the caller can no longer read. That
+		// holds for the earlier versions, and for the newest version only if its seq is 0, which names no entry.
 		excused := conversation.CodeOf(err) == conversation.InvalidReport || (i > 0 || v.Seq == 0) && isInaccessible(err)
 		if err != nil && (in.Sender == "" || !excused) {
 			return out, err
@@ -101,7 +102,8 @@ func isInaccessible(err error) bool {
 	return slices.Contains([]conversation.Code{conversation.NotMember, conversation.ConvoNotFound, conversation.NotAccepted}, conversation.CodeOf(err))
 }
 
-// reportID is the same for a repetition of a proved message, which has another seq.
+// reportID derives the id of a report from its reporter and its evidence. The seq of a proved version is left out, so a
+// message that was sent twice with the same content results in only one report.
 func reportID(reporter, sender string, versions []moderation.Evidence) string {
 	var b []byte
 	for _, v := range versions {
@@ -114,8 +116,8 @@ func reportID(reporter, sender string, versions []moderation.Evidence) string {
 	return hex.EncodeToString(id[:8])
 }
 
-// examine compares a version with the log. If sender is empty, it returns the one in the log. With an
-// error, the evidence is unproven.
+// examine compares a reported version with the log, and returns it as evidence, together with its sender. If sender is
+// empty, it takes the sender from the log. If examine returns an error, the evidence is marked as unproven.
 func (rt *Router) examine(r *request, v reportedVersion, sender string) (moderation.Evidence, string, error) {
 	e := moderation.Evidence{Convo: v.ConvoID, Seq: v.Seq, Content: v.Content, Untyped: v.Untyped, Unproven: true}
 	m, tag, err := rt.findReported(r, v.ConvoID, v.Seq)
@@ -154,8 +156,8 @@ func (rt *Router) findReported(r *request, convo string, seq int64) (m persisten
 	return m, tag, rt.inFlight.reserve(r, int64(len(m.Ciphertext)))
 }
 
-// checkProof returns InvalidReport unless sender has committed to content. Anyone can copy a tag
-// into another message, so the content must not name another sender or conversation.
+// checkProof returns InvalidReport unless tag proves that sender has sent content. Anyone can copy a tag into another
+// message, so the content must not name another sender or conversation.
 func checkProof(convo, sender string, tag, content []byte) error {
 	if len(tag) == 0 {
 		return conversation.NewError(conversation.InvalidReport, "seq: the message has no report tag, so its content cannot be proved")

@@ -56,8 +56,8 @@ func (rt *Router) observe(e *endpoint) gin.HandlerFunc {
 		}
 		defer func() {
 			c.Abort() // after a panic, gin would continue with the next handler
-			// The runtime keeps the stopped timer of r.ctx for a while, and r with it. It must not
-			// keep the buffers of net/http, which a WebSocket no longer needs.
+			// The runtime keeps the stopped timer of r.ctx for a while, and the timer keeps r in memory. Clear these
+			// fields, so that r does not also keep the buffers of net/http, which a WebSocket no longer needs.
 			c.Writer = w.ResponseWriter
 			w.ResponseWriter, r.http, r.writer = nil, nil, nil
 		}()
@@ -73,7 +73,7 @@ func (rt *Router) guard(c *gin.Context) {
 	defer func() { r.cancel() }()
 	defer rt.inFlight.release(r)
 	err := rt.admit(r)
-	if err == nil && r.caller != "" && r.unlisted == nil { // a stranger causes no lookup
+	if err == nil && r.caller != "" && r.unlisted == nil { // an account that is not allowed must cause no lookup
 		err = rt.checkStatus(r)
 	}
 	if err != nil {
@@ -91,7 +91,7 @@ func (rt *Router) serve(c *gin.Context) {
 	if err == nil || r.missed != nil { // other errors may go to a caller who is not a member
 		rt.nameOwner(r)
 	}
-	if err == nil && !r.written { // a WebSocket responds itself
+	if err == nil && !r.written { // the handler of a WebSocket writes its own response
 		r.status = http.StatusOK
 		err = r.respond(http.StatusOK, output)
 	}

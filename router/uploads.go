@@ -22,23 +22,23 @@ type Files struct {
 	Store blob.Store
 	// Ready returns an error while Store accepts no uploads. It may be nil.
 	Ready func(context.Context) error
-	// MaxBytes is the largest file before encryption, and Quota what one account's files may use together.
+	// MaxBytes is the size of the largest file before encryption. Quota limits the total size of one account's files.
 	MaxBytes, Quota int64
-	// BackupQuota is what one account's backups may use besides. If it is 0, they are refused.
+	// BackupQuota limits the size of one account's backups, in addition to Quota. If it is 0, backups are refused.
 	BackupQuota int64
 	// Total limits the files of all accounts together, unless it is 0.
 	Total int64
 	// CheckRoom returns the refusal of a file for which Store has no room. It may be nil.
 	CheckRoom func(context.Context, persistence.NewUpload) error
-	// Deleted is called when a request may have ended uploads, so that their bytes go soon. It must not
-	// block, and may be nil.
+	// Deleted is called when a request may have ended uploads, so that their files are deleted soon. It must not block,
+	// and may be nil.
 	Deleted func()
 }
 
 const (
 	// encryptionOverhead is how much larger than Files.MaxBytes an upload may be.
 	encryptionOverhead = 1 << 10
-	// A PUT must start within uploadURLLife. The cleanup expects it to end within uploadTime more.
+	// A PUT must start within uploadURLLife. The cleanup expects it to end at most uploadTime after that.
 	uploadURLLife   = 10 * time.Minute
 	uploadTime      = 20 * time.Minute
 	downloadURLLife = 5 * time.Minute
@@ -87,7 +87,8 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 			return createUploadOutput{}, err
 		}
 	}
-	// This also refuses a retry, so that a client whose PUT did not fit gets an error that it does not repeat.
+	// This check also refuses a retry of createUpload. A client whose PUT failed for lack of space thus gets a final
+	// error, and stops retrying.
 	if check := rt.config.Files.CheckRoom; check != nil {
 		if err := check(r.ctx, upload); err != nil {
 			return createUploadOutput{}, err

@@ -12,7 +12,7 @@ func (s *Server) buildCredentials() (err error) {
 	if settings.Secret == "" {
 		if settings.Secret, err = config.EnsureOwnSecret(s.cfg.Database.DataDir); err != nil {
 			s.log.Warn("the admin API is closed, because its secret cannot be stored: make DATA_DIR writable or set CLUSTER_SECRET, and restart", "error", err)
-			settings.Secret = config.NewSecret() // no client has it
+			settings.Secret = config.NewSecret() // no client has this secret, so none can use the admin API
 		}
 	}
 	secrets, err := settings.Secrets()

@@ -19,9 +19,9 @@ type replaceableStore interface {
 // processSeed gives an embedded database an identity that no other process has.
 var processSeed = maphash.MakeSeed()
 
-// watchDatabase passes the identity of the database to the hub and the cluster. It makes the node
-// forget what it knows when PostgreSQL is replaced or restarted, because the database may have gone
-// back in time. An embedded database cannot be replaced while the node runs.
+// watchDatabase passes the identity of the database to the hub and the cluster. When PostgreSQL is replaced or
+// restarted, it makes the node discard what it holds in memory, because the database may have lost its latest writes.
+// An embedded database cannot be replaced while the node runs.
 func (s *Server) watchDatabase() {
 	db, ok := s.store.(replaceableStore)
 	if !ok {
@@ -31,7 +31,7 @@ func (s *Server) watchDatabase() {
 		return
 	}
 	stop := db.WatchIdentity(func(id uint64) {
-		if s.events.SetDatabase(id) { // without the schema, as in the notifications of release 0.3
+		if s.events.SetDatabase(id) { // the hub's id omits the schema, as in the notifications of release 0.3
 			s.cluster.Session.Replace()
 			s.log.Warn("the database was restarted or replaced: reconnecting subscribers and reloading conversations")
 		}
@@ -43,7 +43,7 @@ func (s *Server) watchDatabase() {
 	})
 }
 
-// recheckDatabase has the identity of the database read again. watchDatabase receives the result.
+// recheckDatabase asks the store to read the identity of the database again. watchDatabase receives the result.
 func (s *Server) recheckDatabase() {
 	if db, ok := s.store.(replaceableStore); ok {
 		db.RecheckIdentity()

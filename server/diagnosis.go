@@ -46,7 +46,7 @@ func newDiagnosis(s *Server, log *slog.Logger) *diagnosis {
 	return d
 }
 
-// untilStop returns a copy of ctx that is canceled when the node stops.
+// untilStop returns a context that is derived from ctx, and is canceled when the node stops.
 func (d *diagnosis) untilStop(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
@@ -71,7 +71,7 @@ func (d *diagnosis) Traffic(ctx context.Context, duration time.Duration) (traffi
 	}
 	dispatcher := d.node.cluster.Dispatcher
 	for i, row := range report.Conversations {
-		if dispatcher.UsesActor(row.ID) { // a single node names no owner
+		if dispatcher.UsesActor(row.ID) { // without a cluster, OwnerName is empty and this node is the owner
 			report.Conversations[i].Owner = cmp.Or(dispatcher.OwnerName(row.ID), d.node.cfg.Cluster.NodeName)
 		}
 	}

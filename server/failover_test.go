@@ -16,8 +16,8 @@ import (
 // These tests put a proxy in front of PostgreSQL or Redis. Like the address of a managed service, it
 // moves to another server and leaves the open connections alone.
 
-// own returns a function that passes on a server that has just started. The test closes these servers
-// after the nodes that start later than the call of own.
+// own returns a function that takes the result of starting a server, fails the test after an error, and returns the
+// server. The test closes these servers after it has stopped the nodes that start after the call of own.
 func own(t *testing.T) func(*servers.Server, error) *servers.Server {
 	var all []*servers.Server
 	t.Cleanup(func() {
@@ -180,7 +180,7 @@ func TestFailoverOfManagedRedis(t *testing.T) {
 			awaitDegraded(t, nodes, readers, g, "the Redis server is a replica")
 			for _, n := range nodes {
 				awaitBody(t, n, "/metrics", "\nredis_up 0\n")
-				awaitBody(t, n, "/health", `"redis":"rejecting"`) // and not "unreachable", with advice to start it
+				awaitBody(t, n, "/health", `"redis":"rejecting"`) // "unreachable" would wrongly advise to start Redis
 			}
 			during := send(t, c, g, "during")
 			moveAddress(t, address, master, func() {

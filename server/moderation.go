@@ -64,8 +64,8 @@ func (s *Server) adminModeration() admin.Moderation {
 	return admin.Moderation{Store: s.store, Gate: m.gate, Files: s.blobs, ResolveHandle: m.resolveHandle, FindHandle: m.findHandle}
 }
 
-// keepPrivate records in the database whether the settings make the service private. If they do not decide, it
-// applies that record, so that a lost or emptied setting does not open the service.
+// keepPrivate records in the database whether the settings make the service private. If the settings do not say, it
+// applies the recorded value, so that a lost or emptied setting does not open the service.
 func (m *moderator) keepPrivate(ctx context.Context, settings config.Moderation) error {
 	recorded, err := m.store.IsPrivate(ctx)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"catbird/test/tier"
 )
 
-// A node with many subscriptions tells its clients to spread their return, and asks single ones to move to a new node.
+// A node with many subscriptions tells its clients to spread their attempts to reconnect. When a new node joins, the
+// old node asks one client at a time to reconnect.
 func TestSubscriptionsMoveToANewNode(t *testing.T) {
 	tier.More(t)
 	const subscribers = 250

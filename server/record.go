@@ -17,14 +17,17 @@ import (
 	"catbird/server/decisions"
 )
 
-// A node waits this long for the record of bans and erasures: before it serves, and before it confirms a decision.
-// Messages work without the bucket, so it then goes on and keeps trying, unless its database may have been restored.
+// These timeouts limit how long a node waits for the record of bans and erasures: for loading it before the node
+// serves, and for saving it before the node confirms a decision. Messages work without the record, so after a timeout
+// the node continues, and retries in the background. Only a node whose database may have been restored keeps waiting
+// for the record before it serves.
 const (
 	recordLoadTimeout = 5 * time.Second
 	recordSaveTimeout = 2 * time.Second
 )
 
-// buildRecord keeps the record in DATA_DIR if that is writable, in the bucket if there is one, and otherwise in Redis.
+// buildRecord chooses where the record of bans and erasures is kept. It uses DATA_DIR if that is writable, and also the
+// bucket if there is one. If it can use neither, it uses Redis.
 func (s *Server) buildRecord(sharedStore bool) error {
 	var tenure func(context.Context) (string, error)
 	if db, ok := s.store.(*postgres.Store); ok && !sharedStore {
@@ -109,7 +112,8 @@ func (a adminDecisions) Resolve(ctx context.Context, count int, repeat bool) err
 	return a.s.moderator.gate.Refresh(ctx)
 }
 
-// withReserve lets a place on the disk of the embedded database be written when that disk is full.
+// withReserve returns a Place whose writes may use the embedded database's reserve of disk space, so that they succeed
+// when the disk is full.
 func (s *Server) withReserve(p decisions.Place) decisions.Place {
 	if db, ok := s.store.(*sqlite.Store); ok {
 		write := p.Write
@@ -126,7 +130,8 @@ func (s *Server) erasureRequested() {
 	s.record.Sync(context.Background(), recordSaveTimeout)
 }
 
-// recordingStore records each change before it returns.
+// recordingStore adds each change of the bans or the allowed accounts to the record of bans and erasures before the
+// call returns.
 type recordingStore struct {
 	moderation.GateStore
 	record *decisions.Keeper

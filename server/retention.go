@@ -30,7 +30,8 @@ func (s *Server) policy() conversation.Policy {
 	return p
 }
 
-// buildEvictor also does so with MESSAGE_RETENTION, because the messages from before that setting stay evictable.
+// buildEvictor creates the evictor if the database's default retention is a year. It does so even if MESSAGE_RETENTION
+// is set, because messages that were stored before that setting stay evictable.
 func (s *Server) buildEvictor() error {
 	evicted := eviction.NewMetric()
 	if err := s.registry.Register(evicted); err != nil {
@@ -54,7 +55,8 @@ func (s *Server) runEvictor(ctx context.Context) {
 	}
 }
 
-// deleteExpiredFiles returns false while the store for files does not belong to the database.
+// deleteExpiredFiles deletes the files of all expired uploads. While the store for files does not belong to this
+// database, it deletes nothing and returns false.
 func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
 	if s.files == nil || s.files.Status().State != files.Owned {
 		return false, nil
@@ -65,7 +67,7 @@ func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
 	return err == nil, err
 }
 
-// checkUpload returns QuotaExceeded if the disk has no room for a file, even without the evictable ones.
+// checkUpload returns QuotaExceeded if the disk has no room for a file, even after evicting old files.
 func (s *Server) checkUpload(ctx context.Context, u persistence.NewUpload) error {
 	if s.evictor != nil {
 		s.fileCleaner.report(ctx, s.evictor.MakeRoomFor(ctx, u))

@@ -18,7 +18,8 @@ func (s *Server) buildRollback() {
 // loadRollback applies a rollback that the database or another node has. It retries until ctx is done.
 func (s *Server) loadRollback(ctx context.Context) error {
 	for wait := minBackoff; ; wait = min(2*wait, maxBackoff) {
-		// The nodes come first: one of them could store its rollback after the database was read.
+		// Ask the other nodes before reading the database. In the other order, a node could store its rollback between
+		// the two steps, and neither step would find it.
 		peers := s.peerStatuses(ctx, func(m membership.Member) bool { return !m.ActorsEnabled })
 		err := s.rollback.Load(ctx, peers)
 		if err == nil {

@@ -23,7 +23,7 @@ func (s *Server) describeService() admin.Service {
 	case d.App:
 		d.URL = s.cfg.Site.Origin()
 	case d.URL != "":
-	case isWeb && !strings.Contains(host, ":") && !bool(s.cfg.Auth.DevTokens): // as in the DID document
+	case isWeb && !strings.Contains(host, ":") && !bool(s.cfg.Auth.DevTokens): // the same URL as in the DID document
 		d.URL = "https://" + strings.Replace(strings.ToLower(host), "%3a", ":", 1)
 	}
 	if s.evictor != nil {
@@ -36,7 +36,8 @@ func (s *Server) describeService() admin.Service {
 	return d
 }
 
-// largestUpload returns the largest request to the node. Files in a bucket do not pass it.
+// largestUpload returns the largest request that clients send to the node. If files are in a bucket, uploads go there
+// directly and do not count.
 func (s *Server) largestUpload() admin.Upload {
 	if size := router.LargestUpload(s.cfg.Attachments.MaxUploadBytes); s.blobDir != nil && size > router.LargestBody {
 		return admin.Upload{Method: http.MethodPut, Path: blob.PathPrefix + "probe", Bytes: size}

@@ -53,7 +53,8 @@ func TestFullReconnectStormFailsNoSend(t *testing.T) {
 	})
 }
 
-// subscribeImpatiently keeps a subscription open like a client that ignores spreadMs: it returns after 200 to 400 ms.
+// subscribeImpatiently keeps a subscription open like a client that ignores spreadMs: it reconnects after 200 to 400
+// ms.
 func subscribeImpatiently(ctx context.Context, a *catbird.Caller, connected func()) {
 	const first = 200 * time.Millisecond
 	for pause := first; ; pause = min(2*pause, 16*first) {
@@ -78,13 +79,13 @@ func subscribeImpatiently(ctx context.Context, a *catbird.Caller, connected func
 	}
 }
 
-// storm kills the one of three nodes that has all subscriptions, and sends messages without retries until its
-// clients have returned.
+// storm is a test with three nodes, one of which has all subscriptions. It kills that node, and sends messages without
+// retries until the node's clients have reconnected.
 type storm struct {
 	program     string // see harness.Config
 	clients     int
 	maxInFlight int
-	latency     time.Duration // of the database for the surviving nodes, as on a busy machine
+	latency     time.Duration // the delay of the database for the surviving nodes, as on a busy machine
 	subscribe   func(ctx context.Context, a *catbird.Caller, connected func())
 }
 
@@ -153,7 +154,7 @@ func (s storm) run(t *testing.T) {
 	if err := setup.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	groups := groupsNotOwnedBy(t, "c", client, url) // the survivors have not seen the tokens of their members
+	groups := groupsNotOwnedBy(t, "c", client, url) // the surviving nodes have not seen the tokens of these groups' members
 
 	proxy.DelayResponses(s.latency)
 	defer proxy.Restore()

@@ -41,7 +41,8 @@ func (n adminNode) Check(ctx context.Context) (v admin.Verdict) {
 	return v
 }
 
-// variants returns [admin.Verdict.Variants]. It passes on no digest, with which a guessed value could be checked.
+// variants returns [admin.Verdict.Variants]. It replaces the digests with numbers, because a digest would let a reader
+// check a guess of the secret value.
 func variants(nodes []verdict.Node) map[string]map[string]int {
 	digests, numbers := map[string][]string{}, map[string]map[string]int{}
 	for _, n := range nodes {
@@ -83,7 +84,8 @@ func acceptedSecrets(c config.Cluster) map[string][]string {
 	return accepted
 }
 
-// askSettings returns those of [config.Config.Shared] that a node of release 0.6 shows.
+// askSettings asks a node of release 0.6 for the settings of [config.Config.Shared]. That release shows only
+// MESSAGE_RETENTION.
 func (s *Server) askSettings(ctx context.Context, node, address string) (map[string]string, error) {
 	c, err := admin.NewClient(admin.ClientConfig{Credentials: s.credentials, Timeout: statusTimeout}, node, "https://"+address)
 	if err != nil {

@@ -23,7 +23,8 @@ func podOf(t *testing.T, objects []chart.Object, set string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
 }
 
-// upgrade renders the chart in a cluster that has the Secrets among installed, and pods.
+// upgrade renders the chart with the values in text, as an upgrade would. The simulated cluster contains pods, and the
+// Secrets from installed.
 func upgrade(t *testing.T, installed []chart.Object, text string, pods ...metav1.Object) []chart.Object {
 	t.Helper()
 	for _, o := range installed {

@@ -17,8 +17,8 @@ import (
 
 const lastRelease = "eee38e57"
 
-// laterValues are the values of the last release that its predecessors lack, the newest first. An installation that has
-// always been upgraded with --reuse-values still has the defaults of its first chart.
+// laterValues are the chart values that the last release has and earlier releases lack, the newest first. An
+// installation that has always been upgraded with --reuse-values still has the defaults of its first chart.
 var laterValues = []string{"domain", "s3Secret"}
 
 func parseDefaults(t *testing.T, text string) (v chart.Values) {
@@ -46,7 +46,7 @@ func releasedDefaults(t *testing.T) []chart.Values {
 	return all
 }
 
-// addedValues returns the values of current that old lacks, each alone in its maps.
+// addedValues returns the values of current that old lacks. Each result has one such value, nested at its full path.
 func addedValues(old, current chart.Values) (added []chart.Values) {
 	for name, value := range current {
 		_, known := old[name]

@@ -28,7 +28,7 @@ func TestBookmarks(t *testing.T) {
 	expect := func(events *catbird.Events, kind string) {
 		t.Helper()
 		e, err := events.Next()
-		for err == nil && (e.Kind == catbird.EventConvo || e.Kind == catbird.EventChanged) { // of the replacement
+		for err == nil && (e.Kind == catbird.EventConvo || e.Kind == catbird.EventChanged) { // skip the events of the replacement
 			e, err = events.Next()
 		}
 		if err != nil || e.Kind != kind || kind == catbird.EventBookmark && e.ConvoID != convo {
@@ -61,6 +61,6 @@ func TestBookmarks(t *testing.T) {
 	expect(watching, catbird.EventBookmark)
 	_, err = alice.SendMessage(ctx, catbird.SendMessage{ConvoID: successor, Ciphertext: one})
 	want(err, "")
-	expect(plain, catbird.EventMessage) // and no bookmark before it
+	expect(plain, catbird.EventMessage) // no bookmark event may precede the message
 	expect(other, catbird.EventMessage)
 }

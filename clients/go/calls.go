@@ -50,8 +50,8 @@ type calls struct {
 	pending map[int64]chan<- result
 }
 
-// UpdateRead is like [Caller.UpdateRead], but makes one attempt over the connection. It returns when the
-// mark is stored, which can take a quarter of a second. After an error, repeat the mark with the Caller.
+// UpdateRead is like [Caller.UpdateRead], but makes one attempt over the connection. It returns when the mark is
+// stored, which can take a quarter of a second. After an error, send the read mark again with [Caller.UpdateRead].
 // Another goroutine must call Next meanwhile. UpdateRead is safe for concurrent use.
 func (e *Events) UpdateRead(ctx context.Context, convoID string, seq int64) error {
 	id, done := e.calls.begin()
@@ -75,7 +75,7 @@ func (e *Events) UpdateRead(ctx context.Context, convoID string, seq int64) erro
 // SendEphemeral is like [Caller.SendEphemeral], but does not wait for the server, so it reports no
 // refusal. This connection does not receive the payload. SendEphemeral is safe for concurrent use.
 func (e *Events) SendEphemeral(convoID string, payload []byte) error {
-	if len(payload) > maxEphemeral { // the server might close the connection
+	if len(payload) > maxEphemeral { // the server might close the connection if it got a larger payload
 		return &Error{Endpoint: "sendEphemeral", Status: http.StatusRequestEntityTooLarge, Name: conversation.MessageTooLarge}
 	}
 	return e.send(call{Method: "sendEphemeral", ConvoID: convoID, Payload: (*Bytes)(&payload)})

@@ -13,9 +13,9 @@ type Link struct {
 	LinkKey   Bytes     `json:"linkKey"`
 	Record    Bytes     `json:"record"`
 	ExpiresAt time.Time `json:"expiresAt"`
-	// Requests are those that wait. Only [Caller.GetLinks] sets them.
+	// Requests are the join requests that wait for an answer. Only [Caller.GetLinks] sets this field.
 	Requests []WaitingRequest `json:"requests,omitempty"`
-	// Creator is set for a link of another admin, and Full if the link takes no further request.
+	// Creator is set if another admin created the link. Full is true if the link accepts no more join requests.
 	Creator string `json:"creator,omitempty"`
 	Full    bool   `json:"full,omitempty"`
 }
@@ -29,7 +29,7 @@ type WaitingRequest struct {
 	WasMember bool `json:"wasMember,omitempty"`
 }
 
-// OwnRequest is a request that the account has made.
+// OwnRequest is a request to join a group that the caller's account has made.
 type OwnRequest struct {
 	Creator   string    `json:"creator"`
 	LinkKey   Bytes     `json:"linkKey"`
@@ -40,7 +40,8 @@ type OwnRequest struct {
 type Links struct {
 	Links []Link       `json:"links"`
 	Asked []OwnRequest `json:"asked"`
-	// Shared are the links of other admins whose records list the account.
+	// Shared are the links that other admins have created and shared with the account, by listing it in the link's
+	// record.
 	Shared []Link `json:"shared,omitempty"`
 }
 
@@ -51,13 +52,13 @@ type JoinRequest struct {
 	Signature Bytes  `json:"signature"`
 }
 
-// JoinResult has a ConvoID if the account is already a member or an invitee.
+// JoinResult is the result of [Caller.RequestToJoin]. ConvoID is set if the account is already a member or an invitee.
 type JoinResult struct {
 	Member  bool   `json:"member"`
 	ConvoID string `json:"convoId"`
 }
 
-// PutLink stores a link to a protected group to which the account may add.
+// PutLink stores an invitation link to a protected group. The account must have the permission to add members.
 func (a *Caller) PutLink(ctx context.Context, l Link) error {
 	l.Requests, l.Creator, l.Full = nil, "", false
 	return a.c.do(ctx, request{endpoint: "putLink", did: a.did, body: l, idempotent: true}, nil)
@@ -80,8 +81,9 @@ func (a *Caller) RequestToJoin(ctx context.Context, r JoinRequest) (out JoinResu
 	return out, err
 }
 
-// EnterByLink makes one attempt to get an account allowed on a private service, by the link of an account that may
-// invite. That also stores the request. For an account that can already use the service, it does neither.
+// EnterByLink asks a private service to allow the caller's account, and to store its request to join the link's group.
+// The link must belong to an account that may invite. EnterByLink makes only one attempt. If the caller's account can
+// already use the service, the server changes nothing and stores no request.
 func (a *Caller) EnterByLink(ctx context.Context, link JoinRequest) (err error) {
 	r := request{endpoint: "createSession", did: a.did, body: map[string]any{"deviceId": a.c.cfg.DeviceID, "link": link}}
 	if r.payload, err = json.Marshal(r.body); err != nil {

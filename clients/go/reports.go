@@ -12,8 +12,8 @@ type ReportMessage struct {
 	// Content is the decrypted message, exactly as it was received.
 	Content []byte `json:"content"`
 	Reason  string `json:"reason,omitempty"`
-	// Sender is the account that has sent the message. With it, a version that cannot be proved is marked as
-	// unproven instead of being refused, and its content may be empty.
+	// Sender is the account that sent the message. If Sender is set, the server marks a version that it cannot prove as
+	// unproven, instead of refusing the report. The content of such a version may be empty.
 	Sender string `json:"sender,omitempty"`
 	// Untyped means that Content is text, and not a typed message.
 	Untyped bool `json:"untyped,omitempty"`
@@ -32,7 +32,7 @@ type ReportedVersion struct {
 // ReportMessage reveals a message to the operator, and returns the id of the report. Without
 // Sender, it fails with InvalidReport unless report tags prove all versions.
 func (a *Caller) ReportMessage(ctx context.Context, in ReportMessage) (id string, err error) {
-	if in.Content == nil { // null would count as missing
+	if in.Content == nil { // the server would treat null as a missing field
 		in.Content = []byte{}
 	}
 	in.Earlier = slices.Clone(in.Earlier)

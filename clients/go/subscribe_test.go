@@ -13,7 +13,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// returnTimes returns when each of many subscribers is back from a server that sends frames and closes the connection.
+// returnTimes connects many subscribers to a server that sends frames and then closes the connection. It returns how
+// long each subscriber took to connect a second time.
 func returnTimes(t *testing.T, frames ...string) []time.Duration {
 	b := &balancer{accepted: make(chan net.Conn)}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -7,13 +7,14 @@
 //   - The databases are ranked, and only the nodes of the first are admitted: they become ready and
 //     serve clients.
 //
-// The ranking prefers established nodes: those that have served beside another node, or alone for
-// five minutes. A node with a wrong DATABASE_URL has just started, so no number of such nodes
-// displaces the others. In a failover, established nodes move to the new database, and the ranking
-// follows them. While nodes disagree, each reads the identity of its database again.
+// The ranking prefers the database of established nodes. A node is established once it has served
+// beside another node, or alone for five minutes. A node with a wrong DATABASE_URL has just started,
+// so no number of such nodes displaces the others. In a failover, established nodes move to the new
+// database, which then ranks first. While nodes disagree, each reads the identity of its database again.
 //
-// A node that keeps losing is refused. It serves again only together with a node that is not, so a
-// restart of the other nodes or an outage of their database never sends clients to a copy.
+// A node whose database keeps losing the ranking is refused. It serves again only if a node that is
+// not refused uses the same database. So a restart of the other nodes, or an outage of their database,
+// never sends clients to a copy of that database. The diagram shows how a node's standing changes:
 //
 //	Unproven -> Established
 //	    |         |    ^

@@ -21,11 +21,11 @@ const (
 	// settleTime is how long gossip takes to spread a change. A disagreement is logged after this
 	// time, and a new node is refused.
 	settleTime = time.Second
-	// failoverTime is how long an established node may lose before it is refused.
+	// failoverTime is how long an established node's database may lose the ranking before the node is refused.
 	failoverTime = time.Minute
 	// establishTime is how long a node must serve alone to become established.
 	establishTime = 5 * time.Minute
-	// maxNames is the number of nodes that a message names.
+	// maxNames is the largest number of nodes that a log line or an error lists by name.
 	maxNames = 5
 )
 
@@ -72,10 +72,10 @@ type Guard struct {
 	running   bool
 	standing  membership.Standing
 	served    bool      // this node has been admitted before
-	since     time.Time // when this node was last admitted, or began to lose
+	since     time.Time // when this node was last admitted, or its database began to lose the ranking
 	others    string    // the members with another database
 	outdated  string    // the members of a release before 0.6
-	changedAt time.Time // when others or problem last changed; zero once that is logged
+	changedAt time.Time // when others or problem last changed; zero once that change is logged
 	disputed  []uint64  // the other databases that members announce
 	rechecked time.Time // when Recheck was last called
 }
@@ -127,15 +127,15 @@ func (g *Guard) Run(ctx context.Context) {
 // Admitted reports whether this node may serve.
 func (g *Guard) Admitted() bool { return g.admitted.Load() }
 
-// Problem returns the cause and the cure if this node is not admitted because of its database, and
-// otherwise "".
+// Problem explains why this node's database keeps the node from being admitted, and how to fix that. It returns "" if
+// there is no such problem.
 func (g *Guard) Problem() string { return *g.problem.Load() }
 
 // View returns the members that use this node's database, this node included.
 func (g *Guard) View() *membership.View { return g.view.Load() }
 
-// Shares reports whether another node certainly uses this node's database. address is that of its
-// internal port, or "" if unknown. The node need not be a member.
+// Shares reports whether another node certainly uses this node's database. address is the other node's internal
+// address, or "" if it is unknown. The other node need not be a gossip member.
 func (g *Guard) Shares(node, address string) bool {
 	db := g.database.Load()
 	if m, ok := g.cfg.Members.View().Member(node); ok && m.Database.ID != 0 && (address == "" || address == m.InternalAddress) {
@@ -144,7 +144,7 @@ func (g *Guard) Shares(node, address string) bool {
 	return g.cfg.Sessions.Renewing(node, address, db.since)
 }
 
-// update decides again, and publishes the result.
+// update decides again whether this node is admitted, and publishes the result.
 func (g *Guard) update() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -182,7 +182,7 @@ func (g *Guard) survey(own membership.Database) (s survey) {
 		}
 		switch m.Database.ID {
 		case own.ID:
-		case 0: // it is starting
+		case 0: // the member is starting, and has announced no database yet
 			continue
 		default:
 			s.others = append(s.others, m.Name)
@@ -193,12 +193,13 @@ func (g *Guard) survey(own membership.Database) (s survey) {
 	return s
 }
 
-// decide admits this node or not. Outdated members can only keep a node from starting.
+// decide determines whether this node is admitted. Members with an outdated release keep a starting node from being
+// admitted, but do not affect a node that has already served.
 func (g *Guard) decide(s survey, own membership.Database) {
 	mine, best := s.groups[own.ID], first(s.groups)
 	admitted, problem := false, ""
 	switch {
-	case best == nil: // the nodes that this one has lost against are gone
+	case best == nil: // the nodes whose database won the ranking are gone
 		problem = g.Problem()
 	case best != mine:
 		problem = mismatch(best.names)
@@ -218,8 +219,8 @@ func (g *Guard) decide(s survey, own membership.Database) {
 	}
 }
 
-// nextStanding returns the standing of a node that has been admitted, or has lost, for the given
-// time. nodes is the number of members with its database.
+// nextStanding returns the new standing of a node whose current standing is s. lasted is how long the node has been
+// admitted, or how long its database has been losing the ranking. nodes is the number of members that use its database.
 func nextStanding(s membership.Standing, admitted bool, nodes int, lasted time.Duration) membership.Standing {
 	switch {
 	case admitted && (nodes > 1 || lasted >= establishTime):
@@ -231,8 +232,8 @@ func nextStanding(s membership.Standing, admitted bool, nodes int, lasted time.D
 	}
 }
 
-// report publishes the problem. It logs a disagreement only if it lasts, because there is one
-// during each failover.
+// report stores the problem that [Guard.Problem] returns. It logs a disagreement about the database only after
+// settleTime, because nodes disagree briefly during every failover.
 func (g *Guard) report(problem, others string) {
 	if problem != g.Problem() || others != g.others {
 		g.problem.Store(&problem)

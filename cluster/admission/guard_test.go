@@ -220,7 +220,7 @@ func TestAdmission(t *testing.T) {
 			w.start(original, "a", "b")
 			w.connect(0, "b")
 			w.wait(checkInterval)
-			w.nodes["b"].stop() // gossip has not reached it
+			w.nodes["b"].stop() // b does not receive the following changes, as if gossip were delayed
 			w.wait(0)
 			w.connect(other, "a")
 			if w.wait(settleTime / 2); w.nodes["a"].guard.Admitted() {

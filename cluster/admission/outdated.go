@@ -10,14 +10,14 @@ import (
 // outdatedVersion matches the releases that cannot share a cluster with this one.
 var outdatedVersion = regexp.MustCompile(`^v?0\.[1-5]\.`)
 
-// isOutdated reports whether a member serves with a release before 0.6. Those before 0.4 announce no
-// database, which identifies them even if they were built with another version.
+// isOutdated reports whether a member serves with a release before 0.6. Releases before 0.4 announce no database, so
+// they are recognized even if they were built with another version string.
 func isOutdated(m membership.Member) bool {
 	return m.State != membership.Joining && (m.Database.ID == 0 || outdatedVersion.MatchString(m.Version))
 }
 
-// UpgradeProblem returns the cause and the cure if this node does not start because members run a
-// release before 0.6, and otherwise "".
+// UpgradeProblem explains that this node does not start because members run a release before 0.6, and how to fix that.
+// It returns "" if there is no such problem.
 func (g *Guard) UpgradeProblem() string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

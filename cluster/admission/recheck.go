@@ -10,8 +10,9 @@ import (
 // recheckInterval is how often a node reads the identity of its database while a disagreement lasts.
 const recheckInterval = 2 * time.Second
 
-// recheck has the identity of the database read again while members announce other ones. An open
-// connection shows neither that the database's address has moved, nor that its engine has restarted.
+// recheck calls Config.Recheck from time to time while members announce other databases than this node's. This node's
+// own identity may be the outdated one: an open connection does not show that the database's address has moved, or that
+// the database server has restarted.
 func (g *Guard) recheck(s survey, own membership.Database) {
 	var others []uint64
 	for id := range s.groups {
@@ -27,8 +28,8 @@ func (g *Guard) recheck(s survey, own membership.Database) {
 	}
 }
 
-// awaitsOthers reports whether this node has just moved to another database, and members still serve
-// from a different one. That may be a standby, whose reads would miss the writes of this node.
+// awaitsOthers reports whether this node has just moved to another database while members still serve from a different
+// one. Their database may be a standby, where their reads would miss the writes of this node.
 func (g *Guard) awaitsOthers(s survey, own membership.Database) bool {
 	if !g.served || time.Since(g.database.Load().since) >= settleTime {
 		return false

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// The number of a node's subscriptions changes too often for its metadata, where each change is broadcast and
-// rebuilds the view. It travels in the responses to the library's probes instead: 4 bytes, big endian. Newer nodes
-// may add more bytes.
+// The number of a node's subscriptions changes too often to be part of the node's gossip metadata, because each change
+// of the metadata is broadcast and rebuilds the view of the members. Nodes send the number in their responses to
+// memberlist's probes instead, as 4 bytes in big-endian order. Later releases may append more bytes.
 
 var _ memberlist.PingDelegate = delegate{}
 

@@ -2,9 +2,9 @@ package session
 
 import "time"
 
-// Renewing reports whether a node has begun or renewed a session after since, which shows that it writes
-// to this node's database. A session alone does not, because a copy of the database has it too. address is
-// that of the node's internal port, or "" for any.
+// Renewing reports whether a node has begun or renewed a session after since, which shows that it writes to this node's
+// database. The mere existence of a session does not show that, because a copy of the database contains the session
+// too. address is the node's internal address, or "" to match any address.
 func (m *Manager) Renewing(node, address string, since time.Time) bool {
 	d := &m.detector
 	d.mu.Lock()
@@ -28,7 +28,7 @@ func (m *Manager) Live(session string) bool {
 	return live
 }
 
-// Trusted reports whether this node has a session that is trusted now.
+// Trusted reports whether this node has a session under which it may serve conversations from memory right now.
 func (m *Manager) Trusted() bool {
 	s := m.Current()
 	return s != nil && s.Trusted(time.Now())

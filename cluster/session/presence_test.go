@@ -24,7 +24,7 @@ func TestRenewing(t *testing.T) {
 	want("a", "", start, false)
 	read(a)
 	read(a)
-	want("a", "a:1", start, false) // as in a copy
+	want("a", "a:1", start, false) // the session exists but is not renewed, as in a copy of the database
 	want("b", "", start, false)
 
 	a.Counter++

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// awaitInterval is how often a waiting node reads the sessions. Gossip wakes it at once.
+// awaitInterval is how often a waiting node reads the sessions. A change in gossip wakes the node at once.
 const awaitInterval = 500 * time.Millisecond
 
-// AwaitOthers waits until this node has met another one in gossip, or no older node has a live session. Otherwise a
-// node with a wrong secret or a blocked port would serve alone, and contend with the cluster for its conversations.
-// Call it once, after the first attempt to join, while Run is running.
+// AwaitOthers waits until this node has met another one in gossip, or no older node has a live session. Without this
+// wait, a node with a wrong secret or a blocked port would serve alone, and contend with the cluster for its
+// conversations. Call it once, after the first attempt to join, while Run is running.
 func (m *Monitor) AwaitOthers(ctx context.Context) error {
 	changes, cancel := m.cfg.Members.Subscribe()
 	defer cancel()
@@ -48,7 +48,7 @@ func (m *Monitor) setAwaited(nodes []Node) {
 	m.awaited, m.yielded = names(nodes), m.yielded || len(nodes) > 0
 }
 
-// Problem returns the cause and the cure while AwaitOthers waits, and otherwise "".
+// Problem explains why AwaitOthers is waiting, and how to fix that. It returns "" if AwaitOthers is not waiting.
 func (m *Monitor) Problem() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

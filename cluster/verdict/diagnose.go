@@ -28,21 +28,21 @@ const (
 
 var problemKinds = []string{Died, Expired, Isolated, Paused, Settings}
 
-// maxDeaths in an hour are a problem, even while the node runs.
+// maxDeaths is the number of crashes in an hour from which a node has a problem, even if it is running now.
 const maxDeaths = 3
 
 // Finding is a problem of one node, or a note about the cluster.
 type Finding struct {
 	Kind string
 	Node string // "" for a note
-	// Text names the node and the cause, and Advice the next step.
+	// Text names the node and the cause. Advice tells the operator what to do next.
 	Text, Advice string
 }
 
 // IsProblem reports whether the finding needs the operator.
 func (f Finding) IsProblem() bool { return slices.Contains(problemKinds, f.Kind) }
 
-// Diagnose returns the findings about nodes, which are ordered by the start of their sessions.
+// Diagnose returns the problems and notes about nodes. The caller must order nodes by the start of their sessions.
 func Diagnose(nodes []Node) (found []Finding) {
 	for _, n := range filter(nodes, Node.Expired) {
 		found = append(found, expiry(n))
@@ -57,7 +57,7 @@ func Diagnose(nodes []Node) (found []Finding) {
 		switch {
 		case n.is(membership.Leaving):
 			continue
-		case n.PausedPercent > 0: // gossip also loses such a node
+		case n.PausedPercent > 0: // a paused node also drops out of gossip, so check this before isolation
 			found = append(found, pauses(n))
 		case isIsolated(n, main):
 			found = append(found, isolation(n, main, live))

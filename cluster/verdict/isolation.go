@@ -9,18 +9,18 @@ import (
 	"catbird/cluster/membership"
 )
 
-// sees reports whether n has another node in its gossip.
+// sees reports whether other is a gossip member according to n's report.
 func (n Node) sees(other Node) bool {
 	_, unseen := n.Unseen[other.Node]
 	return n.Reports && !unseen
 }
 
-// meets reports whether n and another node see each other, as far as they report it.
+// meets reports whether n and other see each other in gossip. If other saves no report, only n's report counts.
 func (n Node) meets(other Node) bool { return n.sees(other) && (other.sees(n) || !other.Reports) }
 
-// mainGroup returns the live nodes that count as the cluster: the largest group that one node meets. Of equal groups,
-// it is the one that more other nodes can reach, then the one with more nodes that have joined, and then that of the
-// oldest node.
+// mainGroup returns the live nodes that count as the cluster. Each node forms a group with the nodes that it meets in
+// gossip, and the largest group wins. Among groups of equal size, mainGroup prefers the group that more outside nodes
+// see, then the group with more nodes that have finished joining, and then the group of the oldest node.
 func mainGroup(live []Node) (main []Node) {
 	reachedBy := func(group []Node) int {
 		return len(filter(live, func(n Node) bool { return !contains(group, n.Node) && slices.ContainsFunc(group, n.sees) }))
@@ -28,7 +28,7 @@ func mainGroup(live []Node) (main []Node) {
 	joined := func(group []Node) int {
 		return len(filter(group, func(n Node) bool { return !n.is(membership.Joining) }))
 	}
-	// Nodes without a report that no other node sees probably see each other.
+	// If several nodes save no report and no reporting node sees them, they probably see each other.
 	silent := filter(live, func(n Node) bool {
 		return !n.Reports && !slices.ContainsFunc(live, func(other Node) bool { return other.sees(n) })
 	})
@@ -52,7 +52,7 @@ func isIsolated(n Node, main []Node) bool {
 	return !contains(main, n.Node) && slices.ContainsFunc(main, func(other Node) bool { return other.Unseen[n.Node] || n.Unseen[other.Node] })
 }
 
-// gossipSettings are the settings without whose agreement nodes do not meet.
+// gossipSettings are the settings on which nodes must agree in order to find each other in gossip.
 var gossipSettings = []string{"CLUSTER_SECRET", "GOSSIP_KEY", "CLUSTER_LABEL"}
 
 func isolation(n Node, main, live []Node) Finding {
@@ -97,8 +97,9 @@ func restartAdvice(n Node) string {
 
 // seniors returns the nodes for which the starting node self must wait while it has met no other node.
 //
-// A node that has yielded may be the misconfigured one, so no node waits for it. It also waits for younger nodes, or
-// a rolling restart of the others would make it the oldest.
+// A node has yielded if it has already had to wait. Such a node may be the misconfigured one, so no node waits for it.
+// If self has yielded, it waits for younger nodes as well as older ones. Otherwise, a rolling restart of the other
+// nodes would make it the oldest node, and it would stop waiting.
 func seniors(nodes []Node, self string, yielded bool) (found []Node) {
 	older := true
 	for _, n := range nodes {

@@ -5,7 +5,7 @@ import "github.com/prometheus/client_golang/prometheus"
 var problemsDesc = prometheus.NewDesc("cluster_problems",
 	"1 for each problem of a node that catbirdctl status shows. Every node reports those of all nodes.", []string{"kind", "peer"}, nil)
 
-// collector exports the problems in the latest records.
+// collector exports the problems in the reports that the Monitor has last read.
 type collector struct{ m *Monitor }
 
 // Describe implements prometheus.Collector.

@@ -24,8 +24,8 @@ const (
 	storeTimeout    = 3 * time.Second
 	// joinTime is how long a node with a session may take to appear in gossip.
 	joinTime = 8 * time.Second
-	// rejoinTime is how long a node must stay in gossip to count as seen again. One that can connect to the others,
-	// but cannot be reached, returns for a moment each time it connects.
+	// rejoinTime is how long a node must stay in gossip to count as seen again. A node that can connect to the others,
+	// but cannot be reached by them, reappears in gossip for a moment each time it connects.
 	rejoinTime = 6 * time.Second
 )
 
@@ -47,7 +47,7 @@ type Config struct {
 	Settings map[string]string
 	// Accepts is this node's [Report.Accepts].
 	Accepts map[string][]string
-	// AskSettings requests the settings that a member without a report provides.
+	// AskSettings requests the settings of a member that saves no report, as far as its admin API provides them.
 	AskSettings func(ctx context.Context, node, address string) (map[string]string, error)
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer // if nil, the metrics are not exported
@@ -66,7 +66,7 @@ type Monitor struct {
 	absences   map[string]absence           // by session
 	state      membership.State
 	stateSince time.Time
-	met        bool   // another node has been in the gossip
+	met        bool   // whether this node has ever seen another node in gossip
 	yielded    bool   // see Report.Yielded
 	awaited    string // the nodes that AwaitOthers waits for
 
@@ -77,7 +77,7 @@ type Monitor struct {
 type absence struct {
 	since    time.Time
 	returned time.Time // zero while the node is missing
-	lasting  bool      // the value in Report.Unseen
+	lasting  bool      // the value for this node in Report.Unseen
 }
 
 // New returns a Monitor that does nothing until Run is called.
@@ -166,7 +166,9 @@ func (m *Monitor) nodesLocked() []Node {
 	for _, n := range m.records {
 		member, ok := view.Member(n.Node)
 		if ok && member.Database.ID != view.Self().Database.ID {
-			continue // in a copy of the cluster's database, healthy nodes would seem to have lost their sessions
+			// This node and the member use different databases. If this node's database is a copy of the cluster's,
+			// healthy nodes would seem to have lost their sessions.
+			continue
 		}
 		if ok && member.InternalAddress == n.Address {
 			n.Member = true
@@ -223,7 +225,8 @@ func (m *Monitor) save(ctx context.Context) {
 	m.savedSession, m.savedReport = session, string(encoded)
 }
 
-// report describes this node. ok is false until the other nodes have been read, without which Unseen would be wrong.
+// report returns this node's current report. ok is false until the Monitor has read the other nodes' records, because
+// Unseen would be wrong without them.
 func (m *Monitor) report(now time.Time) (r Report, ok bool) {
 	view := m.cfg.Members.View()
 	m.mu.Lock()
@@ -254,7 +257,8 @@ func (m *Monitor) unseenLocked(view *membership.View, now time.Time) map[string]
 		case !known:
 			a = absence{since: now}
 		case !seen:
-			// A node that has crashed also leaves the gossip before its session ends, but does not renew that.
+			// A node that has crashed also leaves the gossip before its session ends. The absence therefore counts as
+			// lasting only if the node still renews its session.
 			a.returned, a.lasting = time.Time{}, m.cfg.Renewed(other.ID, a.since.Add(joinTime))
 		case a.returned.IsZero():
 			a.returned = now

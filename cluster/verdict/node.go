@@ -13,12 +13,14 @@ import (
 // Report is what a node saves about itself. Nodes of other releases read it, so its fields keep their meaning.
 type Report struct {
 	Version        string `json:"version"`
-	State          string `json:"state"` // of [membership.State]
+	State          string `json:"state"` // the name of a [membership.State]
 	ActorsEnabled  bool   `json:"actorsEnabled"`
 	RolloutPercent int    `json:"rolloutPercent"`
-	// Settings has the values of the settings that must agree. One that begins with [Hidden] is a digest.
+	// Settings has the values of the settings that must be the same on all nodes. A value that begins with [Hidden] is
+	// a digest.
 	Settings map[string]string `json:"settings"`
-	// Accepts has the digests of the values of each secret that can be rotated. The node uses the first.
+	// Accepts lists, for each secret that can be rotated, the digests of the values that the node accepts. The node
+	// itself uses the first value.
 	Accepts map[string][]string `json:"accepts,omitempty"`
 	// Process distinguishes a node that has started again from one that has only replaced its session.
 	Process string `json:"process,omitempty"`
@@ -28,8 +30,8 @@ type Report struct {
 	Yielded bool `json:"yielded,omitempty"`
 	// PausedPercent is the share of the last pauseWindow in which the node did not run, or 0 if that is harmless.
 	PausedPercent int `json:"pausedPercent,omitempty"`
-	// Unseen has the nodes with a live session that are not in this node's gossip. The value is true if that has
-	// lasted longer than a start or a crash explains.
+	// Unseen has the nodes with a live session that are not in this node's gossip. The value is true if the node has
+	// been missing for longer than a start or a crash would explain.
 	Unseen map[string]bool `json:"unseen,omitempty"`
 }
 
@@ -40,9 +42,9 @@ const Hidden = "#"
 type Node struct {
 	persistence.NodeRecord
 	Report
-	// Reports is false if the node has saved no report. Report then has what other sources provide.
+	// Reports is false if the node has saved no report. Report is then filled from gossip and the node's admin API.
 	Reports bool
-	// Member is true if the node is in the gossip of this one.
+	// Member is true if the node is a gossip member of the node that runs the Monitor.
 	Member bool
 	// Deaths is how often the node has died and started again, in the last hour and since its last shutdown.
 	Deaths int
@@ -54,7 +56,7 @@ func newNode(r persistence.NodeRecord) Node {
 	return n
 }
 
-// follow counts the deaths of n, given the node as it was in its previous session.
+// follow sets n.Deaths from previous, which is the same node in its previous session.
 func (n *Node) follow(previous Node) {
 	if previous.Ended && !previous.Expired() || previous.is(membership.Leaving) {
 		return
@@ -98,7 +100,8 @@ func contains(nodes []Node, name string) bool {
 	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Node == name })
 }
 
-// groupBy returns the nodes with equal keys, the largest group first. Otherwise it keeps their order.
+// groupBy groups nodes by key, and returns the largest group first. Groups of equal size, and the nodes within a group,
+// keep their order.
 func groupBy(nodes []Node, key func(Node) string) (groups [][]Node) {
 	index := map[string]int{}
 	for _, n := range nodes {
@@ -112,7 +115,7 @@ func groupBy(nodes []Node, key func(Node) string) (groups [][]Node) {
 	return groups
 }
 
-// maxNames is the number of nodes that a text names.
+// maxNames is the largest number of nodes that a finding lists by name.
 const maxNames = 5
 
 func names(nodes []Node) string {

@@ -20,8 +20,8 @@ const (
 	maxPausedPercent = 20
 )
 
-// pauseMeter measures the time in which this process does not run. The durations of its requests miss that time,
-// because their timers start only when the process reads them.
+// pauseMeter measures the time in which this process does not run. The metrics of request durations miss that time,
+// because a request's timer starts only when the process reads the request.
 type pauseMeter struct {
 	total prometheus.Counter
 

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// rolloutGap is the longest time between two steps of a rollout. After it, different settings are a problem.
+	// rolloutGap is the longest expected time between two steps of a rollout. If no node has restarted for that long,
+	// different settings count as a problem.
 	rolloutGap = 20 * time.Second
 	// restartTime is how long a node that joins or leaves counts as a step of a rollout.
 	restartTime = time.Minute
@@ -23,8 +24,9 @@ func isRestarting(n Node) bool {
 	return n.Restarting && n.Deaths == 0
 }
 
-// canTalk reports whether nodes work together although they differ in a setting. With one of gossipSettings, they do
-// only in a rotation, in which each accepts the value that the others use.
+// canTalk reports whether groups of nodes can work together although they differ in the setting name. If the setting is
+// one of gossipSettings, they can do so only during a rotation, in which each group accepts the values that the other
+// groups use.
 func canTalk(name string, groups [][]Node) bool {
 	for _, user := range groups {
 		for _, other := range groups {
@@ -37,8 +39,9 @@ func canTalk(name string, groups [][]Node) bool {
 	return true
 }
 
-// compareSettings returns a problem for each node whose settings differ from those of most nodes, or else of the oldest.
-// While nodes are restarting, a setting that only the latest ones have changed is a note.
+// compareSettings returns a problem for each node whose settings differ from those of most nodes. In a tie, the oldest
+// node's value counts as correct. While nodes are restarting, a setting that has changed only on the most recently
+// started nodes looks like a rollout, and gets a note instead.
 func compareSettings(nodes []Node, restarting bool) (found []Finding) {
 	all := map[string]string{}
 	for _, n := range nodes {
@@ -48,7 +51,7 @@ func compareSettings(nodes []Node, restarting bool) (found []Finding) {
 	wrong := map[string][]string{} // by node
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		value := func(n Node) string { return n.Settings[name] }
-		having := filter(nodes, func(n Node) bool { _, has := n.Settings[name]; return has }) // another release may lack it
+		having := filter(nodes, func(n Node) bool { _, has := n.Settings[name]; return has }) // another release may lack the setting
 		groups := groupBy(having, value)
 		if len(groups) == 1 {
 			continue

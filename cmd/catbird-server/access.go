@@ -16,9 +16,10 @@ import (
 	"catbird/server/config"
 )
 
-// A node on the embedded database records who may use it among its secrets, which every backup includes. A restore
-// copies the record of a private service to restoredAccessName. The node applies that file until its own settings
-// decide, so that losing the settings together with the machine does not make the service public.
+// A node with the embedded database records who may use the service in the file accessName. That file is among the
+// node's secrets, which every backup includes. If the service was private, a restore copies the file to
+// restoredAccessName. The node applies the restored file until its own settings say whether the service is private.
+// This way, the service does not become public when the settings are lost together with the machine.
 const (
 	accessName         = "access.env"
 	restoredAccessName = "restored-access.env"
@@ -30,7 +31,9 @@ func accessPath(dataDir string) string { return filepath.Join(dataDir, sqlite.Se
 func formatAccess(m config.Moderation) string {
 	private := strconv.FormatBool(m.SetsPrivate())
 	if m.IsPrivate() && !m.SetsPrivate() {
-		private = "" // "true" requires a contact, and "false" would open the service once its list is emptied
+		// PRIVATE_SERVICE=true would require OPERATOR_CONTACT, and PRIVATE_SERVICE=false would open the service once
+		// ALLOWED_ACCOUNTS is emptied.
+		private = ""
 	}
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace
 	allowed, _ := m.Allowed() // the settings were checked
@@ -41,8 +44,10 @@ func isPrivate(access map[string]string) bool {
 	return access["PRIVATE_SERVICE"] != "false" || access["ALLOWED_ACCOUNTS"] != ""
 }
 
-// applyRecordedAccess makes the service private if its backup or its last start was, unless the settings decide. Only
-// the record of a backup also admits its ALLOWED_ACCOUNTS: otherwise, the operator has removed them.
+// applyRecordedAccess makes the service private if it was private in the restored backup or at the node's last start.
+// It does nothing if the settings already say whether the service is private. It applies the recorded ALLOWED_ACCOUNTS
+// only after a restore. Without a restore, accounts are missing from the settings because the operator has removed
+// them.
 func applyRecordedAccess(c *config.Config) (restored bool, err error) {
 	m := &c.Moderation
 	if m.Private != nil || m.IsPrivate() {
@@ -67,7 +72,9 @@ func applyRecordedAccess(c *config.Config) (restored bool, err error) {
 	return restored, nil
 }
 
-// recordAccess updates both files. The node must have locked its data directory. It also starts with a full disk.
+// recordAccess writes the current settings to the file accessName, and deletes the file restoredAccessName once it no
+// longer applies. The node must have locked its data directory. Failures are only logged, because a node must also
+// start with a full disk.
 func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
 	path, fromBackup := accessPath(c.Database.DataDir), filepath.Join(c.Database.DataDir, restoredAccessName)
 	if restored {
@@ -80,12 +87,14 @@ func recordAccess(c *config.Config, restored bool, log *slog.Logger) {
 		return
 	}
 	if err := config.WriteSecretFile(path, text); err != nil {
-		_ = os.Remove(path) // a restore warns of a missing record, and would trust an outdated one
+		// A restore warns if the file is missing, but would trust an outdated file.
+		_ = os.Remove(path)
 		log.Warn("backups do not record whether the service is private, until the next start", "error", err)
 	}
 }
 
-// restoreAccess returns the record that a restore has put into dataDir, or nil if the backup has none.
+// restoreAccess returns the access settings that a restore has put into dataDir, or nil if the backup has none. If they
+// make the service private, it also writes them to the file restoredAccessName.
 func restoreAccess(dataDir string) (access map[string]string, err error) {
 	text, err := os.ReadFile(accessPath(dataDir))
 	if errors.Is(err, fs.ErrNotExist) {

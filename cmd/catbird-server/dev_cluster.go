@@ -21,7 +21,7 @@ const devStartTimeout = time.Minute
 // devCluster is a set of nodes in this process. They share an embedded database and, if there are
 // several, an embedded Redis.
 type devCluster struct {
-	cfg config.Config // of the first node
+	cfg config.Config // the settings of the first node
 	log *slog.Logger
 	out io.Writer
 

@@ -19,7 +19,7 @@ func ignoreHangups(log *slog.Logger) (stop func()) {
 		}
 	})
 	return func() {
-		signal.Ignore(syscall.SIGHUP) // the process is about to exit, with its own code
+		signal.Ignore(syscall.SIGHUP) // the process is about to exit, and a late SIGHUP must not change its exit code
 		signal.Stop(hangups)
 		close(hangups)
 		logging.Wait()

@@ -100,7 +100,7 @@ func TestServiceOpensOnlyOnRequest(t *testing.T) {
 	}
 }
 
-// Release 0.6 has recorded its settings only in a file.
+// Release 0.6 recorded whether the service is private only in a file, and not in the database.
 func TestListIsEmptiedDuringTheUpgrade(t *testing.T) {
 	tier.More(t)
 	t.Parallel()
@@ -121,7 +121,8 @@ func TestLogSaysThatTheServiceIsPrivate(t *testing.T) {
 	})
 }
 
-// At another address, the backup counts as another database, which repeats nothing by itself.
+// A backup that is restored at another address counts as another database. The node repeats the later changes of the
+// allowed accounts only after the operator confirms them, but locks a disallowed account out at once.
 func TestUnconfirmedDisallowLocksOut(t *testing.T) {
 	tier.More(t)
 	url, dir := servers.Postgres(t), harness.DataDir(t.TempDir())

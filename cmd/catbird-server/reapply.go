@@ -84,7 +84,7 @@ func readDecisions(ctx context.Context, source config.Secret) (found decisions.S
 	later := newSalvage()
 	defer later.close()
 	err = later.add(ctx, path)
-	later.decisions.Merge(later.doubtful) // the operator sees the list first
+	later.decisions.Merge(later.doubtful) // doubtful decisions are safe to add, because the operator sees the list first
 	if info, failure := os.Stat(path); failure != nil || !info.IsDir() {
 		return later.decisions, err
 	}

@@ -31,7 +31,7 @@ func (superviseCmd) Run(ctx context.Context, s streams) error {
 	}
 	scheduled, stopJobs := context.WithCancel(ctx)
 	var jobs sync.WaitGroup
-	if cfg, err := config.FromVars(vars); err == nil && prepareConfig(&cfg) == nil { // otherwise, the node says why not
+	if cfg, err := config.FromVars(vars); err == nil && prepareConfig(&cfg) == nil { // the node reports invalid settings itself
 		log, _ := newLogger(s, cfg.Log) // the settings were checked
 		defer ignoreHangups(log)()
 		jobs.Go(func() { scheduleOf(log, &cfg).Run(scheduled) })
@@ -46,7 +46,8 @@ func (superviseCmd) Run(ctx context.Context, s streams) error {
 	if vars["ALERT_URL"] != "" {
 		limited, cancel := context.WithTimeout(ctx, lastAlertTimeout)
 		defer cancel()
-		_ = upkeep.Command(limited, nil, s.err, append(upkeep.Watch.Command, "--timeout=5s")...).Run() // it finds a problem
+		// The check is expected to fail, because the node has ended. It runs only to send the alert.
+		_ = upkeep.Command(limited, nil, s.err, append(upkeep.Watch.Command, "--timeout=5s")...).Run()
 	}
 	if err = fmt.Errorf("the node has ended: %w", err); node.ProcessState.ExitCode() == exitUsage {
 		return &usageError{err}
@@ -68,7 +69,7 @@ func scheduleOf(log *slog.Logger, cfg *config.Config) upkeep.Schedule {
 			var output strings.Builder
 			err := j.Run(ctx, dir, &output, &output)
 			switch exit, exited := errors.AsType[*exec.ExitError](err); {
-			case ctx.Err() != nil, watching && (err == nil || exited && exit.ExitCode() == exitFailure): // it has sent its findings
+			case ctx.Err() != nil, watching && (err == nil || exited && exit.ExitCode() == exitFailure): // a check reports its own findings
 			case err != nil:
 				log.Error("job failed", "job", j.Name, "error", err, "output", output.String())
 			default:

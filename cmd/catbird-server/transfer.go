@@ -44,7 +44,8 @@ func (c *transferCmd) Run(ctx context.Context, s streams) error {
 	if err != nil {
 		return err
 	}
-	if err := sqlite.MarkTransferred(c.DataDir); err != nil { // a full disk may be the reason for the transfer
+	// This failure is only a warning, because a full disk may be the reason for the transfer.
+	if err := sqlite.MarkTransferred(c.DataDir); err != nil {
 		warn(s, "catbird-server backup will not say that the embedded database is out of date: %v", err)
 	}
 	switch {
@@ -61,7 +62,8 @@ func (c *transferCmd) Run(ctx context.Context, s streams) error {
 	return withDatabase(ctx, cfg, true, func(db persistence.Store) error { return transferRest(ctx, s, cfg, db) })
 }
 
-// checkRetention refuses a transfer that would shorten the retention without the operator's choice.
+// checkRetention refuses a transfer that would shorten the time for which messages are kept, unless the operator has
+// set MESSAGE_RETENTION.
 func (c *transferCmd) checkRetention(ctx context.Context) error {
 	if c.Retention != nil {
 		return nil
@@ -74,10 +76,12 @@ func (c *transferCmd) checkRetention(ctx context.Context) error {
 	return err
 }
 
-// transferRest carries over what is outside the embedded database: its record and its files.
+// transferRest transfers the data that is outside the embedded database: the record of bans and erasures, and the
+// uploaded files.
 func transferRest(ctx context.Context, s streams, cfg *config.Config, db persistence.Store) error {
 	dataDir := cfg.Database.DataDir
-	record := decisions.Set{} // after a restore, it is ahead of the database until a node has started
+	// After a restore, the record can have bans and erasures that the database lacks until a node has started.
+	record := decisions.Set{}
 	if err := decisions.InFile(decisions.FileOf(dataDir, "")).Read(ctx, record); err != nil {
 		return err
 	}

@@ -32,7 +32,8 @@ type debugFile struct {
 	err        error
 }
 
-// Run writes the archive. It succeeds if parts are missing, because a broken cluster needs it most.
+// Run writes the debug archive. It succeeds even if parts are missing, because the operator needs the archive most when
+// the cluster is broken.
 func (c *debugCmd) Run(ctx context.Context, t *tool) error {
 	if err := checkDuration("--duration", c.Duration, time.Millisecond, admin.MaxSample); err != nil {
 		return err
@@ -95,7 +96,8 @@ func (c *debugCmd) write(ctx context.Context, t *tool, w io.Writer) error {
 	return nil
 }
 
-// collect requests the files of one node. No route that names accounts or conversations belongs here.
+// collect requests the files of one node for the archive. Do not add a route whose response names accounts or
+// conversations.
 func (c *debugCmd) collect(ctx context.Context, m admin.Member, node *admin.Client) []debugFile {
 	files := []debugFile{{name: "metrics.txt", path: "/metrics"}}
 	for _, name := range []string{"node", "cluster", "readiness", "service", "settings"} {

@@ -29,7 +29,7 @@ func TestDrainSparesTheLastNodeAndCanBeUndone(t *testing.T) {
 	load.AwaitMore(t, 50)
 
 	runAt(t, a, "drain b", exitOK, "b is leaving")
-	runAt(t, a, "drain a", exitFailure, "a is the last ready node", "--force") // without waiting for gossip
+	runAt(t, a, "drain a", exitFailure, "a is the last ready node", "--force") // a must refuse before gossip has spread b's drain
 	expectReadiness(t, a, http.StatusOK)
 	expectReadiness(t, b, http.StatusServiceUnavailable)
 	runAt(t, a, "drain b", exitOK, "b is leaving")

@@ -34,7 +34,8 @@ func (c *settingsCmd) Run(ctx context.Context, t *tool) error {
 	return writeResults(t, results, func(out table, answered []nodeResult[map[string]string]) { settingRows(out, answered, len(results)) })
 }
 
-// settingRows writes one row for each value of each setting. total also counts the nodes without a result.
+// settingRows writes one row for each value of each setting. total is the number of nodes, including those that
+// returned no result.
 func settingRows(t table, results []nodeResult[map[string]string], total int) {
 	nodes := map[string]map[string][]string{} // by setting and value
 	for _, r := range results {

@@ -26,8 +26,8 @@ type nodeResult[T any] struct {
 	err error // nil if the node has responded, is too old or has died
 }
 
-// onNodes calls the chosen nodes at the same time, and returns their results in the order of their names. timeout bounds
-// each request. It fails only if it cannot list the nodes.
+// onNodes calls the chosen nodes at the same time, and returns their results in the order of their names. timeout
+// bounds each request. onNodes fails only if it cannot list the nodes.
 func onNodes[T any](ctx context.Context, t *tool, choice nodeChoice, timeout time.Duration,
 	call func(admin.Member, *admin.Client) (T, error),
 ) ([]nodeResult[T], error) {
@@ -38,7 +38,7 @@ func onNodes[T any](ctx context.Context, t *tool, choice nodeChoice, timeout tim
 	return callNodes(v, entry, choice, call)
 }
 
-// callNodes is onNodes for the nodes of v, which entry has fetched.
+// callNodes is like onNodes, but takes the nodes from v. entry is the client of the node that returned v.
 func callNodes[T any](v admin.ClusterView, entry *admin.Client, choice nodeChoice, call func(admin.Member, *admin.Client) (T, error)) ([]nodeResult[T], error) {
 	members := v.Nodes()
 	if choice.Only != "" {
@@ -87,7 +87,7 @@ func tooOld(m admin.Member) string {
 	return fmt.Sprintf("%s runs version %s, and needs 0.7 for this.", m.Name, m.Version)
 }
 
-// failures returns the errors of the nodes. A node that is too old or has died has none.
+// failures joins the errors of the nodes. A node that is too old or has died does not count as a failure.
 func failures[T any](results []nodeResult[T]) (err error) {
 	for _, r := range results {
 		err = errors.Join(err, r.err)

@@ -9,10 +9,10 @@ import (
 	"catbird/router/admin"
 )
 
-// handles are accounts by DID.
+// handles maps DIDs to accounts with their handles.
 type handles map[string]admin.Account
 
-// of returns the handle of a DID, which may name a device, or a dash.
+// of returns the handle of the account that did belongs to, or "-" if there is none. did may name a device.
 func (h handles) of(did string) string { return cmp.Or(handleOf(h[conversation.Account(did)]), "-") }
 
 // beside returns a DID with its handle, if it has one.
@@ -23,7 +23,7 @@ func (h handles) beside(did string) string {
 	return did
 }
 
-// queryWithHandles is like query for a table that looks handles up.
+// queryWithHandles is like query, but also passes table a function that looks up the handles of DIDs.
 func queryWithHandles[T any](ctx context.Context, t *tool, call func(*admin.Client) (T, error), table func(io.Writer, T, handleLookup) error) error {
 	var node *admin.Client
 	lookUp := func(dids ...string) handles {

@@ -19,7 +19,8 @@ func TestBansShowHandles(t *testing.T) {
 	t.Parallel()
 	const did = "did:plc:aaaaaaaaaaaaaaaaaaaaaaaa"
 	directory := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"id":%q,"alsoKnownAs":["at://mallory.test"],"did":%[1]q}`, did) // the document, and the resolved handle
+		// One response serves as the DID document and as the resolved handle.
+		fmt.Fprintf(w, `{"id":%q,"alsoKnownAs":["at://mallory.test"],"did":%[1]q}`, did)
 	}))
 	defer directory.Close()
 	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) {

@@ -148,7 +148,7 @@ func TestRollbackStays(t *testing.T) {
 	c.run("nodes", exitOK, "a: actors are off because of the rollback of 2", "b: actors are off", "c: actors are off", turnOn)
 	c.stop("c")
 
-	// Neither of these ends it.
+	// Neither of these commands ends the rollback.
 	c.run("flags set --all --rollout-percent=50", exitOK, "a     off")
 	c.run("flags set --actor-system", exitOK, "actor system  on", "a restart turns actors off again")
 
@@ -196,7 +196,7 @@ func TestRollbackWithoutTheDatabase(t *testing.T) {
 	sendToEach(t, harness.Client(t, func(cfg *catbird.Config) { cfg.Attempts = 0 }, c.Nodes()[0].URL), groups)
 }
 
-// A single node has no other that could keep the rollback for it.
+// A single node has no other node that could keep the rollback for it.
 func TestRollbackIsStoredWhenTheDatabaseReturns(t *testing.T) {
 	database := servers.Postgres(t)
 	proxy, proxied := network.ProxyURL(t, database)

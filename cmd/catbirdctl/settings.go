@@ -26,12 +26,12 @@ type target struct {
 	named  bool
 	// dataDir is where a node on this machine keeps its own secret.
 	dataDir string
-	// unread is why the settings of the installed node could not be used.
+	// unread is the error that kept the tool from using the settings of the installed node.
 	unread error
 }
 
-// findTarget returns the node that the operator has named. Otherwise it returns the one on this machine, with the
-// address and the secret in the environment, or else in the installed settings.
+// findTarget returns the node that the operator has named. If the operator has named none, it returns the node on this
+// machine. It takes that node's address and secret from the environment, or else from the installed settings.
 func findTarget(c *cli, command *kong.Context) target {
 	installed, err := config.InstalledSettings()
 	dataDir := cmp.Or(os.Getenv("DATA_DIR"), installed["DATA_DIR"])
@@ -55,7 +55,9 @@ func findTarget(c *cli, command *kong.Context) target {
 	return target{nodes: []string{node}, secret: secret, dataDir: dataDir, unread: explainUnread(err)}
 }
 
-// findSecret reads a local node's own secret each time, because a node that is starting may not have created it yet.
+// findSecret returns the secret for the admin API. If none is configured and the node is on this machine, it reads the
+// secret that the node has created for itself. It reads the file on every call, because a node that is starting may not
+// have created it yet.
 func (t target) findSecret() (config.Secret, error) {
 	if t.secret != "" || !t.isLocal() {
 		return t.secret, nil
@@ -73,7 +75,7 @@ func (t target) connect(ctx context.Context, timeout time.Duration) (*admin.Clie
 	return admin.FirstReachable(ctx, cfg, t.nodes)
 }
 
-// explain adds to the error of an unreachable node what the tool could not read.
+// explain extends the error of an unreachable node with the settings or the secret that the tool could not read.
 func (t target) explain(err error) error {
 	if _, unread := t.findSecret(); t.unread == nil && unread != nil && errors.Is(err, admin.ErrOtherSecret) {
 		return fmt.Errorf("%w; for a node without CLUSTER_SECRET, run this command as root or as the node's user, with its DATA_DIR: %w", err, unread)
@@ -96,8 +98,9 @@ func (t target) isLocal() bool {
 	})
 }
 
-// loadSettings adds the installed settings to the environment, for their proxies and certificate authorities too, and
-// returns them. It leaves out those that are invalid: an alert must be sent most of all when the server cannot start.
+// loadSettings returns the installed settings. It also adds them to the environment, so that their proxies and
+// certificate authorities apply to this process. It leaves out invalid settings and reports the first in invalid,
+// because alerts are needed most when the server cannot start.
 func loadSettings() (settings config.Config, invalid, err error) {
 	installed, err := config.InstalledSettings()
 	if err != nil {
@@ -122,7 +125,7 @@ func loadSettings() (settings config.Config, invalid, err error) {
 		return settings, nil, err
 	}
 	invalid = cmp.Or(invalid, settings.Alerts.Check(), settings.Backups.Check(settings.Attachments))
-	if installed != nil && invalid == nil { // otherwise, the node has other settings than this command
+	if installed != nil && invalid == nil { // without installed settings, the node's settings may differ from this command's
 		invalid = cmp.Or(settings.Complete(), settings.Check())
 	}
 	return settings, invalid, nil

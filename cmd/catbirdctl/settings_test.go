@@ -50,7 +50,8 @@ func TestOwnSecretOfASingleNode(t *testing.T) {
 
 func TestNodeThatCannotStoreItsSecretClosesTheAdminAPI(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "secrets"), nil, 0o600); err != nil { // root ignores permissions
+	// A file in place of the directory also stops root, who ignores permissions.
+	if err := os.WriteFile(filepath.Join(dir, "secrets"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n := startWithoutSecret(t, harness.Postgres(servers.Postgres(t)), harness.DataDir(dir))

@@ -51,7 +51,7 @@ func (c *statusCmd) Run(ctx context.Context, t *tool) error {
 		settings.Alerts.Heartbeat = ""
 	}
 	timeout := t.timeoutOr(requestTimeout)
-	host, _ := os.Hostname() // the domain is the better name
+	host, _ := os.Hostname() // the host name is only a fallback for the domain
 	notifier := status.Notifier{
 		Alerts: settings.Alerts, Name: cmp.Or(settings.Site.Domain, host), StateFile: c.StateFile, Timeout: timeout, Pause: min(alertPause, timeout/10),
 	}
@@ -69,7 +69,7 @@ func (c *statusCmd) Run(ctx context.Context, t *tool) error {
 		checker.Patience = min(startPatience, timeout)
 	}
 	report := checker.Run(ctx)
-	if ctx.Err() != nil { // the failures are not those of the service
+	if ctx.Err() != nil { // after an interruption, failed checks say nothing about the service
 		return context.Cause(ctx)
 	}
 	err = write(t, report, writeStatus)

@@ -77,7 +77,8 @@ func (h *host) run(args ...string) (code int, output string) {
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// expectDaily runs the command of the unit. It expects one request with all of want, or none without any.
+// expectDaily runs the command of the systemd unit for the daily check. It expects one request that contains all of
+// want, or no request if want is empty.
 func (h *host) expectDaily(wantCode int, want ...string) {
 	h.t.Helper()
 	h.expectUnit("status", wantCode, want...)
@@ -120,7 +121,7 @@ func TestDailyStatus(t *testing.T) {
 	h.expectDaily(exitCheckFailed, "/alert", "does not start when the machine does", "1 open report", "journalctl -u catbird-backup", "journalctl -u catbird-check")
 	h.expectDaily(exitCheckFailed)
 
-	if code, out := h.run("reports", "close", id); code != exitOK { // with the address and the secret in the file
+	if code, out := h.run("reports", "close", id); code != exitOK { // the tool finds the address and the secret in the settings file
 		t.Fatalf("exit code %d: %s", code, out)
 	}
 	h.expect(os.Remove(filepath.Join(h.dir, "catbird-backup.service")), "", "remove")

@@ -35,8 +35,8 @@ type topRow struct {
 // topView is the sum of the samples of all nodes.
 type topView struct {
 	At            time.Time `json:"at"`
-	Nodes         []string  `json:"nodes"`    // that were counted
-	Problems      []string  `json:"problems"` // of the others
+	Nodes         []string  `json:"nodes"`    // the nodes whose requests were counted
+	Problems      []string  `json:"problems"` // why the other nodes were not counted
 	Total         topRow    `json:"total"`
 	Conversations []topRow  `json:"conversations"`
 	Accounts      []topRow  `json:"accounts"`
@@ -62,10 +62,10 @@ func (c *topCmd) Run(ctx context.Context, t *tool) error {
 	if !live {
 		return write(t, v, writeTop)
 	}
-	s, _ := openScreen(t.streams) // it is a terminal
+	s, _ := openScreen(t.streams) // the output is known to be a terminal
 	defer s.close()
 	ctx = s.untilQuit(ctx)
-	tick := time.NewTicker(c.Every) // a sample that fails takes no time
+	tick := time.NewTicker(c.Every) // paces the loop when samples fail at once
 	defer tick.Stop()
 	for {
 		if err := s.draw(v.frame); err != nil {
@@ -84,7 +84,8 @@ func (c *topCmd) Run(ctx context.Context, t *tool) error {
 	}
 }
 
-// sample fails if a node has failed and none was counted.
+// sample counts the requests on the chosen nodes. It fails only if it cannot list the nodes, or if a node has failed
+// and no node has returned a report.
 func (c *topCmd) sample(ctx context.Context, t *tool) (topView, error) {
 	results, err := onNodes(ctx, t, c.nodeChoice, c.Every+t.timeoutOr(watchTimeout), func(_ admin.Member, node *admin.Client) (traffic.Report, error) {
 		return node.Traffic(ctx, c.Every)
@@ -99,7 +100,8 @@ func (c *topCmd) sample(ctx context.Context, t *tool) (topView, error) {
 	return v, err
 }
 
-// merge adds the reports. Each request is in the report of only the node that received it from the client.
+// merge adds up the nodes' reports. No request is counted twice, because only the node that received a request from the
+// client reports it.
 func (c *topCmd) merge(results []nodeResult[traffic.Report]) topView {
 	v := topView{At: time.Now(), Nodes: []string{}, Problems: []string{}}
 	convos, accounts := topRows{}, topRows{}
@@ -135,12 +137,12 @@ func (sum *topRow) add(from nodeResult[traffic.Report], row traffic.Row) {
 		sum.Writes += float64(row.Writes) / seconds
 		sum.Errors += float64(row.Errors) / seconds
 	}
-	if sum.Owner == "" || row.Owner == from.Node { // the others may have an outdated hint
+	if sum.Owner == "" || row.Owner == from.Node { // trust the owner itself, because other nodes may have an outdated hint
 		sum.Owner = row.Owner
 	}
 }
 
-// first returns the rows that the flags select.
+// first sorts the rows as --sort requests, and returns at most --limit of them.
 func (c *topCmd) first(all topRows) []topRow {
 	rows := make([]topRow, 0, len(all))
 	for _, row := range all {

@@ -78,7 +78,8 @@ func TestTopFindsTheHotAndTheStuckConversation(t *testing.T) {
 			t.Errorf("actors %s: got %+v, want the owner %q", actors, v, owner)
 		}
 
-		// No write to a locked conversation ends, so only its queue shows it.
+		// While a conversation is locked, none of its writes finishes. The conversation therefore appears in top only
+		// because of its queue.
 		conn, err := pgx.Connect(t.Context(), database)
 		if err != nil {
 			t.Fatal(err)

@@ -19,10 +19,11 @@ const (
 	manifestBytes = 250
 )
 
-// partBytes are the sizes of what the app writes again for a conversation with news: its newest messages, and its closing.
+// partBytes are the sizes of the two parts of a backup that the app uploads again for a conversation with new messages:
+// the part with the newest messages, and the closing part (docs/protocol.md).
 var partBytes = [...]int{10 << 10, 1 << 10}
 
-// backup is what a device has written. Only an app that is closing uses it.
+// backup records what a device has written to its account's backup. It is used only while the account's app closes.
 type backup struct {
 	revision int64
 	convos   map[string]backedUp

@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// burstGap is the time between two messages of a burst, at least.
+// burstGap is the shortest time between two messages of a burst.
 const burstGap = 2 * time.Second
 
-// bursts holds the conversations in which another message follows, oldest first. Each message adds at most one, and takes
-// one that is due, so it holds no more than the messages of one burstGap.
+// bursts holds the conversations in which another message will follow, oldest first. Each message adds at most one
+// conversation, and removes one if one is due. The list is therefore no longer than the number of messages in one
+// burstGap.
 type bursts struct {
 	mu   sync.Mutex
 	open []burst
@@ -22,8 +23,8 @@ type burst struct {
 	due   time.Time
 }
 
-// sendInBurst continues a burst if one is due, and otherwise starts one in c. Every second message is followed by
-// another, so a burst has two on average.
+// sendInBurst continues a burst if one is due, and otherwise starts one in c. Half of all messages are followed by
+// another, so a burst has two messages on average.
 func (e *Engine) sendInBurst(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
 	e.sendChatMessage(ctx, rng, e.chat.bursts.next(c, time.Now()), o)
 	if o.Err == nil {

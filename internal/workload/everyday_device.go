@@ -22,14 +22,15 @@ const (
 	keptConnections = 3
 )
 
-// session is that of an app or a worker, with its own connections.
+// session is the client session of an app or of a service worker. Each session has its own connections.
 type session struct {
 	as *catbird.Caller
 	// hangUp closes the connections. The next request opens a new one.
 	hangUp func()
 }
 
-// newSession returns a session that its first request creates, at the node with this number.
+// newSession returns a session that connects first to the node with the index node. The server creates the session when
+// the first request is sent.
 func (e *Engine) newSession(a *account, node int) (session, error) {
 	cfg, first, hangUp := e.clientConfig, node%len(e.cfg.BaseURLs), func() {}
 	cfg.BaseURLs = slices.Concat(cfg.BaseURLs[first:], cfg.BaseURLs[:first])
@@ -48,7 +49,8 @@ func (e *Engine) newSession(a *account, node int) (session, error) {
 	return session{client.As(a.as.DID()), hangUp}, nil
 }
 
-// storeDeviceKey lets the device of an account start its sessions with its own key. Package catbird has no such keys.
+// storeDeviceKey stores the key of an account's device on the server, so that the device can start sessions with that
+// key. It builds the request itself, because the Go client does not support device keys.
 func (e *Engine) storeDeviceKey(ctx context.Context, a *account) error {
 	token, err := e.cfg.Token(a.as.DID(), createSession)
 	if err != nil {

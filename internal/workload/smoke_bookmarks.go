@@ -19,7 +19,8 @@ func (s *script) readPublicState(ctx context.Context) error {
 	return checkEqual("error", catbird.NameOf(err), conversation.PublicStateNotFound)
 }
 
-// storeBookmark is optional, because older token files and servers lack the methods.
+// storeBookmark stores a bookmark and reads it back. The step is optional, because older token files and servers lack
+// these methods.
 func (s *script) storeBookmark(ctx context.Context) error {
 	var got catbird.Bookmark
 	err := s.alice.PutBookmark(ctx, s.id, catbird.Bookmark{Bookmark: []byte(s.id), Roster: s.keys})

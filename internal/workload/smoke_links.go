@@ -12,7 +12,7 @@ import (
 	"catbird/conversation"
 )
 
-// tryLink calls the methods of invitation links. The conversation is plain, so it cannot have one.
+// tryLink calls the methods of invitation links. It expects refusals, because a plain conversation cannot have a link.
 func (s *script) tryLink(ctx context.Context) error {
 	key := make([]byte, ed25519.PublicKeySize)
 	_, err := s.alice.GetLinks(ctx)

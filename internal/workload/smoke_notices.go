@@ -10,7 +10,8 @@ import (
 	"catbird/conversation"
 )
 
-// storeNotice is optional, because older token files and servers lack the methods.
+// storeNotice stores a notice and reads it back. The step is optional, because older token files and servers lack these
+// methods.
 func (s *script) storeNotice(ctx context.Context) error {
 	const kind = string(conversation.NoticeDeletion)
 	var got catbird.NoticesPage

@@ -13,7 +13,8 @@ import (
 	"catbird/conversation"
 )
 
-// mute is optional, because older token files and servers lack the methods.
+// mute mutes and unmutes the conversation. The step is optional, because older token files and servers lack these
+// methods.
 func (s *script) mute(ctx context.Context) error {
 	err := s.alice.MuteConvo(ctx, s.id)
 	if err == nil {
@@ -22,7 +23,7 @@ func (s *script) mute(ctx context.Context) error {
 	return optionalPush(err)
 }
 
-// archive is optional for the same reason.
+// archive archives and unarchives the conversation. Like mute, the step is optional.
 func (s *script) archive(ctx context.Context) error {
 	err := s.alice.ArchiveConvo(ctx, s.id)
 	if err == nil {
@@ -31,7 +32,8 @@ func (s *script) archive(ctx context.Context) error {
 	return optionalPush(err)
 }
 
-// subscribe uses a wrong key, so that the server stores nothing and contacts no push service.
+// subscribe calls the methods of push subscriptions. It passes a wrong server key, so that the server stores nothing
+// and contacts no push service.
 func (s *script) subscribe(ctx context.Context) error {
 	if _, err := s.bob.GetPushKey(ctx); err != nil {
 		return optionalPush(err)
@@ -49,7 +51,7 @@ func (s *script) subscribe(ctx context.Context) error {
 	if err = s.bob.DeletePushSubscription(ctx); err == nil {
 		_, err = s.bob.TestPush(ctx)
 	}
-	if catbird.NameOf(err) == conversation.RateLimitExceeded { // after several runs in a row
+	if catbird.NameOf(err) == conversation.RateLimitExceeded { // several runs in a row can reach the rate limit
 		return nil
 	}
 	return optionalPush(err)

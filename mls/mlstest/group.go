@@ -13,7 +13,7 @@ type Group struct {
 	Extensions []mls.Extension
 
 	tree            *tree
-	signer          *Client // created this epoch
+	signer          *Client // the member that created this epoch
 	signerIndex     uint32
 	transcriptHash  []byte
 	confirmationTag []byte
@@ -74,7 +74,8 @@ func (g *Group) GroupInfo(withTree bool, hooks ...Hook) []byte {
 	return slices.Concat(u16(1), u16(4), b, Vector(h.apply(Signature, g.signer.Sign("GroupInfoTBS", b))))
 }
 
-// position returns what the signature of a leaf in this group covers besides the leaf.
+// position returns the group id and the leaf index, which the signature of a leaf covers in addition to the leaf
+// itself.
 func (g *Group) position(index uint32) []byte { return slices.Concat(Vector(g.ID), u32(index)) }
 
 // frame is a commit or proposal before it is signed.
@@ -112,7 +113,7 @@ func (f frame) message(authenticated []byte) []byte {
 	return slices.Concat(u16(1), authenticated, Vector(f.client.random()))
 }
 
-// PrivateMessage returns an application message of a group. It ends with ciphertext.
+// PrivateMessage returns an application message of a group, whose last bytes are ciphertext.
 func PrivateMessage(groupID []byte, epoch uint64, ciphertext []byte) []byte {
 	const wirePrivateMessage, application, senderDataBytes = 2, 1, 28
 	return slices.Concat(u16(1), u16(wirePrivateMessage), Vector(groupID), u64(epoch), []byte{application},

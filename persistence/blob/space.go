@@ -33,8 +33,8 @@ func (d *Dir) Room() (room, size int64) {
 	return max(space.Free-reserve, 0), space.Size
 }
 
-// fittingBody is the body of an upload. It fails as soon as its rest no longer fits, so the reserve holds however
-// many uploads were signed, and whatever else writes to the disk.
+// fittingBody is the body of an upload. Reading it fails as soon as the remaining bytes no longer fit on the disk. The
+// disk's reserve therefore stays free, no matter how many upload URLs were signed or what else writes to the disk.
 type fittingBody struct {
 	body io.Reader
 	dir  *Dir
@@ -55,7 +55,7 @@ func (b *fittingBody) Read(p []byte) (int, error) {
 func (d *Dir) writeIfRoom(o Object, body io.Reader) error {
 	err := d.write(o, &fittingBody{body: body, dir: d, rest: o.Size})
 	if errors.Is(err, errNoRoom) || disk.IsFull(err) {
-		_, _ = io.CopyN(io.Discard, body, o.Size) // or browsers report a network error
+		_, _ = io.CopyN(io.Discard, body, o.Size) // browsers report a network error unless the server reads the body
 		return errNoRoom
 	}
 	return err

@@ -17,7 +17,7 @@ SET action = excluded.action, decided_at = greatest(excluded.decided_at, d.decid
 	listAccessSQL = `
 SELECT account, action, decided_at FROM catbird_decisions WHERE account > @after AND subject = 'access' ORDER BY account LIMIT @limit`
 
-	// mayInvite is true if the account of a, a row of catbird_admissions, may invite.
+	// mayInvite is an SQL condition on the row a of catbird_admissions. It is true if the row's account may invite.
 	mayInvite = `(SELECT d.decided_at = a.may_invite_at FROM catbird_decisions d WHERE d.account = a.account AND d.subject = 'access') IS TRUE`
 
 	allowInvitingSQL = `

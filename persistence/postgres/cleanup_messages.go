@@ -33,7 +33,8 @@ WITH gone AS (
 	RETURNING m.convo_id, coalesce(m.seq, 0) AS seq
 ), ` + noteTrimmed
 
-	// trimCommitsSQL deletes old commits, except the newest one of a conversation, and the states before them.
+	// trimCommitsSQL deletes old commits, except the newest one of a conversation. It also deletes the group states
+	// that preceded those commits.
 	trimCommitsSQL = `
 WITH gone AS (
 	DELETE FROM messages m WHERE m.id = ANY(@ids::text[]) AND m.message_type = 'commit'
@@ -58,10 +59,10 @@ SELECT count(*) FROM gone`
 type expiredMessages struct {
 	ids         []string
 	convos      map[string]bool
-	uncounted   map[string]bool     // conversations whose unread counts do not include all of them
-	disappeared map[string][]string // the IDs of disappearing messages, by conversation; not in ids
+	uncounted   map[string]bool     // conversations whose unread counts do not yet include all of these messages
+	disappeared map[string][]string // the IDs of disappearing messages, by conversation; ids omits them
 	rows        int
-	until       time.Time     // when the last one expired
+	until       time.Time     // when the last of these messages expired
 	overdue     time.Duration // how long ago that was
 }
 

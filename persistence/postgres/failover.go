@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The address of a managed database moves in a failover, and connections to the old server stay open.
-// So whenever a server fails a statement, the store opens one new connection to see where the address
-// leads. If that is a server that can write, its identity becomes the current one, and the pools
-// replace the connections that do not match it. Until then they keep them, so reads go on.
+// The address of a managed database moves in a failover, and connections to the old server stay open. So whenever a
+// server fails a statement, the store opens one new connection to see where the address leads. If it leads to a server
+// that can write, that server's identity becomes the current one, and the pools replace the connections that do not
+// match it. Until then, the pools keep their connections, so reads continue to work.
 
 // The pause between two checks doubles while statements keep failing.
 const (
@@ -97,7 +97,7 @@ func (s *Store) recheck(ctx context.Context) {
 // followAddress makes the server at the database's address the current one, if it can write.
 func (s *Store) followAddress(ctx context.Context) (err error) {
 	cfg := s.base.ConnConfig.Copy()
-	cfg.Tracer = nil // or a failed check would cause the next one
+	cfg.Tracer = nil // with the tracer, a failed check would trigger the next check
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)

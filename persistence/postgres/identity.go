@@ -17,7 +17,8 @@ SELECT extract(epoch FROM pg_postmaster_start_time())::text || ' ' || oid::text 
 // identityKey is the key of a connection's endpoint in its custom data.
 const identityKey = "catbird identity"
 
-// identity tracks which database the pools are connected to. The newest connection decides.
+// identity tracks which database the pools are connected to. The database of the newest connection counts as the
+// current one.
 type identity struct {
 	current atomic.Uint64          // 0 before the first connection
 	schema  atomic.Pointer[string] // nil before the first connection
@@ -28,7 +29,7 @@ type identity struct {
 	watchers map[*func(uint64)]bool
 }
 
-// endpoint is what a connection led to when it was opened.
+// endpoint describes the database that a connection reached when it was opened.
 type endpoint struct {
 	id       uint64
 	schema   string
@@ -71,7 +72,8 @@ func (i *identity) adopt(e endpoint) {
 	}
 }
 
-// matches reports whether conn leads to the current database, and can write if a new connection can.
+// matches reports whether conn leads to the current database. A read-only connection does not match if the newest
+// connection can write.
 func (i *identity) matches(conn *pgx.Conn) bool {
 	e, _ := conn.PgConn().CustomData()[identityKey].(endpoint)
 	return e.id == i.current.Load() && (!e.readOnly || !i.writable.Load())

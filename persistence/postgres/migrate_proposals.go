@@ -16,10 +16,12 @@ import (
 const (
 	// proposalsBatch is the number of messages that one statement of keepProposals reads.
 	proposalsBatch = 5000
-	// proposalsJob has the last expiry that an unfinished keepProposals has passed.
+	// proposalsJob names the row of catbird_jobs in which keepProposals saves its position, which is the last expiry
+	// time that it has processed.
 	proposalsJob = "keep proposals"
 
-	// expiringMessagesSQL returns all messages with the last expiry of a batch, so the next batch can start after it.
+	// expiringMessagesSQL returns the next batch of messages, ordered by expiry. The batch includes every message that
+	// shares its last expiry time, so the next batch can start after that time.
 	expiringMessagesSQL = `
 SELECT id, expires_at, CASE WHEN catbird_v IS NOT NULL AND ` + mlsPrefix + ` THEN substring(ciphertext from 1 for 4096) END
 FROM messages WHERE expires_at IS NOT NULL AND message_type = 'app' AND expires_at > $1 AND expires_at < $2
@@ -59,7 +61,8 @@ func keepProposals(ctx context.Context, db *sql.DB) error {
 	}
 }
 
-// findProposals reads the next batch of messages. It returns the IDs of its proposals, its last expiry and its size.
+// findProposals reads the next batch of messages. It returns the IDs of the proposals among them, the last expiry time
+// in the batch, and the number of messages that it has read.
 func findProposals(ctx context.Context, db *sql.DB, after time.Time) (ids []string, last time.Time, read int, err error) {
 	rows, err := db.QueryContext(ctx, expiringMessagesSQL, after, conversation.ExpiresWithCommit, proposalsBatch)
 	if err != nil {

@@ -24,7 +24,7 @@ func TestMigrationKeepsProposalsAcrossBatches(t *testing.T) {
 			t.Errorf("%d messages expire with their commit, want %d", got, want)
 		}
 	}
-	// An interrupted migration has passed the first proposal.
+	// This row simulates a migration that was interrupted after the first proposal.
 	run(t, conn, `INSERT INTO catbird_jobs VALUES ($1, now(), '2100-01-01T00:00:00Z')`, proposalsJob)
 	migrate(11)
 	migrate(12)

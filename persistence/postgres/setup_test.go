@@ -105,7 +105,7 @@ func TestDefaultPrivileges(t *testing.T) {
 	execute(t, s, "aa", "did:plc:alice", message("x"))
 }
 
-// Each step applies the cure of the error before it.
+// Each step applies the fix that the previous error has suggested.
 func TestMissingPrivileges(t *testing.T) {
 	url := servers.Postgres(t)
 	conn := connect(t, url)
@@ -188,7 +188,7 @@ func TestServerWithoutTLS(t *testing.T) {
 	s := openStore(t, withMode("require"))
 	wantSetupError(t, s.Prepare(timeout(t)), "requires TLS", "sslmode=disable")
 	wantSetupError(t, s.PrepareReadOnly(timeout(t)), "requires TLS", "sslmode=disable")
-	// The refusal is not the cause if the connection may do without TLS.
+	// With sslmode=prefer, the server's refusal of a connection without TLS must not be reported as the cause.
 	wantSetupError(t, openStore(t, withMode("prefer")+"&dbname=unknown").Prepare(timeout(t)), "unknown", "createdb")
 }
 

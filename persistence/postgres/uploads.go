@@ -20,8 +20,9 @@ const (
 
 	uploadBytesSQL = `SELECT coalesce(sum(bytes), 0)::bigint FROM catbird_upload_bytes`
 
-	// releaseUploadsSQL makes expiry final before the quota is given to another file. A locked upload
-	// may be getting a new message, so it keeps counting.
+	// releaseUploadsSQL marks an account's expired uploads as deleted, so that none can come back after its share of
+	// the quota has gone to another file. It skips locked uploads, which keep counting towards the quota, because a new
+	// message may be about to refer to them.
 	releaseUploadsSQL = `
 UPDATE catbird_uploads SET deleted = true WHERE account = @account AND id = ANY(ARRAY(
 	SELECT id FROM catbird_uploads WHERE account = @account AND NOT deleted AND expires_at <= now() FOR UPDATE SKIP LOCKED))`
@@ -112,7 +113,8 @@ func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string
 	return s.changeUploads(ctx, "confirm uploads", confirmUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
 }
 
-// findUploadSQL takes a former member's periods from the same statements as a page of the log.
+// findUploadSQL finds an upload that the caller may download. It determines what a former member may read with the same
+// SQL as a query for a page of the log.
 var findUploadSQL = strings.NewReplacer("$1", "@convo", "$2", "@caller").Replace(fill(`
 WITH h AS MATERIALIZED ({head}), periods AS ({periods})
 SELECT u.id, u.size, u.confirmed FROM catbird_uploads u
@@ -150,7 +152,7 @@ const deleteUploadSQL = `
 UPDATE catbird_uploads SET deleted = true, expires_at = created_at
 WHERE account = @account AND id = @id AND convo_id = @convo AND NOT attached AND NOT deleted`
 
-// DeleteUpload ends an upload that no message has.
+// DeleteUpload ends an upload that no message refers to.
 func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) error {
 	return s.changeUploads(ctx, "delete an upload", deleteUploadSQL, pgx.NamedArgs{"convo": convo, "account": account, "id": id})
 }

@@ -16,7 +16,7 @@ type cause struct {
 	replies []string // parts of the error replies that have this cause
 	// outage means that the server is as useless as one that does not respond.
 	outage bool
-	// setup means that waiting does not help, so a node does not start.
+	// setup means that the configuration is wrong. Waiting does not help, so a node refuses to start.
 	setup bool
 }
 
@@ -75,12 +75,14 @@ var (
 			"check their addresses, sentinel_username and sentinel_password in REDIS_URL"},
 		outage: true, setup: true,
 	}
-	// A Sentinel that has just started may not have been configured yet.
+	// An unknown master is not marked as an error of the setup, because a Sentinel that has just started may not have
+	// been configured yet.
 	causeUnknownMaster = cause{
 		Cause:  rejection.Cause{Name: "sentinel", Problem: "the Sentinels monitor no master of this name: correct it in REDIS_URL"},
 		outage: true,
 	}
-	// A proxy in front of a Redis that is still starting looks the same.
+	// A failed handshake is not marked as an error of the setup, because a proxy in front of a Redis that is still
+	// starting causes the same failure.
 	causeHandshake = cause{
 		Cause: rejection.Cause{Name: "handshake", Problem: "the server accepts connections but does not respond as Redis: " +
 			"check the port and the scheme in REDIS_URL (rediss:// with TLS, redis:// without), and the server's certificate"},

@@ -13,9 +13,9 @@ import (
 // compare their subscriptions with the database.
 const minReplaceInterval = 2 * time.Second
 
-// connections are all connections of a Client, for commands and for Pub/Sub. They are replaced
-// together: the address of a managed Redis moves in a failover, and a connection to the former master
-// stays open. Only writes fail there, while its messages and subscriptions silently reach nobody.
+// connections are all connections of a Client, for commands and for Pub/Sub. They are replaced together, because the
+// address of a managed Redis moves in a failover, and a connection to the former master stays open. On such a
+// connection, only writes fail. Published messages reach nobody and subscriptions receive nothing, without any error.
 type connections struct {
 	client redis.UniversalClient
 	// afterRetire runs f once the connections have been replaced, unless stop is called first.

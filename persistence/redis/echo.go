@@ -10,8 +10,9 @@ import (
 	"catbird/internal/ctxwait"
 )
 
-// A subscription at the wrong server responds to pings. So each receiver regularly publishes an empty
-// message, an echo, to a channel of its own.
+// A subscription that is connected to the wrong server still gets responses to its pings, so pings cannot detect that
+// fault. Instead, each receiver regularly publishes an empty message, called an echo, to a channel of its own, and
+// checks that the echo arrives.
 const (
 	echoInterval = 2 * time.Second
 	// maxMissedEchoes allows for one echo that is published while the receiver reconnects.
@@ -32,7 +33,7 @@ func (c *Channels) watchEchoes(ctx context.Context) {
 		counted, err := c.publishEcho(ctx, received%addressEchoes == 0)
 		switch {
 		case !ctxwait.Sleep(ctx, echoInterval):
-		case err != nil, counted && c.heard.Load(): // the client handles failed calls
+		case err != nil, counted && c.heard.Load(): // if publishing has failed, the Client handles that failure
 			received, missed = received+1, 0
 		default:
 			if missed++; missed >= maxMissedEchoes {
@@ -44,11 +45,11 @@ func (c *Channels) watchEchoes(ctx context.Context) {
 	}
 }
 
-// publishEcho publishes an echo, and reports whether the server has the subscription. Its arrival does
-// not show that: a replica passes its master's messages on, but [Channels.NoReceivers] does not count
-// its receivers.
+// publishEcho publishes an echo, and reports whether the server counted the subscription among the echo's receivers.
+// The arrival of the echo is not enough. A subscription at a replica receives the master's messages too, but the master
+// does not count it, and [Channels.NoReceivers] relies on that count.
 func (c *Channels) publishEcho(ctx context.Context, newConnection bool) (counted bool, err error) {
-	cluster := c.client.isCluster() // each server counts only its own receivers, and no address moves
+	cluster := c.client.isCluster() // in a Redis Cluster, each server counts only its own receivers, and no address moves
 	publish := func(ctx context.Context, client redis.UniversalClient) error {
 		receivers, err := client.Publish(ctx, c.prefix+c.echo, "").Result()
 		counted = receivers > 0 || cluster

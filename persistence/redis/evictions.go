@@ -24,7 +24,8 @@ func (r *Client) watchEvictions() {
 		if !r.Up() {
 			continue
 		}
-		// Some providers do not allow INFO. Other errors also affect the calls that report them.
+		// Some providers do not allow INFO, which is worth one warning. An outage is not logged here, because it also
+		// fails other calls, which report it.
 		if err := r.checkEvictions(r.ctx, counts); err != nil && !warned && !isUnavailable(err) {
 			warned = true
 			r.log.Warn("cannot detect whether redis evicts used tokens: allow INFO, or make sure that maxmemory-policy is noeviction", "error", err)

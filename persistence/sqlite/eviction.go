@@ -22,11 +22,11 @@ const (
 		INSERT INTO catbird_long_retention VALUES (1);
 		COMMIT`
 
-	// evictable is true if g, a row of messages, may be evicted now.
+	// evictable is an SQL condition on the row g of messages. It is true if the message may be evicted now.
 	evictable = `g.catbird_evictable AND g.created_at < @old AND g.expires_at > @now`
 
-	// An upload is evictable if no report keeps it, and all its messages are evictable. It expires with the newest
-	// of them. The parts of backups have no message, and never expire.
+	// An upload is evictable if no report keeps it, and all messages that refer to it are evictable. An upload expires
+	// together with the newest of those messages. The parts of backups belong to no message, and never expire.
 	evictableFiles = `SELECT account, id, size FROM catbird_uploads u
 		WHERE attached AND NOT deleted AND backup_id = '' AND expires_at > @now AND expires_at < @old + @retention
 			AND NOT EXISTS (SELECT 1 FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id)
@@ -81,9 +81,10 @@ func evictionArgs(account string, limit int) []any {
 	}
 }
 
-// EvictFiles ends the oldest evictable uploads of all accounts, until they add up to bytes or fill a batch, or the next
-// would exceed most. It returns their size. Their messages stay, and TakeExpiredUploads returns them for the deletion
-// of their bytes.
+// EvictFiles ends the oldest evictable uploads of all accounts, and returns their total size. It stops when that size
+// reaches bytes, when it has ended evictionBatch uploads, or when the next upload would take the size above most. The
+// messages that refer to the uploads stay. TakeExpiredUploads later returns the uploads, so that their files are
+// deleted.
 func (s *Store) EvictFiles(ctx context.Context, bytes, most int64) (freed int64, err error) {
 	err = s.write(ctx, "evict files", func(c *conn) (err error) {
 		freed, err = evictFiles(c, oldestFiles, evictionArgs("", evictionBatch), bytes, 0, most)
@@ -92,7 +93,8 @@ func (s *Store) EvictFiles(ctx context.Context, bytes, most int64) (freed int64,
 	return freed, err
 }
 
-// EvictFilesFor is like EvictFiles, but evicts nothing unless that frees all the bytes, and CreateUpload then accepts u.
+// EvictFilesFor is like EvictFiles, but makes room for the upload u. It evicts nothing unless it can free the full
+// number of bytes, and CreateUpload would then accept u.
 func (s *Store) EvictFilesFor(ctx context.Context, u persistence.NewUpload, bytes int64) (freed int64, err error) {
 	err = s.write(ctx, "evict files for an upload", func(c *conn) (err error) {
 		if freed, err = evictFiles(c, oldestFiles, evictionArgs("", conversation.MaxUploads), bytes, 0, math.MaxInt64); err != nil || freed < bytes {
@@ -116,9 +118,10 @@ func (s *Store) EvictFilesFor(ctx context.Context, u persistence.NewUpload, byte
 // TakeQuotaEvictions returns the size of the files that CreateUpload has evicted since the last call.
 func (s *Store) TakeQuotaEvictions() int64 { return s.quotaEvictions.Swap(0) }
 
-// evictForUpload makes room for u in the quota of its account. It evicts nothing for the part of a backup, which has
-// a quota of its own. If u is refused anyway, the caller's transaction undoes the evictions. So it returns 0 if they
-// are not enough, and the refusal states the usage without them.
+// evictForUpload evicts files of u's account to make room for u in the account's quota, and returns the freed bytes. It
+// evicts nothing if u is part of a backup, because backups have their own quota. If u is refused anyway, the caller's
+// transaction rolls the evictions back. evictForUpload therefore returns 0 if it has not freed enough bytes, so that
+// the refusal states the usage without the evictions.
 func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUsage) (freed int64, err error) {
 	bytes, count := used.Bytes+u.Size-u.Quota, used.Count+1-u.MaxCount
 	if u.Backup != "" || bytes <= 0 && count <= 0 {
@@ -130,8 +133,8 @@ func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUs
 	return freed, err
 }
 
-// evictFiles evicts the uploads that a query returns, until it has freed both bytes and count, or the next would
-// exceed most.
+// evictFiles evicts the uploads that query returns, and returns their total size. It stops when it has evicted at least
+// count uploads with at least bytes in total, or when the next upload would take the size above most.
 func evictFiles(c *conn, query string, args []any, bytes, count, most int64) (freed int64, err error) {
 	type file struct{ account, id string }
 	var files []file
@@ -160,9 +163,9 @@ func evictFiles(c *conn, query string, args []any, bytes, count, most int64) (fr
 	return freed, nil
 }
 
-// EvictMessages deletes the oldest evictable messages of an account, or of all accounts for "", until they add up to
-// bytes or fill a batch. It returns their size as [Store.CountUsage] counts it. Their files expire, unless another
-// message or a report keeps them.
+// EvictMessages deletes the oldest evictable messages of an account, or of all accounts if account is "". It stops when
+// their total size reaches bytes, or after evictionBatch messages. It returns that size as [Store.CountUsage] counts
+// it. The files of the messages expire, unless another message or a report keeps them.
 func (s *Store) EvictMessages(ctx context.Context, account string, bytes int64) (freed int64, err error) {
 	type message struct {
 		convo     string
@@ -172,7 +175,8 @@ func (s *Store) EvictMessages(ctx context.Context, account string, bytes int64) 
 	if account == "" {
 		query = oldestMessages
 	}
-	// The search does not hold up writes. A message that is evictable stays so.
+	// The search runs outside the write transaction, so that it does not hold up writes. That is safe, because a
+	// message that is evictable stays evictable.
 	found, err := queryAll(ctx, s, "find messages to evict", func(m *message) []any { return []any{&m.convo, &m.seq, &m.size} },
 		query, evictionArgs(account, evictionBatch)...)
 	if err != nil || len(found) == 0 {
@@ -203,8 +207,8 @@ func (s *Store) StoredBytes(ctx context.Context) (database, uploads int64, err e
 	return database, uploads, err
 }
 
-// DailyBackupBytes estimates what a nightly backup adds to its disk if it shares its files: the database, and the
-// evictable files of the last day.
+// DailyBackupBytes estimates how much disk space a nightly backup takes if it shares its files with earlier backups.
+// That is the size of the database, plus the files that were sent in the last day under the long retention.
 func (s *Store) DailyBackupBytes(ctx context.Context) (bytes int64, err error) {
 	err = s.query(ctx, "estimate the next backup", func(c *conn) error {
 		return c.row(dailyBackupBytes, evictionArgs("", 0)...).scan(&bytes)

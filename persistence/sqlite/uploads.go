@@ -139,7 +139,8 @@ func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte
 		sql.Named("convo", convo), sql.Named("sha256", sha256), namedNow(), sql.Named("limit", limit))
 }
 
-// canReadAttachment reports whether a message has owner's upload, and the caller is a member or can read that message.
+// canReadAttachment reports whether a message refers to owner's upload, and the caller is either a member or a former
+// member who can read that message.
 func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	a, err := readAccess(c, convo, caller)
 	if conversation.CodeOf(err) != "" || a.locked {
@@ -166,7 +167,7 @@ func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 	return false, nil
 }
 
-// DeleteUpload ends an upload that no message has.
+// DeleteUpload ends an upload that no message refers to.
 func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) error {
 	return s.changeUploads(ctx, "delete an upload", `
 		UPDATE catbird_uploads SET deleted = 1, expires_at = created_at

@@ -87,7 +87,8 @@ func reinstallIsAChangeOfMembers(_ *testing.T, f *fixture) {
 }
 
 func activeMembersSucceedTheCreator(_ *testing.T, f *fixture) {
-	// In the order of joining, with the days since each was seen. -1 stands for no device.
+	// days lists, for the members in the order of joining, how many days ago each was last seen. A member with -1 has
+	// no device. succession is the order in which they become the creator.
 	days, succession := []int{0, 400, -1, 90, 40, 20, 1}, []int{0, 5, 6, 4, 3, 2, 1}
 	dids := make([]string, len(days))
 	for i := range days {

@@ -132,7 +132,7 @@ func attachmentsGoWithTheirLastMessage(_ *testing.T, f *fixture) {
 	f.ok(f.Store.ForgetUploads(f.ctx, []string{expired, twice}), "forget")
 }
 
-// Either the message is refused, or its file stays.
+// If a message races with the deletion of its upload, either the message is refused or the file stays.
 func attachmentsRaceWithDeletion(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	convo := f.convo(alice, bob)

@@ -133,7 +133,7 @@ func (f *fixture) protected() *protectedConvo {
 	return p
 }
 
-// commit advances p.group, and returns the command for that.
+// commit advances p.group by one commit, and returns the command that sends this commit.
 func (p *protectedConvo) commit(change mlstest.Change, withTree bool) conversation.Commit {
 	c := p.group.Commit(p.device, change)
 	p.group = c.Next
@@ -151,7 +151,8 @@ func (p *protectedConvo) load() *conversation.Group {
 	return source.Restore()
 }
 
-// storeUnchecked stores commands of alice as a node of an earlier version does.
+// storeUnchecked stores commands of alice without the checks of a protected conversation, as a node of an earlier
+// release does.
 func (p *protectedConvo) storeUnchecked(commands ...conversation.Command) {
 	f := p.f
 	h := f.claim(f.session().ID, p.convo)

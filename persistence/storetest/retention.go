@@ -16,7 +16,7 @@ var retentionTests = []test{
 func proposalsAreKeptWithTheirCommit(_ *testing.T, f *fixture) {
 	alice, bob := f.did("alice"), f.did("bob")
 	h := f.newClaimed(alice, bob)
-	for epoch := range int64(3) { // two proposals, a message, and except in the last epoch a commit
+	for epoch := range int64(3) { // each epoch has two proposals and a message, and all but the last end with a commit
 		content := func(kind conversation.ContentType) *conversation.Request {
 			return f.request(h.convo, alice, conversation.Send{Epoch: epoch, Ciphertext: mlsMessage(h.convo, epoch, kind)})
 		}

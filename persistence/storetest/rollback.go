@@ -13,7 +13,7 @@ func rollbackEndsForOneNodeOrAll(_ *testing.T, f *fixture) {
 		equal(f, got.Ended, ended, "the rollback has ended for "+node)
 	}
 	first := time.Date(2026, 3, 1, 12, 0, 0, 123456000, time.UTC)
-	second := first.Add(-time.Microsecond) // by another clock
+	second := first.Add(-time.Microsecond) // as if it came from a clock that is behind
 	expect("a", time.Time{}, false)
 
 	f.ok(f.Store.StartRollback(f.ctx, first), "start")

@@ -37,7 +37,8 @@ type Account struct {
 	Handle string `json:"handle,omitempty"`
 	// UnverifiedHandle is a handle that the account declares, but that does not lead back to it.
 	UnverifiedHandle string `json:"unverifiedHandle,omitempty"`
-	// MayInvite is true if the account's links let visitors in. InvitedBy is the DID whose link has let it in.
+	// MayInvite is true if the account's links let visitors in. InvitedBy is the DID whose link has let this account
+	// in.
 	MayInvite bool   `json:"mayInvite,omitempty"`
 	InvitedBy string `json:"invitedBy,omitempty"`
 }
@@ -106,7 +107,8 @@ func (a *API) withHandles(ctx context.Context, dids []string) []Account {
 	return accounts
 }
 
-// describe returns what is known about an account, and why its handle is missing.
+// describe returns an account with its handle. If the handle cannot be verified, it also returns the reason as an
+// error.
 func (a *API) describe(ctx context.Context, did string) (Account, error) {
 	handle, err := a.cfg.Moderation.FindHandle(ctx, did)
 	if err != nil {
@@ -187,7 +189,8 @@ func (a *API) setAccess(action persistence.Action) func(context.Context, *http.R
 	}
 }
 
-// nextAdmission returns an account's admission with the parameter mayInvite, which changes nothing if it is "".
+// nextAdmission returns an account's stored admission, with MayInvite set from the query parameter mayInvite. If the
+// parameter is "", the stored value stays.
 func (a *API) nextAdmission(ctx context.Context, did, mayInvite string) (persistence.Admission, error) {
 	if mayInvite != "" && mayInvite != "true" && mayInvite != "false" {
 		return persistence.Admission{}, invalid("mayInvite: must be true or false")

@@ -24,7 +24,7 @@ const (
 // LogLevel is the log level of a node, in the form of LOG_LEVEL.
 type LogLevel struct {
 	Level string `json:"level"`
-	// Configured is the level with which the node has started. It returns at Until.
+	// Configured is the level with which the node has started. The node goes back to that level at the time Until.
 	Configured string    `json:"configured"`
 	Until      time.Time `json:"until,omitzero"`
 }
@@ -45,14 +45,15 @@ type Diagnosis interface {
 	LogLevel() LogLevel
 	// SetLogLevel applies a level for the duration d. With "", it returns to the configured level.
 	SetLogLevel(level string, d time.Duration) error
-	// Profile returns one of Go's profiles. Those that are recorded take the duration d.
+	// Profile returns one of Go's profiles. For a profile that must be recorded, such as cpu, it records for the
+	// duration d.
 	Profile(ctx context.Context, name string, d time.Duration) ([]byte, error)
 	Readiness(ctx context.Context) Readiness
 	// Metrics returns the handler of /metrics.
 	Metrics() http.Handler
 }
 
-// diagnosisPaths use no database.
+// diagnosisPaths are the routes that work without the database.
 var diagnosisPaths = []string{"/traffic", "/settings", "/log-level", "/profiles/:name", "/readiness", "/metrics"}
 
 func parseDuration(text string, fallback, limit time.Duration) (time.Duration, error) {

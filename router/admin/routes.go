@@ -156,7 +156,7 @@ func (a *API) withDatabase(h handler) handler {
 
 // normalizePaths redirects paths with "//", "." or "..", and decodes needless escape sequences.
 func normalizePaths(next http.Handler) http.Handler {
-	mux := http.NewServeMux() // for its redirects
+	mux := http.NewServeMux() // ServeMux does the redirects
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		segments := strings.Split(r.URL.EscapedPath(), "/")
 		for i, s := range segments {
@@ -186,7 +186,7 @@ func (a *API) handle(h handler) gin.HandlerFunc {
 			_ = c.Error(err) // returns its argument
 			return
 		}
-		if own, ok := body.(http.Handler); ok { // it is not JSON
+		if own, ok := body.(http.Handler); ok { // such a body is not JSON, and writes itself
 			own.ServeHTTP(c.Writer, c.Request)
 			return
 		}

@@ -8,18 +8,18 @@ import (
 	"catbird/events/push"
 )
 
-// Service is what a node offers to its users, for catbirdctl status.
+// Service describes the service that a node provides to its users. catbirdctl status checks it.
 type Service struct {
 	DID string `json:"did"`
-	// URL is the origin at which clients reach the service, or "" if the node does not have it.
+	// URL is the origin at which clients reach the service, or "" if the node cannot determine it.
 	URL string `json:"url"`
-	// App is true if the chat app belongs at URL.
+	// App is true if the node is configured to serve the chat app at URL.
 	App bool `json:"app"`
 	// Upload is the largest request that clients send to URL.
 	Upload Upload `json:"upload"`
 	// Embedded is false with PostgreSQL.
 	Embedded bool `json:"embedded"`
-	// Disk is that of DATA_DIR, or nil if neither the database nor the files are there.
+	// Disk describes the disk of DATA_DIR. It is nil if neither the database nor the files are there.
 	Disk *Disk `json:"disk"`
 	// Push lists the push services that this node has used recently.
 	Push []push.ServiceHealth `json:"push"`
@@ -29,7 +29,8 @@ type Service struct {
 	RetentionSeconds int64 `json:"retentionSeconds"`
 	// Evictable is true if messages and files over 30 days old are deleted early when space runs out.
 	Evictable bool `json:"evictable,omitempty"`
-	// EvictedAt is when that last happened, if it has since the node started. Quotas do not count.
+	// EvictedAt is when the node last deleted data early because space ran out, or zero if it has not done so since it
+	// started. Deletions because of an account's quota do not count.
 	EvictedAt time.Time `json:"evictedAt,omitzero"`
 }
 
@@ -50,7 +51,7 @@ func (a *API) getService(*http.Request) (int, any, error) {
 	return http.StatusOK, a.cfg.Service(), nil
 }
 
-// Service returns what the node offers to its users.
+// Service returns the description of the service that the node provides to its users.
 func (c *Client) Service(ctx context.Context) (s Service, err error) {
 	return s, c.do(ctx, http.MethodGet, "/service", nil, &s)
 }

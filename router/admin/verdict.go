@@ -15,8 +15,8 @@ type Verdict struct {
 	Findings []Finding `json:"findings,omitzero"`
 	// Absent has the nodes of the same database that are not members, and those that have died.
 	Absent []Member `json:"absent,omitempty"`
-	// Variants has the hidden settings that must agree but differ, by setting and node. Nodes with the same value have
-	// the same number, which says nothing else about the value.
+	// Variants has the hidden settings that must be the same on all nodes but differ, by setting and node. Nodes with
+	// the same value have the same number, which says nothing else about the value.
 	Variants map[string]map[string]int `json:"variants,omitempty"`
 }
 
@@ -25,7 +25,7 @@ type Finding struct {
 	Kind    string `json:"kind"`
 	Node    string `json:"node,omitempty"`
 	Problem bool   `json:"problem"`
-	// Text names the node and the cause, and Advice the next step.
+	// Text names the node and the cause. Advice tells the operator what to do next.
 	Text   string `json:"text"`
 	Advice string `json:"advice"`
 }
@@ -44,13 +44,13 @@ func (v Verdict) ProblemOf(node string) string {
 func (v ClusterView) Nodes() []Member {
 	all := slices.Concat(v.Members, v.Absent)
 	slices.SortStableFunc(all, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
-	// A node that is restarting can be a member before it has a new session.
+	// A node that is restarting can be in both lists, because it can be a member before it has a new session.
 	return slices.CompactFunc(all, func(a, b Member) bool { return a.Name == b.Name })
 }
 
 // Verdicts finds what is wrong with the cluster. Its methods may be called from any goroutine.
 type Verdicts interface {
-	// Check returns when ctx is done at the latest.
+	// Check returns the current verdict. It returns no later than when ctx is done.
 	Check(ctx context.Context) Verdict
 	// Forget removes the finding that a node has died.
 	Forget(ctx context.Context, node string) error
@@ -92,7 +92,7 @@ func (c *Client) Survey(ctx context.Context) (ClusterView, error) {
 	for _, m := range v.Members {
 		switch {
 		case m.Name == v.Node || m.Checks == nil:
-		case m.Version == v.Members[self].Version: // builds without a version all have the same
+		case m.Version == v.Members[self].Version: // ask these last, but do ask: different builds without a version number look the same
 			others = append(others, m)
 		default:
 			others = slices.Insert(others, 0, m)

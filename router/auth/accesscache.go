@@ -20,8 +20,8 @@ const (
 
 type tokenHash = [sha256.Size]byte
 
-// accessCache has the access tokens that the store has confirmed within a minute. The lookup of one token
-// also renews others whose minute is over, so that many sessions need few statements.
+// accessCache holds the access tokens that the store has confirmed within the last minute. When it looks up one token,
+// it also checks other tokens again whose last lookup is over a minute old, so that many sessions need few statements.
 type accessCache struct {
 	*tokenCache[claims]
 
@@ -50,7 +50,7 @@ func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, wanted
 		if t, ok := found[tokenHash(h)]; !ok {
 			c.lookedUp.Remove(tokenHash(h))
 			c.remove(tokenHash(h))
-		} else if c.lookedUp.Contains(tokenHash(h)) { // or it was forgotten during the statement
+		} else if c.lookedUp.Contains(tokenHash(h)) { // otherwise, the token was dropped while the statement ran
 			c.add(tokenHash(h), &claims{Issuer: t.DID, device: t.Device}, now.Add(min(t.Valid, accessTokenCacheTTL)))
 		}
 	}
@@ -61,7 +61,7 @@ func (c *accessCache) lookUp(ctx context.Context, store AccessTokenStore, wanted
 	return callers, nil
 }
 
-// begin returns the wanted tokens and those that are due.
+// begin returns the hashes for one statement: the wanted tokens, and cached tokens that are due to be checked again.
 func (c *accessCache) begin(wanted []tokenHash, now time.Time) (hashes [][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,7 +19,8 @@ const (
 	maxDeviceLifetime = 2 * time.Minute
 )
 
-// ErrUnknownDeviceKey refuses the token of a device that must send a service token first.
+// ErrUnknownDeviceKey refuses a token that a device has signed with a key that the server does not have. The device
+// must start a session with a service token first.
 var ErrUnknownDeviceKey = conversation.NewError(conversation.UnknownDeviceKey, "this key cannot start a session: send it with a service token first")
 
 var errDeviceRemoved = conversation.NewError(conversation.DeviceRemoved, "this device was removed from the account")

@@ -18,8 +18,9 @@ const (
 
 var errSlowLookup = conversation.NewError(conversation.Unavailable, "the database is too slow to look up the access token")
 
-// sharedLookups looks up access tokens. While a slot is free, each request has its own statement. Requests that must
-// wait share the next one, which begins after all of them have arrived.
+// sharedLookups looks up access tokens, with a limited number of statements at a time. While a slot is free, each
+// request runs its own statement. Requests that must wait for a slot share the next statement, which begins after all
+// of them have arrived.
 type sharedLookups struct {
 	slots chan struct{} // one element for each running statement
 	find  func(ctx context.Context, hashes []tokenHash) (map[tokenHash]Caller, error)
@@ -61,7 +62,7 @@ func (l *sharedLookups) join(hash tokenHash) *lookupBatch {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.next == nil || len(l.next.hashes) == tokensPerLookup {
-		// err remains if find panics.
+		// err is set in advance, so that the waiting requests get an error if find panics.
 		l.next = &lookupBatch{started: make(chan struct{}), done: make(chan struct{}), err: errSlowLookup}
 	}
 	l.next.hashes = append(l.next.hashes, hash)
@@ -75,7 +76,7 @@ func (l *sharedLookups) run(ctx context.Context, b *lookupBatch) {
 		return
 	}
 	defer close(b.done)
-	if len(b.hashes) > 1 { // the others must not fail if this client disconnects
+	if len(b.hashes) > 1 { // the other requests must not fail if this client disconnects
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), sharedLookupTimeout)
 		defer cancel()

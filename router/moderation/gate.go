@@ -35,9 +35,9 @@ type GateStore interface {
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
 // every account.
 type Gate struct {
-	// Restore runs before each reading of the bans, to repeat those that a restore has undone. It returns the
-	// accounts whose ban or erasure the database still lacks, or has not finished. It may be nil, and must be set
-	// before Refresh.
+	// Restore runs before each reading of the bans, to apply the bans again that a restore of the database has undone.
+	// It returns the accounts whose ban or erasure the database still lacks, or has not finished. Restore may be nil.
+	// Set it before the first Refresh.
 	Restore func(context.Context) (persistence.Locks, error)
 
 	store         GateStore
@@ -49,9 +49,9 @@ type Gate struct {
 	banned        atomic.Pointer[map[string]bool]
 	locked        atomic.Pointer[persistence.Locks] // the result of Restore
 
-	refreshing     chan struct{} // full during Refresh, which alone uses succeeded and the versions
+	refreshing     chan struct{} // a lock that Refresh holds; it guards succeeded and the versions
 	begun          atomic.Int64  // how many calls of Refresh have begun to read
-	succeeded      int64         // the number of the last that has succeeded
+	succeeded      int64         // the value of begun for the last Refresh that has succeeded
 	version        persistence.BansVersion
 	allowedVersion persistence.DecisionsVersion
 }
@@ -76,7 +76,7 @@ func (g *Gate) Check(did string) error {
 		return nil
 	}
 	account := conversation.Account(did)
-	switch locked := (*g.locked.Load())[account]; { // first, because Refresh adds a ban before it drops the lock
+	switch locked := (*g.locked.Load())[account]; { // read the locks first, because Refresh adds a ban before it drops the lock
 	case locked == persistence.ActionBan, (*g.banned.Load())[account]:
 		return errBanned
 	case locked.Subject() == persistence.SubjectErasure:
@@ -87,7 +87,8 @@ func (g *Gate) Check(did string) error {
 	return nil
 }
 
-// Admit is like Check, but notices at once that an erasure has finished, or that another node has allowed the account.
+// Admit is like Check, but reads the database again before it refuses an account that is being erased or is not
+// allowed. It therefore sees at once that an erasure has finished, or that another node has allowed the account.
 func (g *Gate) Admit(ctx context.Context, did string) error {
 	if err := g.Check(did); !errors.Is(err, ErrErasing) && !g.IsUnlisted(err) {
 		return err
@@ -96,11 +97,12 @@ func (g *Gate) Admit(ctx context.Context, did string) error {
 	return g.Check(did)
 }
 
-// Refresh reads the bans and the allowed accounts if they have changed. It reads each version first, so a change
-// between two pages causes another reading next time.
+// Refresh reads the bans and the allowed accounts if they have changed. It reads the version of each list before the
+// list itself. If a list changes between two pages, the next Refresh therefore reads it again.
 func (g *Gate) Refresh(ctx context.Context) error { return g.refreshAfter(ctx, math.MaxInt64) }
 
-// refreshAfter does nothing if a Refresh with a higher number has succeeded by its turn.
+// refreshAfter is like Refresh, but does nothing if another Refresh has succeeded that began after g.begun was number.
+// It checks that after it has waited for any running Refresh.
 func (g *Gate) refreshAfter(ctx context.Context, number int64) error {
 	select {
 	case g.refreshing <- struct{}{}:
@@ -128,7 +130,9 @@ func (g *Gate) refresh(ctx context.Context) error {
 		return err
 	}
 	if before := *g.locked.Load(); !maps.Equal(before, locked) {
-		both := persistence.Locks{} // an account whose ban moves must never be admitted in between
+		// Keep the old locks beside the new ones until the bans are read. Otherwise, an account whose lock has just
+		// become a ban in the database would be admitted for a moment.
+		both := persistence.Locks{}
 		maps.Copy(both, before)
 		for account, action := range locked {
 			both.Add(account, action)

@@ -79,7 +79,7 @@ func (c Courier) deliver(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	report.Content = nil // the text and the files say the same
+	report.Content = nil // the decoded text and files already carry this content
 	for i := range report.Versions {
 		report.Versions[i].Content = nil
 	}

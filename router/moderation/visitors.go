@@ -23,8 +23,9 @@ func (g *Gate) Refused(ctx context.Context, dids []string) []string {
 	return slices.DeleteFunc(slices.Clone(dids), func(did string) bool { return g.Check(did) == nil })
 }
 
-// catchUp waits for a Refresh that begins after the call. Concurrent callers share one, so strangers cannot occupy
-// more than one connection to the database. After a failure, the accounts stay refused.
+// catchUp waits for a Refresh that begins after the call. Concurrent callers share one Refresh, so requests of accounts
+// that are not allowed cannot occupy more than one connection to the database. If the Refresh fails, the accounts stay
+// refused.
 func (g *Gate) catchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()

@@ -14,7 +14,7 @@ type entry struct {
 	weight int // the entry is removed when this reaches 0
 }
 
-// add takes constant time on average, because each decrement undoes an earlier increment.
+// add counts a request for id. It takes constant time on average, because each decrement undoes an earlier increment.
 func (t tally) add(id string, r Request) {
 	if id == "" {
 		return

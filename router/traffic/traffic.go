@@ -18,7 +18,7 @@ import (
 const (
 	// maxSamples limits the samples that run at the same time, because each adds to the cost of a request.
 	maxSamples = 4
-	// maxRows is how many conversations and accounts a report has for each order.
+	// maxRows is how many conversations, and how many accounts, a report selects by requests and again by queue length.
 	maxRows = 100
 )
 
@@ -77,8 +77,8 @@ type Counter struct {
 
 	mu      sync.Mutex
 	samples []*sample
-	// queued is also maintained between samples, so that a sample finds writes that have been stuck for a while.
-	// The limit of requests in flight bounds it.
+	// queued counts the writes in progress. It is also updated while no sample runs, so that a sample finds writes that
+	// have been stuck for a while. The limit of requests in flight bounds its size.
 	queued map[Source]int
 }
 

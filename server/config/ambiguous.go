@@ -8,11 +8,12 @@ import (
 	"strings"
 )
 
-// This file refuses values that parse, but probably mean something else to the operator than to the node. Each has a
-// spelling that leaves no doubt, and the error names it.
+// This file refuses values that parse, but probably mean something else to the operator than to the node. Each such
+// value can also be written in a way that leaves no doubt, and the error shows how.
 
 var (
-	// minutesOrMonths matches the unit m, and minutesOfClock the cases in which a neighbor shows what it means.
+	// minutesOrMonths matches a number with the unit m. minutesOfClock matches the cases in which adjacent hours or
+	// seconds show that m means minutes.
 	minutesOrMonths = regexp.MustCompile(`([\d.]+) *[mM](?:[^A-Za-z]|$)`)
 	minutesOfClock  = regexp.MustCompile(`[\d ]h *[\d.]+ *m|m *[\d.]+ *s`)
 	// groupedThousands matches 1.095, which is 1095 in many countries.
@@ -33,7 +34,8 @@ func checkRetentionText(text string) error {
 	return nil
 }
 
-// minBareBytes is the smallest size that needs no unit. A smaller quota would refuse or displace nearly everything.
+// minBareBytes is the smallest size that may be written without a unit. A smaller number probably lacks its unit,
+// because such a quota would refuse or evict nearly everything.
 const minBareBytes = 100_000
 
 // checkSizeText checks how a valid size is written.
@@ -49,7 +51,8 @@ var trailingComment = regexp.MustCompile(`\s#`)
 // freeText lists the settings that may contain " #". The URLs among them have their own checks.
 var freeText = map[string]bool{"OPERATOR_CONTACT": true, "JWT_SECRET": true, "DATABASE_URL": true, "DATA_DIR": true}
 
-// validateText refuses what a shell would have removed or expanded, and systemd and Docker do not.
+// validateText refuses a value with a trailing comment, and a BACKUP_DIR that is not an absolute path. A shell would
+// remove the comment and expand a path such as ~/backups, but systemd and Docker pass both on unchanged.
 func (c *Config) validateText() error {
 	for _, group := range reflect.ValueOf(*c).Fields() {
 		for field, value := range group.Fields() {

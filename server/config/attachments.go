@@ -66,7 +66,8 @@ func (a *Attachments) checkS3() error {
 	case a.S3Bucket == "":
 		return nil
 	case !bucketName.MatchString(a.S3Bucket):
-		return errors.New("S3_BUCKET: must be the name of a bucket, such as catbird-files") // a URL may have a key
+		// The error omits the value, which may be a URL with an access key.
+		return errors.New("S3_BUCKET: must be the name of a bucket, such as catbird-files")
 	case !regionName.MatchString(a.S3Region):
 		return fmt.Errorf("S3_REGION: %q is not a region such as us-east-1", a.S3Region)
 	case bool(a.S3AWSCredentials):

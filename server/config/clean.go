@@ -12,9 +12,11 @@ import (
 // emptyIsInvalid is the only variable whose empty value does not mean "not set".
 const emptyIsInvalid = "ENABLE_ACTOR_SYSTEM"
 
-// CleanEnvironment removes from the variables of all settings what files and secret stores put around a value. It
-// unsets those that are empty, which deployment templates often use to mean "not set". The error names a variable that
-// has swallowed others. Call CleanEnvironment before parsing, while no other goroutine uses the environment.
+// CleanEnvironment cleans the environment variables of all settings. It removes the white space and the quotes that
+// files and secret stores put around a value. It unsets empty variables, which deployment templates often use to mean
+// "not set". It returns an error for a value that includes the line of another setting, as after an unclosed quote, or
+// that begins with the name of a setting. Call CleanEnvironment before parsing, while no other goroutine uses the
+// environment.
 func CleanEnvironment() (invalid error) {
 	for _, name := range Vars() {
 		text, set := os.LookupEnv(name)
@@ -36,20 +38,21 @@ func CleanEnvironment() (invalid error) {
 	return invalid
 }
 
-// laterAssignment matches a line of a file of variables, inside the value of an earlier one.
+// laterAssignment matches a line NAME=value that has ended up inside the value of another variable.
 var laterAssignment = regexp.MustCompile(`[\r\n][ \t#]*([A-Z0-9_]+)[ \t]*=`)
 
-// assignment matches the start of a line of a file of variables, a shell script or YAML.
+// assignment matches the start of an assignment in an environment file, a shell script or YAML.
 var assignment = regexp.MustCompile(`^(?:export\s+)?([A-Z0-9_]+)\s*(?:=|:\s)`)
 
 // cleanVariable returns the value that the operator meant.
 func cleanVariable(name, text string) (string, error) {
 	for _, line := range laterAssignment.FindAllStringSubmatch(text, -1) {
-		if slices.Contains(Vars(), line[1]) { // any other error would show the value, with the secrets in those lines
+		// Refuse this now. A later error would show the value, including any secrets in the lines that it contains.
+		if slices.Contains(Vars(), line[1]) {
 			return "", fmt.Errorf("%s: includes the line of %s; close the quote around its value", name, line[1])
 		}
 	}
-	if name == "DATA_DIR" && exists(text) { // it may have the data, however odd its name is
+	if name == "DATA_DIR" && exists(text) { // an existing directory may hold the data, however odd its name is
 		return text, nil
 	}
 	if line := assignment.FindStringSubmatch(clean(text)); line != nil && (line[1] == name || slices.Contains(Vars(), line[1])) {
@@ -61,8 +64,9 @@ func cleanVariable(name, text string) (string, error) {
 	return clean(text), nil
 }
 
-// clean removes white space, a byte order mark and a pair of quotes from around a value. It leaves a value that has
-// nothing but white space, which is more likely a secret that is missing than a setting that is not wanted.
+// clean removes white space, a byte order mark and a pair of quotes from around a value. It returns a value that
+// consists only of white space unchanged. Such a value is more likely a missing secret than a setting that the operator
+// wants to leave unset.
 func clean(text string) string {
 	value := trim(text)
 	if value == "" && text != "\r" {
@@ -82,7 +86,7 @@ func trim(text string) string {
 
 const byteOrderMark = '\ufeff'
 
-// splitList also separates the values of a list at white space, such as the end of a line, and drops empty ones.
+// splitList splits the entries of a list further at white space, such as the end of a line, and drops empty entries.
 func splitList(list []string) []string {
 	var values []string
 	for _, text := range list {

@@ -18,7 +18,7 @@ func InstalledSettings() (map[string]string, error) {
 		return nil, nil
 	}
 	for _, name := range Vars() {
-		if value, invalid := cleanVariable(name, vars[name]); invalid == nil && value != vars[name] { // FromVars reports the others
+		if value, invalid := cleanVariable(name, vars[name]); invalid == nil && value != vars[name] { // FromVars reports invalid values
 			vars[name] = value
 		}
 	}
@@ -40,7 +40,7 @@ func installedPath() (path string, named bool) {
 	return path, named
 }
 
-// SetDefaults adds those of vars to the environment that it lacks. It skips empty values.
+// SetDefaults sets each variable of vars that the environment lacks. It skips empty values.
 func SetDefaults(vars map[string]string) {
 	for name, value := range vars {
 		if _, set := os.LookupEnv(name); !set && value != "" {

@@ -15,8 +15,8 @@ const ownEnvironment = "CATBIRD_CHECK_NAMES"
 // foreignName matches the variables of the Go runtime, the system and the libraries that a node uses.
 var foreignName = regexp.MustCompile(`^(GO[A-Z]+|PG[A-Z]+|(AWS|OTEL|SSL)_\w+|(?i:(https?|no)_proxy)|RUST_LOG|TZ|TMPDIR)$`)
 
-// CheckEnvironment refuses a misspelled setting or half a list in an environment that comes from a file of settings.
-// Any other environment may have variables of other programs, and is not checked.
+// CheckEnvironment refuses a misspelled setting, and a list that ends with a comma, if the environment comes from a
+// file of settings. Any other environment may have variables of other programs, and is not checked.
 func CheckEnvironment() error {
 	if os.Getenv(ownEnvironment) == "" {
 		return nil
@@ -33,7 +33,8 @@ func CheckEnvironment() error {
 	return err
 }
 
-// checkListEnds finds a list whose second line was dropped by the program that read the file.
+// checkListEnds refuses a list that ends with a comma. Such a list probably continued on a second line, which the
+// program that read the file has dropped.
 func checkListEnds(name, value string) error {
 	if strings.HasSuffix(trim(value), ",") && name != "OPERATOR_CONTACT" && slices.Contains(Vars(), name) {
 		return fmt.Errorf("%s: ends with a comma; remove it, or if the list continues on the next line, put double quotes around the whole list", name)
@@ -95,7 +96,7 @@ func resembledSetting(name string, settings []string) (meant string) {
 	name = strings.Join(words, "_")
 	slices.Sort(words)
 	best := 3
-	if len(name) <= len("DATA_DIR") { // short names of other programs differ by little
+	if len(name) <= len("DATA_DIR") { // the short variables of other programs often resemble a setting by chance
 		best = 2
 	}
 	for _, setting := range settings {

@@ -10,8 +10,9 @@ import (
 	"unicode"
 )
 
-// A parser takes the rest of a password that has an unescaped delimiter for the host, the port or the path, which
-// errors and logs show. The checks in this file refuse such a URL first, and their errors contain no part of it.
+// If a password in a URL contains an unescaped delimiter, a parser treats the rest of the password as the host, the
+// port or the path. Errors and logs show those parts. The checks in this file refuse such a URL before it is parsed,
+// and their errors contain no part of it.
 
 func passwordError(name string) error {
 	return fmt.Errorf("%s: cannot tell where the password ends; in a user or a password, write @ as %%40, / as %%2F, ? as %%3F, "+
@@ -23,15 +24,17 @@ var (
 	namedOption = regexp.MustCompile(`[?&](user|dbname|host|options|passfile|ssl\w+|\w*(password|username|_name))=[^&]*`)
 	ipv6Address = regexp.MustCompile(`\[[^\]]*\]`)
 	namedPort   = regexp.MustCompile(`:\d*[^\d,]`)
-	// passwordOption matches an option that pgx takes for part of the user if no slash precedes its @.
+	// passwordOption matches a password option that contains an @ with no slash before it. pgx would treat such an
+	// option as part of the user.
 	passwordOption = regexp.MustCompile(`^[^@/]*[?&;]\w*password=[^@/]*@`)
 	strayPercent   = regexp.MustCompile(`%([^[:xdigit:]]|.[^[:xdigit:]]|.?$)`)
 )
 
-// passwordInQuery matches an option of a URL's query that no error shows.
+// passwordInQuery matches a password option in a URL's query. A password is safe there, because no error shows it.
 var passwordInQuery = regexp.MustCompile(`(^|&)\w*password=[^&]*`)
 
-// checkPasswordOptions refuses a password in the host, the path or another option of a URL without its user.
+// checkPasswordOptions refuses a URL in which password= appears inside the host, the path or another option. rest is
+// the part of the URL after the user and the password.
 func checkPasswordOptions(name, rest string) error {
 	address, query, _ := strings.Cut(rest, "?")
 	if passwordKeyword.MatchString(address + passwordInQuery.ReplaceAllString(query, "")) {
@@ -40,7 +43,8 @@ func checkPasswordOptions(name, rest string) error {
 	return nil
 }
 
-// checkPostgresURL follows pgx, for which the password ends at the first @, and may contain ?, # and :.
+// checkPostgresURL checks DATABASE_URL by the rules of pgx, for which the password ends at the first @, and may contain
+// ?, # and :.
 func checkPostgresURL(v Secret) error {
 	if err := checkScheme("DATABASE_URL", v, "postgres", "postgresql"); err != nil {
 		return err
@@ -64,7 +68,8 @@ func checkPostgresURL(v Secret) error {
 	return checkPasswordOptions("DATABASE_URL", rest)
 }
 
-// checkRedisURL follows package url, for which the password ends at the last @ before any /, ? or #.
+// checkRedisURL checks REDIS_URL by the rules of package url, for which the password ends at the last @ before any /, ?
+// or #.
 func checkRedisURL(v Secret) error {
 	if err := checkScheme("REDIS_URL", v, "redis", "rediss", "redis-sentinel", "rediss-sentinel", "redis+cluster", "rediss+cluster", "unix"); err != nil {
 		return err
@@ -77,7 +82,8 @@ func checkRedisURL(v Secret) error {
 	return checkPasswordOptions("REDIS_URL", rest[strings.LastIndex(authority, "@")+1:])
 }
 
-// checkHTTPURL checks that v is empty or an HTTP URL. Its path may contain @ unless a password could precede that.
+// checkHTTPURL checks that v is empty or an HTTP URL. The path may contain @, unless the text before the path has a
+// colon or an @, and could therefore be the start of a password.
 func checkHTTPURL(name, v string) error {
 	if v == "" {
 		return nil
@@ -120,7 +126,8 @@ func checkTraceHeaders() error {
 // strayArgument matches kong's error for an argument that may be a setting, or the rest of a password with a space.
 var strayArgument = regexp.MustCompile(`(?s)^(unexpected argument|unknown flag) .*[@=]`)
 
-// HideArgument returns the error of a parser without an argument that may have part of a secret.
+// HideArgument replaces a parser's error about an unexpected argument with one that does not show the argument, if the
+// argument may contain part of a secret. It returns other errors unchanged.
 func HideArgument(err error) error {
 	if strayArgument.MatchString(err.Error()) {
 		return errors.New("unexpected argument, which may have a secret: write a setting as --name=value, with quotes if it has spaces")
@@ -128,7 +135,8 @@ func HideArgument(err error) error {
 	return err
 }
 
-// IsConnectionString reports whether location is meant as a URL or as key=value pairs, and not as a path, which errors show.
+// IsConnectionString reports whether location is meant as a URL or as key=value pairs, and not as a path. The
+// difference matters because errors may show a path, but must not show a connection string.
 func IsConnectionString(location Secret) bool {
 	text := location.Reveal()
 	return strings.Contains(text, "://") || strings.ContainsAny(text, "=@") && !exists(text)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// maxShown is the length up to which [Config.Shared] has a value instead of its digest.
+// maxShown is the length of the longest value that [Config.Shared] returns as it is. A longer value becomes a digest.
 const maxShown = 100
 
 // Shared returns the effective values of the settings that must be the same on all nodes of a cluster, by name. Other
@@ -68,7 +68,7 @@ func sharedText(name string, value any, hidden bool) string {
 		return text
 	}
 	sum := sha256.Sum256([]byte(name + "=" + text))
-	return fmt.Sprintf("#%x", sum[:3]) // enough to notice a difference, and too little to identify a secret
+	return fmt.Sprintf("#%x", sum[:3]) // enough to detect a difference, and too little to identify a secret
 }
 
 // RetentionInWords returns a retention as [Config.Shared] has it.

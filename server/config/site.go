@@ -40,8 +40,8 @@ func (c *Config) SignUpURL() string {
 	return defaultSignUpURL
 }
 
-// SignUpNeedsLink reports whether the chat app offers a new account only on the page of an invitation link. A private
-// service would refuse any other.
+// SignUpNeedsLink reports whether the chat app lets visitors create an account only on the page of an invitation link.
+// A private service would refuse a new account that has no invitation.
 func (c *Config) SignUpNeedsLink() bool {
 	return c.Moderation.IsPrivate() && strings.TrimSpace(c.Site.SignUp) == ""
 }
@@ -104,7 +104,7 @@ func (c *Config) completeSite() (err error) {
 	if !strings.HasPrefix(c.Auth.ServiceDID, "did:web:") {
 		c.Server.PublicURL = cmp.Or(c.Server.PublicURL, s.Origin())
 	}
-	if c.Server.Host == "" { // that port has the metrics
+	if c.Server.Host == "" { // SERVER_PORT serves the metrics, so it stays on loopback
 		c.Server.Host = "127.0.0.1"
 		if c.Clustered() {
 			c.Server.InternalHost = cmp.Or(c.Server.InternalHost, allAddresses)
@@ -147,9 +147,9 @@ func (c *Config) checkBucketOrigin() error {
 	a := c.Attachments
 	u, _ := url.Parse(strings.Replace(cmp.Or(a.S3PublicEndpoint, a.S3Endpoint), "{bucket}", a.S3Bucket, 1))
 	switch {
-	case u == nil: // the check of the bucket's settings reports it
+	case u == nil: // the check of the bucket's settings reports an invalid URL
 	case u.Scheme == "https" && strings.EqualFold(strings.TrimSuffix(u.Host, ":443"), c.Site.Domain):
-		// A bucket serves what was uploaded to it without the headers that keep it from running.
+		// A bucket serves uploads without the headers that keep a browser from running them as part of the app.
 		return errors.New("S3_PUBLIC_ENDPOINT: must not be the origin of the chat app, SERVICE_DOMAIN")
 	case u.Scheme == "http" && (u.Hostname() != "localhost" || !bool(c.Auth.AllowPrivatePDS)):
 		return errors.New("S3_PUBLIC_ENDPOINT: must be an https URL with SERVICE_DOMAIN, because browsers load the chat app's files from it")

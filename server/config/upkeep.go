@@ -62,7 +62,8 @@ func (b *Backups) Check(files Attachments) error {
 	case b.S3Bucket == "":
 		return nil
 	case !bucketName.MatchString(b.S3Bucket):
-		return errors.New("BACKUP_S3_BUCKET: must be the name of a bucket, such as catbird-backups") // a URL may have a key
+		// The error omits the value, which may be a URL with an access key.
+		return errors.New("BACKUP_S3_BUCKET: must be the name of a bucket, such as catbird-backups")
 	case b.S3Bucket == files.S3Bucket && b.S3Endpoint == files.S3Endpoint:
 		return errors.New("BACKUP_S3_BUCKET: must be another bucket than S3_BUCKET")
 	case !regionName.MatchString(b.S3Region):

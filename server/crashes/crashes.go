@@ -22,7 +22,8 @@ func readStarts(dataDir string) []string {
 	return strings.Fields(string(text))
 }
 
-// Record records a start when ready is closed. The caller calls stopped once the node has ended.
+// Record records a start of the node as soon as ready is closed. The caller must call stopped once the node has ended.
+// onRequest is true if the node was asked to stop.
 func Record(dataDir string, ready <-chan struct{}) (stopped func(onRequest bool)) {
 	path, ended := filepath.Join(dataDir, fileName), make(chan struct{})
 	var recording sync.WaitGroup

@@ -8,8 +8,9 @@
 //   - Messages go when the database has almost no room left.
 //   - An account's messages go when they reach its quota. The store itself applies the quota of files.
 //
-// Old data gives way only for new data: a lack of space evicts at most twice what members store while it lasts. So
-// space that something else has taken evicts nothing by itself, and neither do deletions that free none.
+// Old data is evicted only to make room for new data. While space is short, the package evicts at most twice as many
+// bytes as members store in that time. If another program fills the disk, that alone therefore evicts nothing.
+// Likewise, evictions that free no space do not lead to more evictions.
 //
 // The oldest go first. Once nothing is evictable, the limits refuse new data as usual.
 package eviction
@@ -30,12 +31,15 @@ import (
 )
 
 const (
-	// The database keeps room for the messages until the next MakeRoom: this much, or 1/databaseShare of a small disk.
+	// The database keeps databaseRoom bytes free for the messages that arrive before the next MakeRoom. On a small
+	// disk, it keeps 1/databaseShare of the disk free instead.
 	databaseRoom  = 64 << 20
 	databaseShare = 64
-	// An eviction frees 1/quotaShare of a quota more than it must, so that not every message causes a count.
+	// An eviction frees 1/quotaShare of a quota more than it must, so that the account's usage need not be counted
+	// again for every new message.
 	quotaShare = 100
-	// Each new byte may evict this many old ones: one for itself, and one for its copy in the next backup.
+	// evictedPerStored is how many old bytes may be evicted for each new byte. A new byte takes space twice: once where
+	// it is stored, and once in the next backup.
 	evictedPerStored = 2
 )
 
@@ -77,16 +81,17 @@ func NewMetric() *prometheus.CounterVec {
 	return evicted
 }
 
-// budget is how many bytes may be evicted for lack of space. It is negative after an eviction in advance of an upload.
+// budget tracks how many bytes may be evicted for lack of space. left is negative if files were evicted for an upload
+// that is not stored yet.
 type budget struct{ left, stored int64 }
 
-// update adds what members have stored since the last call.
+// update raises the budget for the bytes that members have stored since the last call. stored is their current total.
 func (b *budget) update(stored int64) {
 	b.left, b.stored = b.left+evictedPerStored*max(stored-b.stored, 0), stored
 }
 
-// available returns what may be evicted for a shortfall. Without one, the budget lapses, so that it does not pay for
-// space that something else takes later.
+// available returns how many bytes may be evicted, given that short bytes of space are missing. If no space is missing,
+// the unused budget is dropped. Otherwise it would build up, and be spent later when another program fills the disk.
 func (b *budget) available(short int64) int64 {
 	if short <= 0 {
 		b.left = min(b.left, 0)
@@ -120,8 +125,8 @@ func (e *Evictor) EvictedAt() time.Time {
 	return time.Time{}
 }
 
-// MakeRoom regains the room that members have used and that the next uploads, messages and nightly backup need, so
-// that no limit is reached or reported. Call it every few seconds.
+// MakeRoom evicts old data to restore the free space that the next uploads, messages and nightly backup need, so that
+// no limit is reached or reported. It regains only space that members have used. Call it every few seconds.
 func (e *Evictor) MakeRoom(ctx context.Context) error {
 	e.record(kindFiles, causeQuota, e.cfg.Store.TakeQuotaEvictions())
 	return e.withBudgets(ctx, func() error {
@@ -148,13 +153,14 @@ func (e *Evictor) makeRoomInDatabase(ctx context.Context) error {
 			return err
 		}
 		e.messages.left -= freed
-		if err := e.updateBudgets(ctx); err != nil { // or the freed pages would hide the next growth
+		if err := e.updateBudgets(ctx); err != nil { // otherwise, the freed pages would hide the database's next growth
 			return err
 		}
 	}
 }
 
-// MakeRoomFor evicts files if an upload would not fit, and is accepted without them.
+// MakeRoomFor evicts files if the upload u does not fit. It evicts nothing if u would be refused even after the
+// eviction.
 func (e *Evictor) MakeRoomFor(ctx context.Context, u persistence.NewUpload) error {
 	shortfall := func(ctx context.Context) (int64, error) { return e.shortOf(ctx, u.Size, u.Size) }
 	if short, err := shortfall(ctx); err != nil || short <= 0 {
@@ -193,7 +199,8 @@ func (e *Evictor) updateBudgets(ctx context.Context) error {
 	return err
 }
 
-// shortOf returns how many bytes of files must go to leave this much room on the disk and below the total.
+// shortOf returns how many bytes of files must be deleted so that onDisk more bytes fit on the disk, and inTotal more
+// bytes fit within Config.Total.
 func (e *Evictor) shortOf(ctx context.Context, onDisk, inTotal int64) (short int64, err error) {
 	if e.cfg.Dir != nil {
 		space, reserve := e.cfg.Dir.Space()
@@ -206,8 +213,8 @@ func (e *Evictor) shortOf(ctx context.Context, onDisk, inTotal int64) (short int
 	return max(short, stored+inTotal-e.cfg.Total), err
 }
 
-// shortOfMargin returns how many bytes of files must go to leave room for two of the largest, and to keep the disk
-// above the level at which the status warns and backups are deleted early.
+// shortOfMargin returns how many bytes of files must be deleted to leave room for two uploads of the largest size. That
+// room is on top of the free space below which catbirdctl status warns and backups are deleted early.
 func (e *Evictor) shortOfMargin(ctx context.Context) (_ int64, err error) {
 	var onDisk, backup int64
 	if e.cfg.Dir != nil {
@@ -222,7 +229,8 @@ func (e *Evictor) shortOfMargin(ctx context.Context) (_ int64, err error) {
 	return e.shortOf(ctx, onDisk, min(2*e.cfg.MaxFile, e.cfg.Total/4+1))
 }
 
-// evictFiles calls evict if there is a shortfall even without the files that are deleted anyway.
+// evictFiles first deletes the files of expired uploads. If space is still short, it calls evict, and deletes the
+// evicted files too.
 func (e *Evictor) evictFiles(ctx context.Context, shortfall func(context.Context) (int64, error), evict func(short int64) (int64, error)) error {
 	if ok, err := e.cfg.DeleteFiles(ctx); !ok {
 		return err

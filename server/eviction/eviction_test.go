@@ -104,7 +104,7 @@ func (h *host) photo(member, size int) item {
 	return item{seq: must(h.trySend(member, 1, file)), file: file}
 }
 
-// pass makes all messages and files older.
+// pass simulates that the time d passes, by making all messages and files that much older.
 func (h *host) pass(d time.Duration) {
 	must(h.db.ExecContext(h.t.Context(), fmt.Sprintf(`BEGIN IMMEDIATE;
 		UPDATE messages SET created_at = created_at - %[1]d, expires_at = expires_at - %[1]d;
@@ -178,7 +178,7 @@ func (h *host) backUp() (check func()) {
 	}
 }
 
-// withChosenYear lets the operator choose the same time as the default.
+// withChosenYear sets MESSAGE_RETENTION explicitly to a year, which is also the default.
 func withChosenYear(settings harness.Option) harness.Option {
 	return func(c *config.Config) {
 		settings(c)
@@ -270,7 +270,7 @@ func (h *host) occupy(free int64) string {
 	return f.Name()
 }
 
-// oldPhotos stores n photos that may give way.
+// oldPhotos stores n photos that are old enough to be evicted.
 func (h *host) oldPhotos(n, size int) (photos []item) {
 	for range n {
 		photos = append(photos, h.photo(bob, size))
@@ -295,7 +295,7 @@ func (h *host) awaitRounds() {
 	}
 }
 
-// wantGone checks that exactly the first n items go.
+// wantGone checks that exactly the first n items are evicted.
 func (h *host) wantGone(when string, items []item, n int) {
 	h.t.Helper()
 	if n > 0 {

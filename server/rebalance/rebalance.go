@@ -18,11 +18,12 @@ import (
 
 const (
 	interval = time.Second
-	// In each interval, a node moves one in movedOneIn of its subscriptions.
+	// In each interval, a node moves 1/movedOneIn of its subscriptions.
 	movedOneIn = 200
 	// newFor is how long a node counts as new.
 	newFor = 10 * time.Minute
-	// A difference is left alone if it is at most minGap subscriptions, or one in gapOneIn of the larger number.
+	// A node moves nothing if the difference between two nodes is at most minGap subscriptions, or at most 1/gapOneIn
+	// of the larger number.
 	minGap   = 200
 	gapOneIn = 5
 )
@@ -40,7 +41,7 @@ func Run(ctx context.Context, hub Hub, compare func(own int) map[cluster.Incarna
 		own := hub.Subscriptions()
 		others := compare(own)
 		since := make(map[cluster.Incarnation]time.Time, len(others))
-		total, fewest := own, own // fewest is that of a new node
+		total, fewest := own, own // fewest becomes the lowest count among the new nodes
 		for node, n := range others {
 			first, known := readySince[node]
 			if !known {

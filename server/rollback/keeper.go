@@ -30,7 +30,7 @@ import (
 const (
 	// storeTimeout bounds a read or a write of the rollback.
 	storeTimeout = 3 * time.Second
-	// releaseTimeout bounds the wait for actors to stop, when no request does.
+	// releaseTimeout bounds the wait for actors to stop when there is no request whose context would bound it.
 	releaseTimeout = 30 * time.Second
 )
 
@@ -51,7 +51,7 @@ type Keeper struct {
 	current atomic.Pointer[admin.Rollback] // nil without a rollback
 
 	mu         sync.Mutex // serializes all changes, with their calls to the database
-	endUnsaved bool       // the database lacks that the rollback has ended for this node
+	endUnsaved bool       // the rollback has ended for this node, but the database does not record that yet
 }
 
 // New returns a Keeper. Call Load before the node serves, and then Run.
@@ -89,20 +89,21 @@ func (k *Keeper) SetFlags(ctx context.Context, c admin.FlagChange) error {
 	return k.cfg.SetFlags(ctx, f)
 }
 
-// start starts the rollback of that time. f has actors off.
+// start starts the rollback that the time at identifies, and applies the flags f, which must have actors off.
 func (k *Keeper) start(ctx context.Context, at time.Time, f dispatch.Flags) error {
 	k.adopt(&admin.Rollback{At: at, Unsaved: true})
 	released := k.cfg.SetFlags(ctx, f)
 	if err := k.save(context.WithoutCancel(ctx)); err != nil {
-		// Without the database, claims cannot be released either. Each is released at its next use, or ends with the session.
+		// While the database is unavailable, the node cannot release its claims either. Each claim is released when its
+		// conversation is next used, or ends with the node's session.
 		k.cfg.Logger.Warn("the rollback is not stored yet: trying again", "error", errors.Join(err, released))
 		return nil
 	}
 	return released
 }
 
-// Load applies the rollback to a node that is starting. peers are the states of other nodes, which
-// may have one that the database lacks. Load fails only if it cannot read the database, and may be repeated.
+// Load applies the rollback to a node that is starting. peers are the states of other nodes, which may have a rollback
+// that the database lacks. Load fails only if it cannot read the database, and may be repeated.
 func (k *Keeper) Load(ctx context.Context, peers []admin.Status) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -153,8 +154,9 @@ func (k *Keeper) read(ctx context.Context, starting bool) error {
 	return nil
 }
 
-// apply turns actors off if r is new to this node, so that an operator can still try them on a single node afterwards.
-// If the node is starting with actors off, apply ends r for it instead.
+// apply turns actors off if r is new to this node. It does so only once for each rollback, so that an operator can
+// still try actors on a single node afterwards. If the node is starting with actors off, apply ends r for this node
+// instead.
 func (k *Keeper) apply(ctx context.Context, r *admin.Rollback, starting bool) {
 	if starting && !k.cfg.Enabled && !r.Ended {
 		if k.adopt(&admin.Rollback{At: r.At, Ended: true, Unsaved: r.Unsaved}) {
@@ -170,7 +172,7 @@ func (k *Keeper) apply(ctx context.Context, r *admin.Rollback, starting bool) {
 	k.report(k.cfg.SetFlags(ctx, dispatch.Flags{RolloutPercent: k.cfg.Flags().RolloutPercent}))
 }
 
-// adopt makes r the current rollback and logs that, unless the node already has the one of that time.
+// adopt makes r the current rollback and logs that, unless the node already has the rollback with r's time.
 func (k *Keeper) adopt(r *admin.Rollback) (changed bool) {
 	if old := k.current.Load(); old == r || old != nil && r != nil && old.At.Equal(r.At) {
 		return false

@@ -34,8 +34,9 @@ type interview struct {
 	err     error
 }
 
-// Ask asks the host of a new installation for what the valid settings in vars do not decide. It returns a line
-// NAME=value for each new setting, and for a private service a line HOST=account with the account to allow.
+// Ask asks the person who hosts a new installation for the settings that vars leaves open. The settings in vars must be
+// valid. Ask returns a line NAME=value for each new setting. For a private service, it also returns a line HOST=account
+// with the account to allow.
 func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
 	return askWithSpace(in, out, vars, disk.Measure(cmp.Or(vars["DATA_DIR"], config.InstalledDataDir)))
 }
@@ -91,7 +92,7 @@ func (q *interview) set(name, value string) error {
 }
 
 func (q *interview) askAccess() {
-	cfg, _ := config.FromVars(q.vars) // they are valid
+	cfg, _ := config.FromVars(q.vars) // the variables have been validated
 	private := cfg.Moderation.IsPrivate()
 	host := q.askHandle("none")
 	if q.vars["PRIVATE_SERVICE"] == "" && !private {
@@ -115,7 +116,7 @@ func (q *interview) askAccess() {
 	}
 }
 
-// askHandle requires an answer if there is no proposal.
+// askHandle asks for the host's own handle. proposal is the default answer. Without a default, an answer is required.
 func (q *interview) askHandle(proposal string) (host string) {
 	q.ask("Your handle, such as alice.bsky.social", proposal, func(answer string) error {
 		if proposal != "" && isNone(answer) {
@@ -136,7 +137,7 @@ func (q *interview) askHandle(proposal string) (host string) {
 }
 
 func (q *interview) askRetention(space disk.Space) {
-	cfg, _ := config.FromVars(q.vars) // they are valid
+	cfg, _ := config.FromVars(q.vars) // the variables have been validated
 	copies := uint64(1)
 	if b := cfg.Backups; b.Files && b.ShareFiles {
 		copies += uint64(min(b.Days, 1))

@@ -8,12 +8,12 @@ import (
 	"catbird/router/admin"
 )
 
-// checkCluster passes on the cluster's verdict, and the problems in the health of its nodes. entry is the status of the
-// node that is asked. serving reports whether any node is ready.
+// checkCluster returns the findings of the cluster's verdict, and the problems that the nodes report in their health
+// checks. entry is the status of the node that the tool is connected to. serving reports whether any node is ready.
 func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (found []Finding, serving bool) {
 	v, err := node.Survey(ctx)
 	if err == nil && slices.ContainsFunc(v.Members, func(m admin.Member) bool { return m.Checks == nil }) {
-		v, err = node.Survey(ctx) // a node gets only a second to respond
+		v, err = node.Survey(ctx) // try once more, because each node gets only a second to respond
 	}
 	if err != nil {
 		return []Finding{problem("cluster", "The nodes cannot be listed: %v.", err).advise("The log may say why: {log}")}, false
@@ -39,7 +39,7 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 			found = append(found, note("cluster", "Node %s is drained, or is stopping.", m.Name).
 				advise("To make a drained node serve again, run: {ctl} drain --undo %s", m.Name))
 		}
-		reported := m.Name == entry.Name && entry.State == "ready" // by the check of its health
+		reported := m.Name == entry.Name && entry.State == "ready" // checkHealth has already reported this node's problems
 		if !reported && m.State != "leaving" && v.ProblemOf(m.Name) == "" {
 			found = append(found, checkMember(m, v.Node)...)
 		}
@@ -50,7 +50,8 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 	return found, ready > 0
 }
 
-// checkRollback returns a note if a rollback keeps actors off on all members. Otherwise the verdict compares their flags.
+// checkRollback returns a note if a rollback keeps actors off on all members. If only some members have actors off, the
+// cluster's verdict already reports that their flags differ.
 func checkRollback(members []admin.Member) []Finding {
 	i := slices.IndexFunc(members, func(m admin.Member) bool { return m.Rollback != nil && !m.Rollback.Ended })
 	if i < 0 || slices.ContainsFunc(members, func(m admin.Member) bool { return m.ActorsEnabled }) {
@@ -60,7 +61,7 @@ func checkRollback(members []admin.Member) []Finding {
 		advise("To end it, run: {ctl} flags set --all --actor-system")}
 }
 
-// checkMember returns the problems in the health of a member, which the node asker has requested.
+// checkMember returns the problems in the health check of a member. asker is the node that has requested that check.
 func checkMember(m admin.Member, asker string) (found []Finding) {
 	if m.Checks == nil {
 		f := problem("cluster", "Node %s does not respond to %s on its internal port.", m.Name, asker).

@@ -17,7 +17,8 @@ import (
 // maxBackupAge allows for the timer's delay and a long backup, but not for a missed night.
 const maxBackupAge = 27 * time.Hour
 
-// minCrashes in an hour are a problem. A single one may be a power failure.
+// minCrashes is the number of crashes in an hour from which they count as a problem. A single crash may be a power
+// failure.
 const minCrashes = 2
 
 func (m *Machine) checkCrashes(now time.Time) []Finding {
@@ -33,7 +34,7 @@ func (m *Machine) checkCrashes(now time.Time) []Finding {
 // databaseUnknown reports whether only the node can show which database it uses. This command may lack the node's
 // DATABASE_URL, so it assumes the embedded database only if there are backups of one.
 func (m *Machine) databaseUnknown() bool {
-	all, _ := backups.List(m.Settings.Backups.Dir, time.Now()) // after an error, there are none
+	all, _ := backups.List(m.Settings.Backups.Dir, time.Now()) // an error counts as no backups
 	return m.Settings.Embedded() && len(all) == 0
 }
 
@@ -127,7 +128,8 @@ func (m *Machine) checkEnabled(ctx context.Context) []Finding {
 	}
 }
 
-// checkJob returns the result of a job's last run. systemd has none while it runs, or after the machine has started.
+// checkJob returns the result of a job's last run. systemd has no result while the job runs, or if the job has not run
+// since the machine started.
 func (m *Machine) checkJob(ctx context.Context, check string, job upkeep.Job, subject string) []Finding {
 	var failed, ended bool
 	if m.Unit == nil {

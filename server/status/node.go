@@ -26,7 +26,7 @@ func checkHealth(c admin.Checks) (found []Finding) {
 	}
 	for line := range strings.Lines(c.Problems) {
 		f := problem("health", "The server reports: %s.", strings.TrimRight(line, ".\n"))
-		subject, _, _ := strings.Cut(line, ":") // errors and numbers change while the problem lasts
+		subject, _, _ := strings.Cut(line, ":") // the topic omits errors and numbers, which change while the problem lasts
 		f.topic = strings.Join(strings.FieldsFunc(subject, func(r rune) bool { return !unicode.IsLetter(r) }), " ")
 		found = append(found, f)
 	}
@@ -56,7 +56,8 @@ func checkEvictions(last time.Time) []Finding {
 		advise("To keep them for a year, enlarge the disk, or raise UPLOAD_TOTAL_BYTES if it is set. See docs/host.md.")}
 }
 
-// checkPush reports no problem for the subscription of one account while other pushes arrive: the operator cannot fix it.
+// checkPush reports push services at which notifications keep failing. If only one account's notifications fail while
+// others arrive, it returns a note instead of a problem, because the operator cannot fix that.
 func checkPush(services []push.ServiceHealth) Finding {
 	working := slices.ContainsFunc(services, func(s push.ServiceHealth) bool { return s.Failures == 0 })
 	failing := func(s push.ServiceHealth) Finding {

@@ -62,7 +62,7 @@ func (c *LevelControl) Override(levels Levels, d time.Duration) {
 	expiry = time.AfterFunc(d, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.expiry == expiry { // or it was replaced while this function waited for the lock
+		if c.expiry == expiry { // otherwise, the override was replaced while this function waited for the lock
 			c.apply(c.configured)
 		}
 	})

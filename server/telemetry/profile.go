@@ -64,7 +64,7 @@ func Profile(ctx context.Context, name string, d time.Duration) ([]byte, error) 
 	if !complete {
 		return nil, context.Cause(ctx)
 	}
-	if p := pprof.Lookup(name); p != nil { // cpu is already written
+	if p := pprof.Lookup(name); p != nil { // p is nil for the cpu profile, which is already in out
 		if err := p.WriteTo(&out, 0); err != nil {
 			return nil, fmt.Errorf("writing the profile: %w", err)
 		}

@@ -28,8 +28,8 @@ func reduced(n int) int {
 	return n
 }
 
-// rateLimit returns the setting for the default rate limit. The few accounts of a brief run would exceed that, so it
-// has none.
+// rateLimit returns the setting RATE_LIMIT_RPS with its default value. In a brief run, it turns the limit off, because
+// the few accounts would exceed it.
 func rateLimit() string {
 	if brief {
 		return "RATE_LIMIT_RPS=0"
@@ -37,5 +37,5 @@ func rateLimit() string {
 	return "RATE_LIMIT_RPS=50"
 }
 
-// window returns the duration of a round that needs at least this long for a steady figure.
+// window returns the duration of a round. least is the shortest duration that gives the benchmark a steady figure.
 func (o *options) window(least time.Duration) time.Duration { return max(o.For, shortened(least)) }

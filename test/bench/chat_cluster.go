@@ -48,17 +48,18 @@ type layout struct {
 // chatCluster is a cluster with its own PostgreSQL and Redis, and its clients.
 type chatCluster struct {
 	bed     *testbed
-	env     []string // of each node
+	env     []string // the environment of each node
 	db      *pgx.Conn
 	engines []*workload.Engine
-	closers []func() // of everything around the nodes
+	closers []func() // these stop the servers that the nodes use
 
-	// The clients use these. By default, they reach the client ports of the nodes.
+	// urls, transport and audience configure the clients. By default, the clients connect to the client ports of the
+	// nodes.
 	urls      []string
 	transport http.RoundTripper
 	audience  string
 
-	notifications string // the metric that counts them
+	notifications string // the name of the metric that counts notifications
 
 	mu                                sync.Mutex
 	sample                            chatSample // of the current round
@@ -129,7 +130,8 @@ func (c *chatCluster) addEngine(ctx context.Context, cfg workload.Config) error 
 	return engine.Prepare(ctx)
 }
 
-// settle keeps the next round from paying for the setup.
+// settle vacuums the database and writes a checkpoint, so that the next round does not measure work that the setup has
+// left.
 func (c *chatCluster) settle(ctx context.Context) error {
 	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := c.db.Exec(ctx, sql); err != nil {
@@ -155,10 +157,10 @@ func (c *chatCluster) observe(o workload.Operation) {
 	case o.Failed():
 		c.sample.Failed++
 		c.sample.Error = cmp.Or(c.sample.Error, o.Err.Error())
-	case o.Err != nil: // a conflict
+	case o.Err != nil: // a conflict, which does not count as a failure
 	case o.Op == workload.SendMessage:
 		c.sends = append(c.sends, millis(o.Latency()))
-	case o.Op == workload.OpenApp && o.DID != "": // otherwise no account was away
+	case o.Op == workload.OpenApp && o.DID != "": // DID is empty if no account was offline
 		c.openings = append(c.openings, millis(o.Latency()))
 	case o.Op == workload.AnswerPush:
 		c.sample.Pushes++

@@ -11,10 +11,10 @@ import (
 	"catbird/internal/workload"
 )
 
-// The everyday load consists of cohorts, whose accounts share no conversation with those of another. A higher rate
-// takes more of them, so each account is equally active at every rate, and a message causes the same work.
+// The everyday load consists of cohorts. A cohort is a set of accounts that share no conversation with other cohorts. A
+// higher rate uses more cohorts, so each account is equally active at every rate, and a message causes the same work.
 const (
-	cohortConversations = 250 // and as many accounts
+	cohortConversations = 250 // a cohort also has this many accounts
 	cohortRate          = 5   // messages a second
 	// cohortClients is high enough that a slow server does not lower the load.
 	cohortClients = 256
@@ -33,7 +33,7 @@ func (e *everyday) cohortsFor(rate float64) []*workload.Engine {
 	return e.engines[:min(e.cohortCount(rate), len(e.engines))]
 }
 
-// grow adds the cohorts that a rate lacks.
+// grow adds cohorts until there are enough for rate messages a second.
 func (e *everyday) grow(ctx context.Context, rate float64) error {
 	if len(e.engines) >= e.cohortCount(rate) {
 		return nil
@@ -50,7 +50,7 @@ func (e *everyday) grow(ctx context.Context, rate float64) error {
 		e.pushes.cohorts.Store(name, e.engines[i])
 	}
 	err := e.settle(ctx)
-	ctxwait.Sleep(ctx, shortened(pushInterval)) // or the next round would answer the notifications of the setup
+	ctxwait.Sleep(ctx, shortened(pushInterval)) // otherwise, the next round would answer the notifications of the setup
 	return err
 }
 
@@ -61,7 +61,7 @@ func runCohorts(ctx context.Context, cohorts []*workload.Engine, rate float64, d
 	for i, cohort := range cohorts {
 		cohort.Adjust(d, operations/float64(len(cohorts)))
 		load.Go(func() {
-			ctxwait.Sleep(ctx, time.Duration(float64(i)/operations*float64(time.Second))) // so that they take turns
+			ctxwait.Sleep(ctx, time.Duration(float64(i)/operations*float64(time.Second))) // stagger the cohorts, so that they send in turn
 			cohort.Load(ctx)
 		})
 	}

@@ -86,9 +86,9 @@ func (c *chatCluster) startOnline(ctx context.Context, dir string, nodes int) er
 	return c.settle(ctx)
 }
 
-// runOnlineRounds runs one round of each side. Neighbors must use different systems: the cost of a round is
-// read after the next one, so that it includes the work that follows its last messages. The last side must
-// have no such work.
+// runOnlineRounds runs one round of each side. The cost of a round is read after the next round, so that it includes
+// the work that follows its last messages. Consecutive sides must therefore use different systems, and the last side
+// must do no work after its last message.
 func runOnlineRounds(ctx context.Context, order []*chatSide, d time.Duration) error {
 	finishPrevious := func() error { return nil }
 	for _, side := range order {

@@ -47,7 +47,7 @@ func newCredentials() (c credentials, err error) {
 }
 
 // siteSettings returns the settings with which a single node serves HTTPS itself, and keeps its files on its disk. It
-// stores the certificate as if the node had got it from authority, so the node orders none.
+// stores the certificate as if the node had got it from authority, so that the node does not order a certificate.
 func (c *credentials) siteSettings(dataDir, authority string) ([]string, error) {
 	secrets, sum := filepath.Join(dataDir, sqlite.SecretsDir), sha256.Sum256([]byte(siteDomain+" "+authority))
 	if err := os.MkdirAll(secrets, 0o700); err != nil {

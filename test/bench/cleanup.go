@@ -31,7 +31,7 @@ func (s *suite) cleanupUnderLoad(ctx context.Context) (results []result, err err
 	if _, err = c.db.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(cleanupLock)); err != nil {
 		return nil, fmt.Errorf("pause the cleanup: %w", err)
 	}
-	if brief { // most of it is the wait for the next cleanup
+	if brief { // a brief run mostly waits for the next cleanup, so it uses a fixed rate
 		c.engine.Adjust(round, s.Rate)
 	}
 	var load sync.WaitGroup

@@ -14,7 +14,8 @@ const (
 	recoveryWindow = 10 * time.Second
 )
 
-// overload offers one node five times what it can complete, from the accounts of its peak.
+// overload sends one node five times as many messages as it can handle. It uses the same accounts as at the node's peak
+// rate.
 func (s *suite) overload(ctx context.Context) ([]result, error) {
 	c := newCurve("one node", s.dir, layout{nodes: 1}, seekPeak)
 	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
@@ -25,7 +26,7 @@ func (s *suite) overload(ctx context.Context) ([]result, error) {
 		cohorts := c.cohortsFor(peak)
 		p := c.sampleAt(ctx, cohorts, overloadFactor*peak, s.window(everydayWindow))
 		memory, err := c.sumMetric("process_resident_memory_bytes")
-		c.pushes.muted.Store(true) // or answers to the overload's pushes would continue it
+		c.pushes.muted.Store(true) // otherwise, the phones' answers to pushes would prolong the overload
 		runCohorts(ctx, cohorts, peak/4, shortened(recoveryWindow))
 		after := c.takeSample(0)
 

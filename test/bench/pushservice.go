@@ -18,7 +18,7 @@ import (
 const (
 	// pushDistance is the round trip to the push service.
 	pushDistance = 100 * time.Millisecond
-	// pushSpread is how much the times vary that pushes take to their phones.
+	// pushSpread is how much the delay of a push on its way to the phone varies.
 	pushSpread = time.Second
 	maxPush    = 4096
 )
@@ -26,14 +26,14 @@ const (
 // pushService is a Web Push service with HTTP/2. The endpoint of a phone is /COHORT/DID.
 type pushService struct {
 	*httptest.Server
-	cohorts  sync.Map     // of *workload.Engine, by name
+	cohorts  sync.Map     // maps the name of each cohort to its *workload.Engine
 	muted    atomic.Bool  // pushes reach no phone
 	stalled  sync.RWMutex // while it is locked, no request gets a response
 	accepted atomic.Int64
 	fail     func(error)
 }
 
-// startPushService starts a service that passes to fail what a phone cannot read. The caller must call Close.
+// startPushService starts a push service. It calls fail if a phone cannot read a push. The caller must call Close.
 func startPushService(certificate tls.Certificate, fail func(error)) *pushService {
 	s, mux := &pushService{fail: fail}, http.NewServeMux()
 	mux.HandleFunc("POST /{cohort}/{did}", s.accept)

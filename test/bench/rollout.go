@@ -145,7 +145,7 @@ func (r *rollout) restart(ctx context.Context, n *harness.Node) error {
 	return err
 }
 
-// dial connects to a node by its name. Like a load balancer, it takes the next one while that node restarts.
+// dial connects to a node by its name. Like a load balancer, it connects to the next node while the named one restarts.
 func (r *rollout) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(address) // the dialer reports an invalid address
 	if i := slices.Index(nodeNames, name); i >= 0 {

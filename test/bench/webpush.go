@@ -27,7 +27,7 @@ func (s *suite) webPush(ctx context.Context) (results []result, err error) {
 	if err := e.grow(ctx, burstCohorts*cohortRate); err != nil {
 		return nil, err
 	}
-	ctxwait.Sleep(ctx, shortened(warmUp)) // until no account is throttled
+	ctxwait.Sleep(ctx, shortened(warmUp)) // wait until no account's notifications are throttled
 	queued, err := e.queueBurst(ctx)
 	if err != nil {
 		return nil, err

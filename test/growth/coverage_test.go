@@ -35,7 +35,7 @@ func TestStepsCoverEveryRouteAndJob(t *testing.T) {
 	}
 	for _, name := range names {
 		covers := func(s step) bool { return s.name == name || strings.HasPrefix(s.name, name+": ") }
-		if !slices.ContainsFunc(steps, covers) && name != "moderator.run" { // which runs those of moderation.go
+		if !slices.ContainsFunc(steps, covers) && name != "moderator.run" { // moderator.run only runs the jobs in moderation.go
 			t.Errorf("%s has no step", name)
 		}
 	}

@@ -128,7 +128,7 @@ func testSharedLinks(t *testing.T, api *catbird.Client) {
 
 func TestFounderLetsInAFullLink(t *testing.T) {
 	t.Parallel()
-	limited := func(c *config.Config) { c.Limits.RateRPS = 1000 } // which turns the limits on invitations and commits on
+	limited := func(c *config.Config) { c.Limits.RateRPS = 1000 } // a rate limit also turns on the limits for invitations and commits
 	api := newClient(t, harness.Start(t, harness.SQLite(t), limited).URL)
 	w := newAccepted(t, api)
 	l := w.link(w.alice)

@@ -30,7 +30,7 @@ const suite = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"
 type user struct {
 	*catbird.Caller
 	device   *mlstest.Client
-	followed catbird.Members // at the last wantAdmins
+	followed catbird.Members // the members as the last wantAdmins has read them
 }
 
 func (u *user) newDevice(id string) *mlstest.Client {

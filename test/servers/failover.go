@@ -23,7 +23,7 @@ func (s *Server) Addr() string {
 	return u.Host
 }
 
-// awaitStandbySQL returns when a standby receives the log.
+// awaitStandbySQL returns as soon as a standby is streaming the write-ahead log.
 const awaitStandbySQL = `
 DO $$ BEGIN
 	WHILE NOT EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming') LOOP
@@ -31,8 +31,8 @@ DO $$ BEGIN
 	END LOOP;
 END $$`
 
-// FailOverPostgres replaces the PostgreSQL server s with a promoted standby that has all its changes.
-// s returns at its address, as a standby of the new primary. The caller must close both.
+// FailOverPostgres replaces the PostgreSQL server s with a promoted standby that has all its changes. s starts again at
+// its old address, as a standby of the new primary. The caller must close both.
 func (s *Server) FailOverPostgres() (primary *Server, err error) {
 	standby, err := s.StartStandby()
 	if err != nil {

@@ -15,7 +15,7 @@ const (
 
 	running   = "Catbird is running"
 	untouched = "nothing was changed"
-	// withoutApp is the only problem of release 0.6, as prepare.sh builds it.
+	// withoutApp matches the only problem that status reports for release 0.6, which prepare.sh builds without the app.
 	withoutApp = "built without the chat app.*Found 1 problem"
 	settings   = " /etc/catbird/catbird.env "
 

@@ -89,7 +89,8 @@ func (m *machine) powerOn() {
 	m.eventually("the machine boots", func() bool {
 		children, _ := os.ReadFile(fmt.Sprintf("/proc/%[1]d/task/%[1]d/children", nspawn.Process.Pid))
 		m.init = strings.TrimSpace(string(children))
-		// Until then, the child is a helper of systemd-nspawn that has the files of the test's machine.
+		// Until the child process is named systemd, it is a helper of systemd-nspawn that still sees the files of the
+		// machine that runs the test.
 		if name, _ := os.ReadFile("/proc/" + m.init + "/comm"); m.init == "" || string(name) != "systemd\n" {
 			return false
 		}

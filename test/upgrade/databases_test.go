@@ -66,7 +66,8 @@ func (f *fixture) check(t *testing.T, n *harness.Node) {
 	operator := n.Admin(t)
 	f.awaitErasure(t, operator)
 	for _, e := range f.Writes {
-		// A time in a request is part of its digest, so it cannot be moved. The clock may be far before it.
+		// A time in a request is part of the request's digest, so the test cannot shift it. If this machine's clock is
+		// far behind that time, the node refuses the key package.
 		if at, ok := e.Body["expires"].(string); ok && time.Until(must(time.Parse(time.RFC3339, at))) > conversation.MaxKeyPackageLife {
 			e, e.Conflict = e.expect(object{"error": "ExpirationTooFar"}), nil
 		}
@@ -91,7 +92,7 @@ func (f *fixture) check(t *testing.T, n *harness.Node) {
 			t.Errorf("%s:\n got %s, %v\nwant %v", e.Endpoint, got, err, e.Response)
 		}
 	}
-	if f.moved { // after the reads, because it postpones the expiry of unsent files
+	if f.moved { // this follows the reads, because taking the files postpones the expiry of unsent uploads
 		if _, err := operator.TakeFiles(t.Context(), false); err != nil {
 			t.Fatal(err)
 		}

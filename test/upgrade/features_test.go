@@ -28,8 +28,8 @@ const (
 	protectedConvo, plainConvo, lonelyConvo = "cc01", "cc02", "cc03"
 )
 
-// features sends the requests for what release 0.3 added, and completes a recording with them.
-// Unlike those of [script], they depend on earlier responses.
+// features sends the requests for what release 0.3 added, and adds them to a recording. Unlike the requests of
+// [script], they depend on earlier responses.
 type features struct {
 	t        *testing.T
 	url      string
@@ -159,7 +159,7 @@ func (s features) plainGroup() {
 		for name, value := range options {
 			e.Body[name], e.Conflict = value, object{name: nil}
 		}
-		if did == banned || did == erased { // they cannot retry
+		if did == banned || did == erased { // these accounts cannot retry later, so their requests are not recorded
 			return e.succeed(s.t, s.url).(object)["seq"]
 		}
 		return s.do(e)["seq"]

@@ -34,7 +34,7 @@ type fixture struct {
 	release  string
 	database harness.Option
 	dir      string        // DATA_DIR
-	moved    bool          // whether the files name the database at its earlier address as their owner
+	moved    bool          // the store for files still belongs to the database at its earlier address
 	shift    time.Duration // added to all stored times
 	today    string        // the first part of the ids of today's messages; see conversation.KeyedID
 }
@@ -165,14 +165,15 @@ func (f *fixture) moveSQLite(t *testing.T, path string) {
 	f.database = harness.DataDir(f.dir)
 }
 
-// contains reports whether the JSON value got has everything in want. Objects may have more fields.
-// Times may be shifted: those in stored responses are not.
+// contains reports whether the JSON value got has everything in want. Objects may have more fields. A time matches with
+// or without f.shift, because the times inside stored responses are not shifted.
 func (f *fixture) contains(got, want any) bool {
 	switch want := want.(type) {
 	case object:
 		fields, ok := got.(object)
 		for name, value := range want {
-			// The cursor and the tag of members name the running database, and a stamp covers a time that is shifted.
+			// Three fields only need to be present. The cursor of getMembers and membersTag depend on the running
+			// database, and a stamp depends on a time that the test has shifted.
 			varies := name == "stamp" || name == "membersTag" || name == "cursor" && want["members"] != nil
 			ok = ok && (f.contains(fields[name], value) || varies && fields[name] != nil)
 		}

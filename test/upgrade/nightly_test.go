@@ -32,8 +32,8 @@ func makeNightly(t *testing.T, program, dataDir, dir string, shareFiles bool) (*
 	return bucket, key
 }
 
-// recordNightly saves the encrypted copy that a nightly backup puts into a bucket, and its key. The backup on the disk
-// is the decrypted copy, so one recording serves for both.
+// recordNightly saves the encrypted copy that a nightly backup puts into a bucket, and the key that decrypts it.
+// Decrypting the copy yields the backup on the disk, so one recording serves for both.
 func recordNightly(t *testing.T, release, program, dataDir string) {
 	dir := t.TempDir()
 	bucket, key := makeNightly(t, program, dataDir, dir, false)

@@ -38,7 +38,7 @@ type recording struct {
 	Later   []exchange        `json:"later,omitempty"` // requests that continue after the reads
 	Files   []file            `json:"files,omitempty"`
 	Blobs   map[string]string `json:"blobs,omitempty"`   // by their paths in DATA_DIR
-	Records map[string]string `json:"records,omitempty"` // the record of bans and erasures, likewise
+	Records map[string]string `json:"records,omitempty"` // the files of the record of bans and erasures, by their paths in DATA_DIR
 	Erasing string            `json:"erasing,omitempty"` // the account whose erasure is unfinished
 }
 
@@ -168,7 +168,7 @@ func (c recorder) record(store string, save func()) {
 	save()
 
 	if r.Erasing != "" {
-		c.sql(`UPDATE catbird_erasures SET due_at = requested_at`) // instead of waiting for the lease
+		c.sql(`UPDATE catbird_erasures SET due_at = requested_at`) // lets the erasure continue at once, before its lease ends
 	}
 	n = c.start()
 	r.awaitErasure(t, n.operator)
@@ -193,8 +193,9 @@ func (r *recording) collectResponses(t *testing.T, n releaseNode) {
 	}
 }
 
-// stopDuringErasure stops the node when the account has left its conversations, and has lost its
-// messages in only the first. Until then, a temporary foreign key keeps the erasure from going further.
+// stopDuringErasure stops the node in the middle of an account's erasure: the account has left all its conversations,
+// but its messages are deleted only in the first one. A temporary foreign key keeps the erasure from going further
+// until the node has stopped.
 func (c recorder) stopDuringErasure(n releaseNode, account string) {
 	c.sql(`CREATE TABLE obstacle (convo text, did text, FOREIGN KEY (convo, did) REFERENCES members (convo_id, member_did))`)
 	c.sql(`INSERT INTO obstacle SELECT convo_id, member_did FROM members`)

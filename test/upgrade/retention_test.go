@@ -57,7 +57,8 @@ func forEachUpgrade(t *testing.T, release string, stores []string, f func(t *tes
 	}
 }
 
-// Release 0.2 stored a proposal like any message. Its recordings have none, so a recorded message gets the header of one.
+// Release 0.2 stored a proposal like any other message. Its recordings contain no proposal, so the test gives a
+// recorded message the header of a proposal.
 func TestOldProposalsOutlastTheirExpiry(t *testing.T) {
 	const header = "0001000202aa010000000000000001" // a private message of aa01 in epoch 1
 	forEachUpgrade(t, "21f0b9e", []string{"sqlite", "postgres", "transfer"}, func(t *testing.T, old *fixture, start func() (harness.Option, *harness.Node)) {
@@ -83,7 +84,7 @@ func TestOldProposalsOutlastTheirExpiry(t *testing.T) {
 // The embedded database of release 0.3 stored no time for a removal.
 func TestOldRemovalsAreDatedAtTheUpgrade(t *testing.T) {
 	forEachUpgrade(t, "7100726", []string{"sqlite", "postgres", "transfer"}, func(t *testing.T, old *fixture, start func() (harness.Option, *harness.Node)) {
-		if !isEmbedded(old.database) { // as a transfer by release 0.4 to 0.6 has left it
+		if !isEmbedded(old.database) { // set the placeholder time that a transfer by releases 0.4 to 0.6 has stored
 			queryInt(t, old.database, `UPDATE catbird_removed_devices SET removed_at = '1970-01-01 00:00:00.000001Z' WHERE id = 'stolen' RETURNING 1`)
 		}
 		before := time.Now().Add(-time.Second)

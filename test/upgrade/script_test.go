@@ -116,7 +116,7 @@ func message(caller, convo, key string, epoch int) exchange {
 // characters that JSON encoders escape in different ways, because both affect digests.
 func script(release string) (writes, reads []exchange) {
 	otherCommit, otherPackage := object{"commit": b64("other")}, object{"keyPackage": b64("other")}
-	expires := time.Now().Add(20 * time.Second).UTC().Format(time.RFC3339Nano) // retries arrive after it
+	expires := time.Now().Add(20 * time.Second).UTC().Format(time.RFC3339Nano) // this time has passed when the test retries the requests
 	writes = []exchange{
 		write(bob, "publishKeyPackage", "p1", object{"keyPackage": b64("bob 1"), "cipherSuite": suite}, otherPackage),
 		write(bob, "publishKeyPackage", "p2", object{"keyPackage": b64("bob 2"), "cipherSuite": suite}, otherPackage),

@@ -202,7 +202,7 @@ func TestTransferKeepsEveryAnswer(t *testing.T) {
 			delete(got.(object), "cursor")
 			delete(e.Response.(object), "cursor")
 		}
-		if strings.HasPrefix(e.Endpoint, "getConvos") { // and so does a tag
+		if strings.HasPrefix(e.Endpoint, "getConvos") { // a membersTag also belongs to one database
 			for _, view := range slices.Concat(got.(object)["conversations"].([]any), e.Response.(object)["conversations"].([]any)) {
 				delete(view.(object), "membersTag")
 			}

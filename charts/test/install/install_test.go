@@ -101,7 +101,7 @@ func (n *namespace) run(program string, args ...string) string {
 	n.t.Helper()
 	out, err := n.try(n.t, "", program, append(args, "--namespace="+n.name)...)
 	if err != nil {
-		events, _ := n.try(n.t, "", "kubectl", "events", "--types=Warning", "--namespace="+n.name) // its output includes its error
+		events, _ := n.try(n.t, "", "kubectl", "events", "--types=Warning", "--namespace="+n.name) // if kubectl fails, events contains its error
 		n.t.Fatalf("%s %s: %v\n%s\n%s", program, strings.Join(args, " "), err, out, events)
 	}
 	return out

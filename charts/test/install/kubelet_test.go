@@ -13,7 +13,7 @@ import (
 	core "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
-// runPods does the kubelet's part for the pods of a namespace, until the test ends.
+// runPods stands in for the kubelet: it starts the pods of a namespace until the test ends.
 func (c *cluster) runPods(t *testing.T, namespace string) {
 	config := rest.CopyConfig(c.config)
 	config.QPS = -1

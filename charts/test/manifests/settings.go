@@ -8,7 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// podVariables stay in the pod: the flags of its set of nodes, and what follows from its resources.
+// podVariables are the variables that stay in the pod instead of moving to the ConfigMap. They are the actor flags of
+// the pod's StatefulSet, and the Go runtime's limits, which follow from the pod's resources.
 var podVariables = []string{"ENABLE_ACTOR_SYSTEM", "ACTOR_ROLLOUT_PERCENT", "GOMEMLIMIT", "GOMAXPROCS"}
 
 // extractSettings moves the settings from the pod in the tree of a StatefulSet to a ConfigMap of the same name, which

@@ -18,7 +18,8 @@ var errNotPublic = errors.New("must be a public address")
 type Guard struct {
 	// IsPublic reports whether an address belongs to the Internet.
 	IsPublic func(netip.Addr) bool
-	// AllowedHosts may have private addresses, and use HTTP. Each is a host, or host:port for one port.
+	// AllowedHosts are the hosts that may have private addresses and use plain HTTP. An entry is a host, or host:port
+	// to allow only one port.
 	AllowedHosts []string
 }
 
@@ -28,7 +29,8 @@ func (g Guard) allows(u *url.URL) bool {
 	})
 }
 
-// parse checks what the URL of an endpoint reveals. The addresses of a name are checked when it is dialed.
+// parse parses the URL of an endpoint, and refuses it if its scheme or its IP address is not allowed. If the URL has a
+// host name, checkAddress checks the name's addresses when the connection is opened.
 func (g Guard) parse(endpoint string) (*url.URL, error) {
 	u, err := parseURL(endpoint)
 	if err != nil || g.allows(u) {
@@ -43,7 +45,8 @@ func (g Guard) parse(endpoint string) (*url.URL, error) {
 	return u, nil
 }
 
-// checkAddress is the Control function of a net.Dialer, so a name cannot change its address after the check.
+// checkAddress refuses an address that is not public. It is the Control function of a net.Dialer, so it checks the very
+// address that is dialed, and a host name cannot resolve to another one after the check.
 func (g Guard) checkAddress(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !g.IsPublic(to.Addr()) {
 		return errNotPublic

@@ -5,7 +5,8 @@ import "sync"
 const (
 	// hostSlots allows 5,000 requests a second to a service that is 100 ms away.
 	hostSlots = 512
-	// totalSlots and retrySlots bound the open requests. One host gets an eighth of each.
+	// totalSlots bounds the open requests of first attempts, and retrySlots those of retries. One host gets an eighth
+	// of each limit.
 	totalSlots = 8 * hostSlots
 	retrySlots = 1024
 )
@@ -18,8 +19,8 @@ type lane struct {
 
 	mu    sync.Mutex
 	open  int
-	hosts map[string]*host // those with open or waiting requests
-	turns []*host          // those with a waiting request and a free slot
+	hosts map[string]*host // the hosts with open or waiting requests
+	turns []*host          // the hosts with a waiting request and a free slot
 }
 
 type host struct {

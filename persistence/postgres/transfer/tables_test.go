@@ -10,7 +10,7 @@ import (
 	"catbird/test/sqlitetest"
 )
 
-// uncopied are the tables of SQLite that have no content of users.
+// uncopied are the tables of SQLite that the transfer skips, because they hold no content of users.
 var uncopied = []string{
 	"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes", "catbird_member_changes", "catbird_departures", "catbird_jobs", "catbird_versions",
 	"catbird_long_retention",
