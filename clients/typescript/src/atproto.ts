@@ -66,7 +66,7 @@ export interface CurrentProfile {
   /** As it is stored, even if person() would not show it. */
   displayName?: string
   hasPicture: boolean
-  /** For display: a browser returns a small copy. It is missing if the picture cannot be fetched or shown. */
+  /** For display: a browser returns a small version. It is missing if the picture cannot be fetched or shown. */
   picture?: Picture
 }
 

@@ -26,7 +26,7 @@ export const fingerprint = (device: DeviceKey) => `${nameOf(device)} ${toBase64(
 export const untrusted = (device: DeviceKey) =>
   new CatbirdError('UntrustedDevice', `the key of ${JSON.stringify(nameOf(device))} is not trusted`)
 
-/** Returns a copy without the private key, for the app's Identity. */
+/** Returns a clone without the private key, for the app's Identity. */
 export const publicPart = ({ did, deviceId, signatureKey }: DeviceKey): DeviceKey => ({
   did,
   deviceId,

@@ -55,7 +55,7 @@ export class Subscription {
 }
 
 /**
- * Serves one connection. If it was closed without notice, all clients of the node may have lost theirs at once, and the
+ * Serves one connection. If it was closed without warning, all clients of the node may have lost theirs at once, and the
  * result is the time over which they should return. Otherwise it is 0.
  */
 async function connect(

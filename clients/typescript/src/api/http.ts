@@ -185,7 +185,7 @@ export class Http {
       headers,
       cache: 'no-store',
       ...(body && { method: 'POST', body }),
-      // Unless both are set, fetch keeps a copy of the body for a redirect or a login prompt.
+      // Unless both are set, fetch keeps the whole body for a redirect or a login prompt.
       ...(body instanceof Uint8Array && { redirect: 'error', window: null }),
     }).catch((error: unknown) => {
       this.#setOwner(convo, null)

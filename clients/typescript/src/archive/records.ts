@@ -35,7 +35,7 @@ export const count = (value: unknown) =>
 export const convoId = (value: unknown) => (/^[!-~]{1,512}$/.test(text(value)) ? text(value) : refuse('an id'))
 export const list = <T>(value: unknown, read: (value: unknown) => T) =>
   Array.isArray(value) ? value.map(read) : refuse('a list')
-// A copy, because a view would keep the whole frame in memory.
+// The bytes are cloned, because a view would keep the whole frame in memory.
 export const bytes = (value: unknown) => (value instanceof Uint8Array ? value.slice() : refuse('binary'))
 const profile = (value: unknown) => (bytes(value).length <= MAX_ENCODED_BYTES ? bytes(value) : refuse('a profile'))
 

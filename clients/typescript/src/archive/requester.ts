@@ -79,12 +79,12 @@ class OwnRequest implements OwnHistoryRequest {
       const { responderId, responderKey } = await fetchRequest(me, this.#id)
       return responderId && responderKey ? { deviceId: responderId, key: bytesOf(responderKey) } : undefined
     }
-    const offered = await waitFor(me, answered, { signal })
-    const asked = await this.#update(({ responder = offered }) => ({ responder }))
+    const first = await waitFor(me, answered, { signal })
+    const asked = await this.#update(({ responder = first }) => ({ responder }))
     const { code } = await this.#agree(asked)
     const key = { $bytes: asked.keys.publicKey }
     await me.link.call('updateHistoryRequest', { requestId: this.#id, deviceId: me.deviceId, key })
-    return { code, deviceId: (asked.responder ?? offered).deviceId }
+    return { code, deviceId: (asked.responder ?? first).deviceId }
   }
 
   confirm(options: HistoryOptions = {}): Promise<TransferSummary> {

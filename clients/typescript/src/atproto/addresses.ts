@@ -41,7 +41,7 @@ export function isPermitted(url: string, { allowLocalhost, allowPrivate }: Allow
   return protocol === 'https:' && (allowPrivate || !isPrivate(hostname))
 }
 
-/** In Node, throws if a name resolves to a private address. Browsers offer no DNS lookup. */
+/** In Node, throws if a name resolves to a private address. Browsers have no DNS lookup. */
 export async function checkAddresses(hostname: string): Promise<void> {
   const { process } = globalThis as { process?: Partial<Pick<NodeJS.Process, 'getBuiltinModule'>> }
   const dns = process?.getBuiltinModule?.('node:dns')

@@ -73,7 +73,7 @@ export function replacing(own: Own, more: Revision[]): Own {
   return { ...own, attemptedAt: undefined, replaces: [...byId.values()] }
 }
 
-/** After a conflict, the backup belongs to another copy of the store. */
+/** After a conflict, the backup belongs to another clone of the store. */
 export const hasConflict = (own: Own) => own.error?.code === 'BackupConflict'
 
 /** Brings this device's backup up to date now. Returns false if it has none. */

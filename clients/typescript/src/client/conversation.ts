@@ -171,7 +171,7 @@ export class Conversation {
    * Posts a message's content in the conversation `to`, and returns the new id. It first downloads the files that
    * the device lacks, and sends nothing if one is gone. The options are those of post(). With `file`, the post has
    * only the file at that index, and no text. It throws PictureUnreadable or VideoUnreadable for a file whose metadata
-   * cannot be removed. With `keepMetadata`, such a file is copied unchanged.
+   * cannot be removed. With `keepMetadata`, such a file is forwarded unchanged.
    */
   async forward(
     id: string,
@@ -466,7 +466,7 @@ export class Conversation {
 
   /**
    * Yields the first messages of a direct invitation, and again whenever they change. They are not verified, and the
-   * sender cannot notice that they were read. Once it is no longer an invitation, the last result is empty.
+   * sender cannot tell that they were read. Once it is no longer an invitation, the last result is empty.
    */
   preview({ signal }: { signal?: AbortSignal } = {}): AsyncGenerator<InvitationPreview, void> {
     const isOpen = () => {

@@ -46,7 +46,7 @@ export interface MessageRow {
   unread?: boolean
   /** The later versions, oldest first. */
   edits?: Source[]
-  /** Where the device has received the same message again. */
+  /** Where the device has received the same message again, as a copy or a repetition. Stores have this name. */
   copies?: Source[]
   reactions?: Reference[]
   /** When each account last took back what may have been a vote. That erases the reaction, so nothing else shows it. */
@@ -133,11 +133,11 @@ function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
 
 /** Gives up all versions of a message and its reactions, for good. */
 export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
-  const { edits = [], copies = [], reactions = [] } = row
+  const { edits = [], copies: repetitions = [], reactions = [] } = row
   const { withdrawn: _withdrawn, ...rest } = row
   return {
     row: { ...rest, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
-    erase: row.erased ? [] : [row.source, ...edits, ...copies, ...reactions.map(reaction => reaction.source)],
+    erase: row.erased ? [] : [row.source, ...edits, ...repetitions, ...reactions.map(reaction => reaction.source)],
   }
 }
 

@@ -61,7 +61,7 @@ export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, con
 
 /**
  * Returns the id that a typed message shares with all others from the same draft, if its content has changed in the
- * outbox. A store that is restored from a copy can send the draft again, with other uploads.
+ * outbox. A store that is restored from a backup can send the draft again, with other uploads.
  */
 export function sharedIdOf({ sender, data, typed }: Omit<Raw, 'createdAt'>, convoId: string): string | undefined {
   try {

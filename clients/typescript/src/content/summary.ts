@@ -13,7 +13,7 @@ function fileKindOf(files: { type: string }[]): FileKind | undefined {
   return files.every(({ type }) => kindOf(type) === kind) ? (kind as FileKind | undefined) : undefined
 }
 
-/** Cuts a text between characters. The result is a copy, which does not keep the whole text in memory. */
+/** Cuts a text between characters. The result is a new string, which does not keep the whole text in memory. */
 const startOf = (text: string) =>
   Array.from(text.slice(0, 2 * SUMMARY_LENGTH))
     .slice(0, SUMMARY_LENGTH)

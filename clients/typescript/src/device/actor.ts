@@ -177,10 +177,10 @@ export class Actor {
   /** Gives the server the consent to an invitation that needs no answer of the user. */
   async #acceptExpected(view: ConvoView, groups?: Groups): Promise<Expected | undefined> {
     const { context } = this
-    const { offer, seq } = this.state.current
+    const { offer: seed, seq } = this.state.current
     // Any member can sign the later welcomes, which add the device back.
-    const welcomed = offer
-      ? { grants: offer.grants, by: offer.by, seq: offer.seq ?? 0 }
+    const welcomed = seed
+      ? { grants: seed.grants, by: seed.by, seq: seed.seq ?? 0 }
       : (await previewWelcome(context, this.id, seq)).welcomed
     try {
       const expected = welcomed && (await checkExpected(context, this.id, welcomed, groups))
@@ -217,15 +217,15 @@ export class Actor {
   }
 
   async #accept(directWith?: string): Promise<void> {
-    const { info, holds, offer } = this.state.current
+    const { info, holds, offer: seed } = this.state.current
     const { starts } = this.#parts
     // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
     const ended = info.status === 'removed' && holds.length > 0
     if (info.status !== 'removed')
       await this.#ensure(() => (directWith === undefined ? starts.noteAcceptance(true) : starts.noteDirect(directWith)))
-    if (ended && offer) {
-      const isGenuine = !offer.by || (await this.context.lookups.hasSigned(offer.by).catch(() => true))
-      await this.#ensure(() => starts.noteLateAcceptance(offer, !isGenuine))
+    if (ended && seed) {
+      const isGenuine = !seed.by || (await this.context.lookups.hasSigned(seed.by).catch(() => true))
+      await this.#ensure(() => starts.noteLateAcceptance(seed, !isGenuine))
     }
     await (ended ? this.noteAccepted() : this.#consent())
     await this.#awaitStep(() => this.saveBookmark())
@@ -437,8 +437,8 @@ export class Actor {
 
   /** Wakes the predecessors whose held messages may wait for this roster. */
   #passOnRoster(): void {
-    const { rosterLog, offer, vouched } = this.state.current
-    const basis = [rosterLog, offer, vouched]
+    const { rosterLog, offer: seed, vouched } = this.state.current
+    const basis = [rosterLog, seed, vouched]
     if (basis.every((source, i) => source === this.#basis[i])) return
     this.#basis = basis
     for (const { info } of shownBefore(this.state.current, this.host.snapshotOf)) if (info.held) this.host.wake(info.id)

@@ -14,8 +14,8 @@ import { Rejoins } from '../receive/rejoins.js'
 import { Stamps } from '../receive/stamps.js'
 import { AddBack } from '../send/addback.js'
 import { Amendments } from '../send/amendments.js'
-import { Copies } from '../send/copies.js'
 import { Departure } from '../send/departure.js'
+import { EarlierSends } from '../send/earliersends.js'
 import { Handover } from '../send/handover.js'
 import type { Host } from '../send/host.js'
 import { Invitation } from '../send/invitation.js'
@@ -79,8 +79,8 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
   return {
     ...{ ...parts, context, host, requests, starts, state, task, trust },
-    copies: new Copies(state, notices),
     departure: new Departure(context, state, { ...parts, starts, task, trust, reportLoss }),
+    earlierSends: new EarlierSends(state, notices),
     handover: new Handover(state.self, messages, { ...parts, requests }),
     invitation: new Invitation(context, state, starts),
     submitter: new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps),

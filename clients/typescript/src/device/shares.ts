@@ -147,7 +147,7 @@ export class Shares {
       throw new CatbirdError('Unavailable', 'the device cannot read the latest messages now', { temporary: true })
   }
 
-  /** An admin's share is sent even if it is empty, because it ends the offer on the other admins' devices. */
+  /** An admin's share is sent even if it is empty, because it empties `toShareWith` on the other admins' devices. */
   async #send(actor: Actor, to: string[], evenIfEmpty = false): Promise<void> {
     const { id: convoId, outbox, state } = actor
     const history = this.#historyOf(convoId)

@@ -114,7 +114,7 @@ export class Worker {
 
   /** Takes the next step for a change. Returns false if it has to wait; the task is then woken in time. */
   async #prepare(change: Queued): Promise<boolean> {
-    const { context, copies, invitation, log, outbox, rejoins, requests, state, uploads } = this.parts
+    const { context, earlierSends, invitation, log, outbox, rejoins, requests, state, uploads } = this.parts
     if (change.kind === 'create') return requests.create(change).then(() => true)
     // Without live events, the device does not notice an interruption, and checks the log before each request.
     if (!context.online) await context.wait(async device => device.connecting)
@@ -137,7 +137,7 @@ export class Worker {
     if (info.status === 'replaced' && change.kind !== 'leave')
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${successorOf(state.current)}`)
     if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
-    if (change.kind === 'send' && (await copies.wasDeleted(change))) return outbox.drop(change).then(() => true)
+    if (change.kind === 'send' && (await earlierSends.wasDeleted(change))) return outbox.drop(change).then(() => true)
     if (change.kind === 'send' && !(await uploads.areReady(change))) return false
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? rejoins.takeGrace() : 0
     if (grace > 0) {

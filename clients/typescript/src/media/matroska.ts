@@ -121,14 +121,14 @@ class Cleaner {
   readonly #parts: BlobPart[] = []
   readonly #keptTracks = new Set<number>()
   readonly #zeros = new Blob([new Uint8Array(ZERO_BYTES)])
-  #copied = 0
+  #keptUpTo = 0
 
   constructor(private readonly reader: Reader) {}
 
-  async copy(segment: Element): Promise<BlobPart[]> {
+  async clean(segment: Element): Promise<BlobPart[]> {
     await this.#clean(segment, 0)
     if (this.#keptTracks.size === 0) throw new Error('it has nothing to play')
-    return [...this.#parts, this.reader.file.slice(this.#copied, segment.end)]
+    return [...this.#parts, this.reader.file.slice(this.#keptUpTo, segment.end)]
   }
 
   async #clean(parent: Element, depth: number): Promise<void> {
@@ -176,10 +176,10 @@ class Cleaner {
 
   /** Zeros follow `bytes` up to `end`. */
   #replace(start: number, end: number, bytes: Uint8Array<ArrayBuffer>): void {
-    if (this.#parts.push(this.reader.file.slice(this.#copied, start), bytes) > MAX_CHANGES)
+    if (this.#parts.push(this.reader.file.slice(this.#keptUpTo, start), bytes) > MAX_CHANGES)
       throw new Error('it has too many elements')
     for (let at = start + bytes.length; at < end; at += ZERO_BYTES) this.#parts.push(this.#zeros.slice(0, end - at))
-    this.#copied = end
+    this.#keptUpTo = end
   }
 }
 
@@ -193,12 +193,12 @@ function withoutComments(headers: Uint8Array): Uint8Array<ArrayBuffer> {
     return size
   }
   const [first, second] = [nextSize(), nextSize()]
-  const copy = headers.slice()
-  const comments = copy.subarray(at + first, at + first + second)
+  const cleaned = headers.slice()
+  const comments = cleaned.subarray(at + first, at + first + second)
   if (asciiAt(comments, 0, VORBIS_MAGIC_BYTES) !== '\x03vorbis') throw new Error('its sound is damaged')
   // No vendor, no comments, and the framing bit.
   comments.fill(0, VORBIS_MAGIC_BYTES).set([1], VORBIS_MAGIC_BYTES + 8)
-  return copy
+  return cleaned
 }
 
 /** Returns a WebM or Matroska file without its metadata, and undefined for other formats. Throws if it is damaged. */
@@ -209,5 +209,5 @@ export async function bareMatroska(file: Blob): Promise<Blob | undefined> {
   const isWebm = asciiAt(await reader.field(header, ID.docType), 0, 4) === 'webm'
   const segment = await reader.elementAt(header.end, file.size)
   if (segment.id !== ID.segment) throw new Error('it has no segment')
-  return new Blob(await new Cleaner(reader).copy(segment), { type: isWebm ? 'video/webm' : 'video/x-matroska' })
+  return new Blob(await new Cleaner(reader).clean(segment), { type: isWebm ? 'video/webm' : 'video/x-matroska' })
 }

@@ -41,7 +41,7 @@ interface Chunk {
 /** Returns a video without its metadata, and undefined for other formats. Throws if it is damaged. */
 export async function bareMp4(file: Blob): Promise<Blob | undefined> {
   if (!FIRST_BOXES.includes(asciiAt(await read(file, 0, HEAD_BYTES), 4, 4))) return undefined
-  return new Blob(await copy(file, TRACKS.video), { type: TYPES.includes(file.type) ? file.type : 'video/mp4' })
+  return new Blob(await rebuild(file, TRACKS.video), { type: TYPES.includes(file.type) ? file.type : 'video/mp4' })
 }
 
 /** Throws if the file is damaged. */
@@ -57,7 +57,7 @@ export async function hasVideoTrack(file: Blob): Promise<boolean> {
 export async function bareAvif(file: Blob): Promise<Blob | undefined> {
   const head = await read(file, 0, LONG_HEAD_BYTES)
   if (asciiAt(head, 4, 8) !== 'ftypavis') return undefined
-  const parts = await copy(file, TRACKS.animation)
+  const parts = await rebuild(file, TRACKS.animation)
   // The brands of a still picture would promise the box `meta`, which has the EXIF data.
   const brands = await read(file, 0, viewOf(head).getUint32(0))
   for (let at = LONG_HEAD_BYTES; at + 4 <= brands.length; at += 4)
@@ -65,7 +65,7 @@ export async function bareAvif(file: Blob): Promise<Blob | undefined> {
   return new Blob([brands, ...parts.slice(1)], { type: 'image/avif' })
 }
 
-async function copy(file: Blob, tracks: string[]): Promise<BlobPart[]> {
+async function rebuild(file: Blob, tracks: string[]): Promise<BlobPart[]> {
   const boxes = await topBoxes(file)
   const moov = only(boxes, 'moov')
   const index = await read(file, moov.start, moov.end)

@@ -255,9 +255,9 @@ async function appendMessage(history: History, fact: Fact, row: MessageRow): Pro
 function addRepetition(history: History, found: Found, source: Source): void {
   const { row } = found
   if (row.kind !== 'message' || sameSource(row.source, source)) return
-  const { copies = [] } = row
-  if (copies.length >= MAX_REPETITIONS) history.erase([source], 'cleared')
-  else history.rows.put({ ...found, row: { ...row, copies: [...copies, source] } })
+  const { copies: repetitions = [] } = row
+  if (repetitions.length >= MAX_REPETITIONS) history.erase([source], 'cleared')
+  else history.rows.put({ ...found, row: { ...row, copies: [...repetitions, source] } })
 }
 
 const adminsOf = ({ state, did }: History, row: Row) =>

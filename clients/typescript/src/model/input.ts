@@ -92,7 +92,7 @@ export function checkPolicy(policy: unknown): Partial<Policy> {
   throw invalid(`a policy sets ${ACTIONS.join(', ')} to "members" or "admins"`)
 }
 
-/** Returns a copy, so that the caller can reuse its buffer. */
+/** Returns a clone, so that the caller can reuse its buffer. */
 export function checkContent(content: unknown): Uint8Array {
   let data: Uint8Array
   if (typeof content === 'string') data = toUtf8(content.slice(0, MAX_CONTENT_BYTES + 1))
@@ -118,7 +118,7 @@ export function checkCount(name: string, value: unknown): number {
   throw invalid(`${name} must be an integer that is not negative`)
 }
 
-/** Returns a copy, because the app's object may be frozen or have getters. */
+/** Returns a clone, because the app's object may be frozen or have getters. */
 export function checkAccountOptions(options: AccountOptions): AccountOptions {
   checkPlatform(options)
   const given: unknown = options.service // JavaScript apps may pass anything, such as a URL object.

@@ -123,7 +123,7 @@ export class Entries {
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
       if (pending.rotates) patch.push(afterRotation({ ...state.current, group }))
-      // The notice counts as sent even if the engine has ignored it, or the device would commit for ever.
+      // The report of the loss counts as sent even if the engine has ignored it, or the device would commit for ever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
     if (pending.position !== undefined)
@@ -143,13 +143,13 @@ export class Entries {
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
-  async noteLoss(mark: Mark, { loss: notice }: Pick<Header, 'loss'> = {}): Promise<Patch> {
-    if (!notice) return []
-    const concerned = notice.until >= this.context.registration.since && !(await hasRead(this.context.messages, notice))
+  async noteLoss(mark: Mark, { loss: report }: Pick<Header, 'loss'> = {}): Promise<Patch> {
+    if (!report) return []
+    const concerned = report.until >= this.context.registration.since && !(await hasRead(this.context.messages, report))
     const { group, loss } = this.state.current
     // A device without keys reports the loss again when it rejoins, so that the senders repeat what it could not read.
-    const reported = group && loss?.until === notice.until && queue.lossReported(loss, mark)
-    return [concerned && [noteGaps('restored', notice), queue.mayBeLost(this.state.current, notice.until)], reported]
+    const reported = group && loss?.until === report.until && queue.lossReported(loss, mark)
+    return [concerned && [noteGaps('restored', report), queue.mayBeLost(this.state.current, report.until)], reported]
   }
 
   async #dropKeys(cause: Uint8Array, patch: Patch = []): Promise<void> {

@@ -70,7 +70,7 @@ export class Joiner {
     await this.entries.applyOwn(pending, mark, readUpTo(mark))
   }
 
-  /** An unusable welcome is confirmed too, because the server would keep offering it. */
+  /** An unusable welcome is confirmed too, because the server would keep returning it. */
   async confirmWelcome(): Promise<void> {
     const { api, keyPackages, signer } = this.context
     if (this.state.current.welcome) await this.log.confirm() // After a restore, its seq may be that of another welcome.

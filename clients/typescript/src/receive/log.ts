@@ -326,7 +326,7 @@ export class Log {
     await this.state.update(
       skipped,
       keysSkipped(before, seq - read),
-      // A copy of this device's store may have sent some of them.
+      // A clone of this device's store may have sent some of them.
       keysMayBeUsed(before),
       queue.mayRepeat(before, anchor ? Date.parse(anchor.createdAt) : 0),
       pending && queue.stage({ ...pending, mayHaveExpired: true }),

@@ -1,4 +1,4 @@
-// Reads the first messages of a direct invitation with a copy of its keys. It stores nothing, and asks only the server,
+// Reads the first messages of a direct invitation with a clone of its keys. It stores nothing, and asks only the server,
 // so the conversation is read as usual once the user accepts. See docs/protocol.md.
 import type { WorkerContext } from '../account/context.js'
 import type { Entry } from '../api/api.js'

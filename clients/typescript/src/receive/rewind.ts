@@ -14,7 +14,7 @@ import { listedIn } from '../state/info.js'
 import { mayHaveMissed } from '../state/review.js'
 import { patchPosition, type Patch } from '../state/patch.js'
 import { profileHashIn } from '../state/profiles.js'
-import type { Item, Mark, Noticed, Queued, Snapshot } from '../state/snapshot.js'
+import type { Item, Mark, KnownLoss, Queued, Snapshot } from '../state/snapshot.js'
 import { rosterIn } from '../state/standing.js'
 import { forgetEpochs } from '../messages/trail.js'
 import { isWithdrawn } from '../state/typed.js'
@@ -138,13 +138,13 @@ async function latestOwnDeleted(messages: MessagesView): Promise<number[]> {
 }
 
 /** Returns the previous loss, unless the log up to `fork` has everything with which the device has handled it. */
-function unsettledLoss({ loss, redo }: Snapshot, fork?: Mark): Noticed | undefined {
+function unsettledLoss({ loss, redo }: Snapshot, fork?: Mark): KnownLoss | undefined {
   if (!loss || !fork || loss.notice === 'due' || redo.some(change => change.kind === 'resend')) return loss
   return Date.parse(fork.createdAt) < (loss.handledAt ? Date.parse(loss.handledAt) : loss.until) ? loss : undefined
 }
 
-/** The result ends later than any entry that was lost, so that no device takes its notice for one that it has read. */
-const combine = (earlier: Noticed, later: Noticed, now: number): Noticed => ({
+/** The result ends later than any entry that was lost, so that no device takes its report for one that it has read. */
+const combine = (earlier: KnownLoss, later: KnownLoss, now: number): KnownLoss => ({
   ...later,
   fromSeq: Math.min(earlier.fromSeq, later.fromSeq),
   toSeq: Math.max(earlier.toSeq, later.toSeq),
@@ -153,18 +153,18 @@ const combine = (earlier: Noticed, later: Noticed, now: number): Noticed => ({
   several: true,
 })
 
-/** Reports whether the device had read the entries of a notice before they were lost. */
-export async function hasRead(messages: MessagesView, notice: Loss): Promise<boolean> {
+/** Reports whether the device had read the entries of a reported loss before they were lost. */
+export async function hasRead(messages: MessagesView, report: Loss): Promise<boolean> {
   const { info, loss } = messages.state.current
-  if (!loss || loss.several || notice.until <= loss.after || notice.until > loss.until) return false
-  // The device may have missed an earlier restore, and read the entries that have replaced those of the notice.
-  if (notice.toSeq > loss.toSeq) return false
+  if (!loss || loss.several || report.until <= loss.after || report.until > loss.until) return false
+  // The device may have missed an earlier restore, and read the entries that have replaced those of the report.
+  if (report.toSeq > loss.toSeq) return false
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
     const { seq, createdAt, late, fromNotice } = await messages.read(position)
     if (fromNotice) continue
     const time = Date.parse(createdAt)
-    if (time <= notice.until && !late) break
-    if (notice.until < time && time <= loss.until && seq <= notice.toSeq) return false
+    if (time <= report.until && !late) break
+    if (report.until < time && time <= loss.until && seq <= report.toSeq) return false
   }
   return true
 }
@@ -270,7 +270,7 @@ export async function rewind(
   const stillMember = log.isMemberSince(forkSeq + 1)
   const accepted = before.info.accepted || before.acceptedUntil === before.seq
   const keepsGroup = group !== undefined && epochKept
-  const loss: Noticed = {
+  const loss: KnownLoss = {
     ...range,
     after: fork ? Date.parse(fork.createdAt) : 0,
     until: before.anchor ? Date.parse(before.anchor.createdAt) : now,
@@ -296,8 +296,8 @@ export async function rewind(
     queue.mayBeLost(state.current),
     queue.unstage(),
     queue.repeat(state.current, redo, 'first'),
-    queue.noticeLoss(earlier ? combine(earlier, loss, now) : loss),
-    // Only members can read the notices of those who had received more.
+    queue.recordLoss(earlier ? combine(earlier, loss, now) : loss),
+    // Only members can read the reports of those who had received more.
     !stillMember && noteGaps('restored', range),
   ]
 }
@@ -308,14 +308,14 @@ export async function rewind(
  *
  * Any member can claim a loss. So a device repeats messages only if it has seen the restore itself, and recently.
  */
-export async function afterRejoin(messages: MessagesView, notice: Loss, now: number): Promise<Patch> {
+export async function afterRejoin(messages: MessagesView, report: Loss, now: number): Promise<Patch> {
   const { state } = messages
   const { info, loss } = state.current
-  if (!loss || loss.after > notice.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return []
+  if (!loss || loss.after > report.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return []
   const own: Queued[] = []
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
     const { id, repeatable, late, erased, createdAt: lostAt } = await messages.read(position)
-    if (Date.parse(lostAt) <= notice.until && !late) break
+    if (Date.parse(lostAt) <= report.until && !late) break
     if (id && repeatable && !erased) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
   }
   return queue.repeat(state.current, own.slice(-MAX_REPEATED_FOR_REJOINED), 'last')

@@ -3,7 +3,7 @@ import type { ConvoView } from '../api/api.js'
 import { fromBase64 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import type { Vouched } from '../protection/bookmark.js'
-import { isVacant } from '../protection/offer.js'
+import { isVacant } from '../protection/seed.js'
 import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -70,11 +70,11 @@ export class Invitation {
   /** Reports whether observe() needs the newest welcome. */
   needsWelcome(listed: Listed): boolean {
     const { current } = this.state
-    const { locked, info, offer } = current
-    const lacksOffer = isVacant(offer, Date.now())
+    const { locked, info, offer: seed } = current
+    const lacksSeed = isVacant(seed, Date.now())
     if (!listed.view.protected && !isNeverPlain(current)) return false
-    if (this.#isOpen(listed)) return !locked || info.accepted || lacksOffer
-    return lacksOffer && !hasBasis(current, this.context.signer.did)
+    if (this.#isOpen(listed)) return !locked || info.accepted || lacksSeed
+    return lacksSeed && !hasBasis(current, this.context.signer.did)
   }
 
   /** Stores an entry of getConvos. */

@@ -80,7 +80,7 @@ export async function replace(
     const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
-  // The server copies the time only for the members who are added after the link.
+  // The server passes on the time only for the members who are added after the link.
   if (info.muted && info.archivedAt !== undefined)
     await context.api.call('archiveConvo', { convoId: successor }).catch(() => undefined)
 }

@@ -126,7 +126,7 @@ export class Submitter {
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
     // The account may have lost the right since the original.
     const unlessRepeated = ignore(...(repeated === undefined ? [] : ['NotAuthorized']))
-    // This comes first, so that a restore which brings the messages back also loses the deletion, and is noticed.
+    // This comes first, so that a restore which brings the messages back also loses the deletion, and is detected.
     if (erases.length > 0) await this.erasures.erase(erases).catch(unlessRepeated)
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
     await this.context.wait(device => device.api.session.accessToken())

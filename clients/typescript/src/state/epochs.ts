@@ -59,7 +59,7 @@ export const publicState = (observed: Uint8Array | undefined) => patchKeys({ obs
 /** Sets what the device must do before it sends in this epoch. */
 export const repairBy = (repair: 'commit' | 'rejoin') => patchKeys({ repair })
 
-/** A copy of this device's store may have used keys that look unused, so the device must not send in this epoch. */
+/** A clone of this device's store may have used keys that look unused, so the device must not send in this epoch. */
 export const keysMayBeUsed = ({ repair }: Snapshot) => repairBy(repair ?? 'commit')
 
 /** Records who could read the messages that a restore has lost. */

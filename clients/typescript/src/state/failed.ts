@@ -4,7 +4,7 @@ import { composeMessage } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, decodeContent, roomUri } from '../content/mimi.js'
 import { patchQueue, type Patch } from './patch.js'
-import { idsOfCopies, Renamer } from './renames.js'
+import { possibleIds, Renamer } from './renames.js'
 import type { Outgoing, Snapshot } from './snapshot.js'
 
 const MAX_FAILED = 100
@@ -22,7 +22,7 @@ export const mayHaveArrived = ({ error, mayRepeatSince }: Outgoing) =>
 
 /** Returns the ids of the messages whose deletion also ends a failed entry: its own, and the one that it edits. */
 export const subjectsOf = (change: Outgoing, self: string, convoId: string): string[] => [
-  ...(mayHaveArrived(change) ? idsOfCopies(change, self, convoId) : []),
+  ...(mayHaveArrived(change) ? possibleIds(change, self, convoId) : []),
   ...(change.editOf === undefined ? [] : [change.editOf]),
 ]
 

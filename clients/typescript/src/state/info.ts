@@ -85,19 +85,19 @@ export function deriveInfo(
 }
 
 function standingIn(snapshot: Snapshot, listed: string[], self: string): Partial<Standing> & { members: string[] } {
-  const { info, offer, vouched } = snapshot
+  const { info, offer: seed, vouched } = snapshot
   const roster = rosterIn(snapshot, self)
-  const isShown = offer?.kind === 'invitation' && !(info.accepted && hasBasis(snapshot, self))
+  const isShown = seed?.kind === 'invitation' && !(info.accepted && hasBasis(snapshot, self))
   if (isShown) {
-    const { members, ...roles } = standingOf(offer.grants)
+    const { members, ...roles } = standingOf(seed.grants)
     // A direct conversation can have nobody else, so it can show that the inviter has left.
     const gone = minus(info.directWith === undefined ? [] : [info.directWith], listed)
-    return { ...(!offer.withRoles && roles), members: minus(members, gone) }
+    return { ...(!seed.withRoles && roles), members: minus(members, gone) }
   }
   // Between two sets of keys, the group is taken to be as it was.
   const isPlain = snapshot.group !== undefined && !charterOf(snapshot.group, self)
   const inGroup = info.accepted && !isPlain ? membersIn(roster.state) : []
-  const roles = hasStarted(roster) ? roster.granted : (vouched ?? (offer?.withRoles ? undefined : offer?.grants))
+  const roles = hasStarted(roster) ? roster.granted : (vouched ?? (seed?.withRoles ? undefined : seed?.grants))
   return { ...(roles && standingOf(roles)), members: inGroup.length > 0 ? both(listed, inGroup) : listed }
 }
 

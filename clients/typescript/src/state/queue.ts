@@ -2,7 +2,7 @@
 import type { Loss } from '../mls/header.js'
 import type { Setting } from '../model/types.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
-import type { Mark, Noticed, Pending, Queued, Snapshot } from './snapshot.js'
+import type { Mark, KnownLoss, Pending, Queued, Snapshot } from './snapshot.js'
 
 /** Makes a request the pending one. */
 export const stage = (pending: Pending) => patchQueue({ pending })
@@ -58,18 +58,18 @@ export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | '
   return patchQueue({ redo: place === 'first' ? [...changes, ...others] : [...others, ...changes] })
 }
 
-/** The device has noticed that the server has lost entries. */
-export const noticeLoss = (loss: Noticed) => patchQueue({ loss })
+/** The device has detected that the server has lost entries. */
+export const recordLoss = (loss: KnownLoss) => patchQueue({ loss })
 
 /** The next commit must report a loss that the device has not compared with its own messages. */
-export const reportLoss = (loss: Loss) => noticeLoss({ ...loss, after: loss.until - 1, notice: 'due' })
+export const reportLoss = (loss: Loss) => recordLoss({ ...loss, after: loss.until - 1, notice: 'due' })
 
 /** The entry at `mark` has reported the loss to the members. */
-export const lossReported = (loss: Noticed, { createdAt }: Mark) =>
+export const lossReported = (loss: KnownLoss, { createdAt }: Mark) =>
   patchQueue({ loss: { ...loss, notice: 'sent', handledAt: createdAt } })
 
 /** The entry at `mark` has repeated one of the lost messages. */
-export const lossRepeated = (loss: Noticed, { createdAt }: Mark) =>
+export const lossRepeated = (loss: KnownLoss, { createdAt }: Mark) =>
   patchQueue({ loss: { ...loss, handledAt: createdAt } })
 
 export const queuedSetting = ({ outbox }: Snapshot): Setting | undefined =>

@@ -30,8 +30,8 @@ export const firstName = ({ renames = [] }: Pick<Snapshot, 'renames'>, name: str
 /** Such a message has never been encrypted. */
 export const hasUnsentFiles = ({ typed }: Outgoing) => typed?.attachments?.some(isUnsent) === true
 
-/** Returns the ids under which others have a queued message, if a copy of the store has sent it. */
-export function idsOfCopies({ key, data, typed }: Outgoing, sender: string, convoId: string): string[] {
+/** Returns the ids under which others have a queued message, if a clone of the store has sent it. */
+export function possibleIds({ key, data, typed }: Outgoing, sender: string, convoId: string): string[] {
   const raw = { sender, createdAt: '', id: key, data, typed: typed && (true as const) }
   const id = idOf(raw, convoId)
   return typed ? [id, sharedIdOf(raw, convoId) ?? sharedIdFor(id, sender, convoId)] : [id]

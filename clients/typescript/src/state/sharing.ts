@@ -1,4 +1,4 @@
-// Records which shares of the history the device has yet to send, to offer and to fetch.
+// Records which shares of the history the device has yet to send, to suggest and to fetch.
 import { nameOf } from '../account/lookups.js'
 import { equal } from '../base/bytes.js'
 import { pointerIn } from '../content/pointer.js'

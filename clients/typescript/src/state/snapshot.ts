@@ -7,7 +7,7 @@ import type { AsOf, Change, ConversationInfo, Covered, Sending, StoredMessage } 
 import type { SignedEpoch } from '../protection/bookmark.js'
 import type { Grant } from '../protection/grants.js'
 import type { Stamped } from '../protection/notice.js'
-import type { Offer } from '../protection/offer.js'
+import type { Seed } from '../protection/seed.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { Proof } from '../protection/proof.js'
 import type { RosterLog } from '../protection/rosterlog.js'
@@ -124,9 +124,10 @@ export type Reader = [did: string, position: number, keys?: [key: string, positi
 /** The messages of a device that cannot be verified yet, or whose account is not in the roster. They have the numbers from `first` to before `next`. */
 export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
 
-/** A loss that this device has noticed. It had read the lost entries from the time `after` on. */
-export interface Noticed extends Loss {
+/** A loss that this device has detected. It had read the lost entries from the time `after` on. */
+export interface KnownLoss extends Loss {
   after: number
+  /** Whether a commit must report the loss to the others. The field keeps the name under which stores have it. */
   notice: 'needless' | 'due' | 'sent'
   /** The position of the first lost message. */
   position?: number
@@ -186,7 +187,7 @@ export interface Keys {
   lastProfileHash?: string
   /** The accounts that came after this device, and the keys that came after their account. */
   entered: readonly Reader[]
-  /** All accounts and keys that were in the group when this device lost it or noticed a restore. Release 0.4 kept no keys. */
+  /** All accounts and keys that were in the group when this device lost it or detected a restore. Release 0.4 kept no keys. */
   readers: readonly Reader[]
 }
 
@@ -231,8 +232,8 @@ export interface Queue {
   failed: readonly Outgoing[]
   /** The latest new names of unsent messages and their files, oldest first. */
   renames?: readonly Rename[]
-  /** The latest loss that this device has noticed, and whether it must still tell the others. */
-  loss?: Noticed
+  /** The latest loss that this device has detected, and whether it must still tell the others. */
+  loss?: KnownLoss
   /** The accounts that this device has added, until it has shared the history with them. */
   owedShare?: string[]
   /** On an admin's device, the members who have got a device since the last share for them. */
@@ -256,8 +257,8 @@ export interface Evidence {
   rosterLog?: RosterLog
   /** When the device entered its epoch, in the time of `rosterLog`. The server can choose the number of an epoch. */
   epochAt?: number
-  /** What the roster can start from, until it has. */
-  offer?: Offer
+  /** The seed from which the roster can start, until it has. The field keeps the name under which stores have it. */
+  offer?: Seed
   /** The grants of the account's bookmark, for as long as they can add to the roster. */
   vouched?: Grant[]
   /** The state in which that bookmark was signed. By now, the server may have a bookmark with other grants. */

@@ -11,8 +11,8 @@ import type { Snapshot } from './snapshot.js'
 export const rosterIn = ({ rosterLog }: Snapshot, self: string) => rosterOf(rosterLog, self)
 
 /** Reports whether the device has more than the server's word that the conversation is protected. */
-export const isNeverPlain = ({ rosterLog, vouched, offer }: Snapshot) =>
-  rosterLog !== undefined || vouched !== undefined || (offer?.accepted === true && offer.kind !== 'plain')
+export const isNeverPlain = ({ rosterLog, vouched, offer: seed }: Snapshot) =>
+  rosterLog !== undefined || vouched !== undefined || (seed?.accepted === true && seed.kind !== 'plain')
 
 /** Reports whether the conversation has a roster, or will start one without asking. */
 export const hasBasis = (snapshot: Snapshot, self: string) =>
@@ -24,8 +24,8 @@ export const hasBasis = (snapshot: Snapshot, self: string) =>
 /** Returns the grants of the roster, or those that it will start from. */
 export function basisOf(snapshot: Snapshot, self: string): Grant[] {
   const roster = rosterIn(snapshot, self)
-  const { offer, vouched = [] } = snapshot
-  return hasStarted(roster) ? roster.granted : offer?.accepted ? offer.grants : vouched
+  const { offer: seed, vouched = [] } = snapshot
+  return hasStarted(roster) ? roster.granted : seed?.accepted ? seed.grants : vouched
 }
 
 /** Reports whether a protected conversation is an invitation on this device, even if the account has accepted it. */
@@ -40,12 +40,12 @@ const isBeingRemoved = (snapshot: Snapshot, self: string) =>
 
 /** Returns the info as an app sees it. In the snapshot, `accepted` is the consent that the server has. */
 export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
-  const { info, offer } = snapshot
+  const { info, offer: seed } = snapshot
   const accepted = info.accepted && (!isUndecided(snapshot, self) || isBeingRemoved(snapshot, self))
   if (accepted || !info.protected) return info
-  const invitation = offer?.kind === 'invitation' ? offer : undefined
+  const invitation = seed?.kind === 'invitation' ? seed : undefined
   // The members can be known before the welcome has been read. A new invitation must not appear without it.
-  const isEarly = !info.accepted && isNeverPlain(snapshot) && (!offer || offer.endedAt !== undefined)
+  const isEarly = !info.accepted && isNeverPlain(snapshot) && (!seed || seed.endedAt !== undefined)
   const status = isEarly ? 'removed' : info.status
   return {
     ...info,
@@ -78,9 +78,9 @@ export function isEstablished(snapshot: Snapshot, self: string): boolean {
 }
 
 /** Reports whether the device shows an unanswered invitation, so that it needs no list of members from getConvos. */
-export const isInvited = ({ info, locked, offer }: Snapshot) =>
+export const isInvited = ({ info, locked, offer: seed }: Snapshot) =>
   locked === true &&
   !info.accepted &&
   info.status === 'active' &&
-  offer?.kind === 'invitation' &&
-  offer.endedAt === undefined
+  seed?.kind === 'invitation' &&
+  seed.endedAt === undefined

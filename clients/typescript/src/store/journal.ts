@@ -12,8 +12,8 @@ const ORIGINAL = Symbol.for('catbird.original')
 export type Commit = (writes: Write[]) => Promise<void>
 
 /**
- * Adds `commit` to a built-in store. An app may replace `set` or `delete`, in the object, a copy or a proxy, and then
- * expects to see every write. So `commit` is not copied, and counts only while both are the original ones.
+ * Adds `commit` to a built-in store. An app may replace `set` or `delete`, in the object, a clone or a proxy, and then
+ * expects to see every write. So `commit` is not cloned, and counts only while both are the original ones.
  */
 export const withCommit = (store: OpenStore, commit: Commit): OpenStore =>
   Object.defineProperties(store, {

@@ -12,7 +12,7 @@ import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { Attachment, LogEntry } from '../model/types.js'
 import { deleteIfAllowed } from '../receive/erasures.js'
-import { idsOfCopies } from '../state/renames.js'
+import { possibleIds } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'
 import type { History } from '../messages/history.js'
 import { otherIds } from '../messages/indexer.js'
@@ -40,7 +40,7 @@ async function entriesOf(history: History, owner: History, sources: Source[]) {
 }
 
 const idsIfSent = ({ did, id }: History, change: Outgoing) =>
-  change.mayRepeatSince === undefined ? [] : idsOfCopies(change, did, id)
+  change.mayRepeatSince === undefined ? [] : possibleIds(change, did, id)
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
@@ -139,7 +139,7 @@ export async function carryOver(
 ): Promise<Composed> {
   const content = await view.contentOf(message)
   const files: Attachment[] = []
-  for (const file of content.files) files.push(message.owner === history ? file : await copyFile(history, file))
+  for (const file of content.files) files.push(message.owner === history ? file : await restageFile(history, file))
   const { row, change } = message
   const draft = {
     ...pickContent(content),
@@ -153,13 +153,13 @@ export async function carryOver(
 }
 
 /** An upload belongs to one conversation, so the successor needs its own. */
-async function copyFile({ id, files }: History, file: Attachment): Promise<Attachment> {
+async function restageFile({ id, files }: History, file: Attachment): Promise<Attachment> {
   const original = uploadOf(file)
   if (!original || !(await files.readPiece(original, 0)))
     throw new CatbirdError('ConvoReplaced', 'the files belong to the replaced conversation: post them again')
-  const copy = { ...original, convoId: id }
-  await files.write(copy, files.sourceOf(original), STAGED_MS)
-  return { ...file, url: unsentUrl(copy) }
+  const staged = { ...original, convoId: id }
+  await files.write(staged, files.sourceOf(original), STAGED_MS)
+  return { ...file, url: unsentUrl(staged) }
 }
 
 /** Deletes the versions of a message that its deletion could not name, because they were still in the outbox. */

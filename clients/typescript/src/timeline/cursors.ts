@@ -215,7 +215,7 @@ function placeOf(history: History): Pick<Next, 'convoId' | 'continuesIn'> {
 
 const placed = (history: History, { id, kind, did }: Passage): NextPassage => ({ id, kind, did, ...placeOf(history) })
 
-/** Reports whether another account has written the message, the timeline shows it, and it is no copy of another. */
+/** Reports whether another account has written the message, the timeline shows it, and it is no duplicate of another. */
 async function isNews(history: History, item: Item, index: number): Promise<boolean> {
   if (item.erased || item.sender === history.did || meaningOf(item, 0).kind !== 'message') return false
   const found = await new View(history).find(idOf(item, history.id))

@@ -339,12 +339,12 @@ export class Guard {
     const changes = changesOf(from, to)
     const isNew = from.profileHash !== to.profileHash
     const profile = isNew || header?.sealedProfile ? matchProfile(to.profileHash, bytes) : undefined
-    const offers = isNew || (profile !== undefined && profile.hash !== this.state.current.profile?.hash)
+    const hasProfile = isNew || (profile !== undefined && profile.hash !== this.state.current.profile?.hash)
     const grants = changes.gained.length > 0 || changes.lost.includes(member(this.#self))
     // Most lookups answer at once, and then the app never shows a doubt.
-    const signed = by && (offers || grants) && { by: publicPart(by), verified: await this.trust.checkSender(by) }
+    const signed = by && (hasProfile || grants) && { by: publicPart(by), verified: await this.trust.checkSender(by) }
     const events: Happening[] = []
-    if (offers) events.push({ kind: 'profile', hash: to.profileHash, isNew, ...signed })
+    if (hasProfile) events.push({ kind: 'profile', hash: to.profileHash, isNew, ...signed })
     if (grants || changes.lost.length > 0) events.push({ kind: 'commit', ...changes, ...(grants && signed) })
     return [
       events.length > 0 && recorded(this.state.current, this.#self, events, profile),

@@ -5,7 +5,7 @@ import type { Change } from '../model/types.js'
 import type { Vouched } from '../protection/bookmark.js'
 import { both, charterOf, minus, type Charter } from '../protection/extension.js'
 import { grantsOf, member, membersIn, type Grant } from '../protection/grants.js'
-import { accepted, isVacant, startFrom, type Offer } from '../protection/offer.js'
+import { accepted, isVacant, startFrom, type Seed } from '../protection/seed.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { matchProfile, type EncodedProfile } from '../protection/profile.js'
 import { retrace, type Path } from '../protection/retrace.js'
@@ -69,15 +69,15 @@ export class Starts {
 
   /** Whether a bookmark could start the roster, or add to it. */
   get wantsBookmark(): boolean {
-    const { offer, outbox } = this.state.current
+    const { offer: seed, outbox } = this.state.current
     if (hasStarted(this.#roster)) return this.#roster.provisional === true
-    return outbox[0]?.kind !== 'create' && (!offer?.accepted || offer.provisional === true)
+    return outbox[0]?.kind !== 'create' && (!seed?.accepted || seed.provisional === true)
   }
 
   /** Notes that the user has created the conversation. A plain one has no charter. */
   noteCreation(charter: Charter | undefined, { dids, replaces }: Extract<Change, { kind: 'create' }>): Patch {
     const link = replaces !== undefined && noteInheritance(replaces)
-    if (!charter) return [link, patchEvidence({ offer: this.#accepted(plainOffer([this.#self, ...dids])) })]
+    if (!charter) return [link, patchEvidence({ offer: this.#accepted(plainSeed([this.#self, ...dids])) })]
     const grants = grantsOf(charter)
     const patch = this.#record([
       { kind: 'rejoin', state: grants, signedAt: this.state.current.rosterLog?.now },
@@ -108,16 +108,16 @@ export class Starts {
       return old.endedAt === undefined ? [] : patchEvidence({ offer: { ...old, endedAt: undefined } })
     if (!welcomed && listed.length === 0) return []
     const { profile, ...shown } = welcomed ?? { grants: listed.map(member), withRoles: true, profile: undefined }
-    const offer: Offer = { kind: 'invitation', pending, ...shown }
-    return patchEvidence({ offer, ...(profile && !hasStarted(this.#roster) && { profile }) })
+    const seed: Seed = { kind: 'invitation', pending, ...shown }
+    return patchEvidence({ offer: seed, ...(profile && !hasStarted(this.#roster) && { profile }) })
   }
 
   /** Notes an invitation that needs no answer of the user. */
   noteExpected({ profile, isSubgroup, ...welcomed }: Welcomed & { isSubgroup: boolean }): Patch {
     if (hasBasis(this.state.current, this.#self)) return []
-    const offer = this.#accepted({ kind: 'invitation', ...welcomed })
+    const seed = this.#accepted({ kind: 'invitation', ...welcomed })
     const info = { acceptedFrom: isSubgroup ? welcomed.by?.did : undefined }
-    return patchEvidence({ offer, info, ...(profile && { profile }) })
+    return patchEvidence({ offer: seed, info, ...(profile && { profile }) })
   }
 
   /** Notes a welcome that the device has used. A server that does not know of the protection hands it out at once. */
@@ -141,17 +141,17 @@ export class Starts {
 
   /** Notes that the user accepts what the app has shown. */
   noteAcceptance(explicitly: boolean): Patch {
-    const { info, offer } = this.state.current
-    if (offer?.accepted || (info.accepted && hasBasis(this.state.current, this.#self))) return []
-    const listed = plainOffer(info.members)
-    const shown = offer ?? (info.protected ? { ...listed, kind: 'invitation' as const } : listed)
+    const { info, offer: seed } = this.state.current
+    if (seed?.accepted || (info.accepted && hasBasis(this.state.current, this.#self))) return []
+    const listed = plainSeed(info.members)
+    const shown = seed ?? (info.protected ? { ...listed, kind: 'invitation' as const } : listed)
     return patchEvidence({ offer: this.#accepted({ ...shown, endedAt: undefined }, explicitly) })
   }
 
   /** Notes that the user accepts an invitation that has ended. That proves who has written, and leaves no roster. */
-  noteLateAcceptance(offer: Offer, isRejected: boolean): Patch {
+  noteLateAcceptance(seed: Seed, isRejected: boolean): Patch {
     if (hasStarted(this.#roster) || this.state.current.info.status !== 'removed') return []
-    return this.#record([startFrom(this.#accepted(offer, true), isRejected), { kind: 'leave' }])
+    return this.#record([startFrom(this.#accepted(seed, true), isRejected), { kind: 'leave' }])
   }
 
   /** A message accepts an invitation. So does any other change, if the account has accepted already. */
@@ -173,10 +173,10 @@ export class Starts {
 
   /** Notes that the account is no longer a member. */
   noteEnd(): Patch {
-    const { offer } = this.state.current
+    const { offer: seed } = this.state.current
     // A successor is linked before its members are added.
-    if (offer?.kind === 'successor') return []
-    const shown = offer && !offer.accepted ? { endedAt: Date.now(), ...offer } : undefined
+    if (seed?.kind === 'successor') return []
+    const shown = seed && !seed.accepted ? { endedAt: Date.now(), ...seed } : undefined
     return patchEvidence({ offer: shown, info: { acceptedFrom: undefined }, ...NOTHING_VOUCHED })
   }
 
@@ -189,13 +189,13 @@ export class Starts {
     return current.info.messageCount === 0 && (isAlone ?? !hasBasis(current, this.#self))
   }
 
-  /** Notes the predecessor. run() copies its roster again once the device has read its log to the end. */
+  /** Notes the predecessor. run() takes over its roster again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
     if (!this.isNew && inheritsFrom(this.state.current) !== before.info.id) return []
     const link = [noteInheritance(before.info.id), patchEvidence({ spareProfile: shownProfile(before, this.#self) })]
     const roster = rosterIn(before, this.#self)
     if (hasStarted(this.#roster)) return link
-    if (!isNeverPlain(before)) return [link, patchEvidence({ offer: this.#accepted(plainOffer(listedIn(before))) })]
+    if (!isNeverPlain(before)) return [link, patchEvidence({ offer: this.#accepted(plainSeed(listedIn(before))) })]
     const passedOn = before.offer?.kind === 'successor' ? before.offer.grants : before.vouched
     const grants = hasStarted(roster) ? roster.granted : (passedOn ?? [])
     const provisional = !hasStarted(roster) || roster.provisional
@@ -212,13 +212,13 @@ export class Starts {
   async run(isCaughtUp: boolean): Promise<void> {
     const { state } = this
     await this.#inherit()
-    const { offer, group, info, seq } = state.current
+    const { offer: seed, group, info, seq } = state.current
     if (!group || !charterOf(group, this.#self)) return
-    if (offer && (isCaughtUp || seq >= (offer.seq ?? 0)) && info.accepted && hasBasis(state.current, this.#self)) {
-      const starts = offer.accepted && !hasStarted(this.#roster)
-      const isRejected = starts ? await this.#isRejected(offer) : false
-      if (isRejected === undefined || state.current.offer !== offer) return
-      const start = starts && this.#record([startFrom(offer, isRejected)])
+    if (seed && (isCaughtUp || seq >= (seed.seq ?? 0)) && info.accepted && hasBasis(state.current, this.#self)) {
+      const starts = seed.accepted && !hasStarted(this.#roster)
+      const isRejected = starts ? await this.#isRejected(seed) : false
+      if (isRejected === undefined || state.current.offer !== seed) return
+      const start = starts && this.#record([startFrom(seed, isRejected)])
       await state.update(start, patchEvidence({ offer: undefined }))
     }
     if (!state.current.offer?.accepted) await this.#applyVouched()
@@ -227,8 +227,8 @@ export class Starts {
   }
 
   async #inherit(): Promise<void> {
-    const isDue = ({ info, offer }: Snapshot) =>
-      info.protected && offer?.accepted === true && offer.kind !== 'invitation' && !hasStarted(this.#roster)
+    const isDue = ({ info, offer: seed }: Snapshot) =>
+      info.protected && seed?.accepted === true && seed.kind !== 'invitation' && !hasStarted(this.#roster)
     const replaces = inheritsFrom(this.state.current)
     if (replaces === undefined || !isDue(this.state.current)) return
     const before = await this.predecessor.settled(replaces, this.state.current)
@@ -274,7 +274,7 @@ export class Starts {
   }
 
   /** Returns undefined while the lookup may still answer, and then wakes the task in time. */
-  async #isRejected({ by }: Offer): Promise<boolean | undefined> {
+  async #isRejected({ by }: Seed): Promise<boolean | undefined> {
     const verified = by ? await this.trust.checkSender(by) : true
     const waited = performance.now() - (this.#waitingSince ??= performance.now())
     if (verified === undefined && waited < INVITER_PATIENCE_MS) {
@@ -285,8 +285,8 @@ export class Starts {
     return verified === false
   }
 
-  #accepted(offer: Offer, explicitly = false): Offer {
-    return accepted(offer, explicitly, this.context.protection === 'strict')
+  #accepted(seed: Seed, explicitly = false): Seed {
+    return accepted(seed, explicitly, this.context.protection === 'strict')
   }
 
   #record(events: Happening[], profile?: EncodedProfile): Patch {
@@ -306,4 +306,4 @@ export class Starts {
   }
 }
 
-const plainOffer = (members: string[]): Offer => ({ kind: 'plain', grants: members.map(member), withRoles: true })
+const plainSeed = (members: string[]): Seed => ({ kind: 'plain', grants: members.map(member), withRoles: true })

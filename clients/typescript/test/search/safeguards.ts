@@ -8,7 +8,7 @@ const writers = (text: string, replacement = ''): Edit => ['protection/writers.t
 
 const restarts = [
   roster('if (hasStarted(roster)) return roster const roles', 'const roles'),
-  starts('offer.accepted && !hasStarted(this.#roster)', 'offer.accepted'),
+  starts('seed.accepted && !hasStarted(this.#roster)', 'seed.accepted'),
 ]
 
 export const SAFEGUARDS = {

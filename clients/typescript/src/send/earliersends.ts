@@ -1,16 +1,16 @@
 import { shortId } from '../protection/link.js'
 import type { Notices } from '../receive/notices.js'
-import { idsOfCopies } from '../state/renames.js'
+import { possibleIds } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import { isDeleted } from '../messages/trail.js'
 
 const mayBeSent = (change: Queued): change is Outgoing => change.kind === 'send' && change.mayRepeatSince !== undefined
 
-/** Recognizes a queued message that a copy of this device's store has sent, and that was deleted since. */
-export class Copies {
+/** Recognizes a queued message that a clone of this device's store has sent, and that was deleted since. */
+export class EarlierSends {
   /** Whether a notice names the message, by the key of its change. */
-  #noticed = new Map<string, boolean>()
+  #isDeleted = new Map<string, boolean>()
 
   constructor(
     private readonly state: State,
@@ -22,17 +22,17 @@ export class Copies {
     const { current, self } = this.state
     if (this.#idsOf(change).some(id => isDeleted({ subject: shortId(id), parent: 0 }, self, current.deletions)))
       return true
-    if (!this.#noticed.has(change.key)) await this.#readNotices(current.outbox.filter(mayBeSent))
-    return this.#noticed.get(change.key) === true
+    if (!this.#isDeleted.has(change.key)) await this.#readNotices(current.outbox.filter(mayBeSent))
+    return this.#isDeleted.get(change.key) === true
   }
 
   async #readNotices(changes: Outgoing[]): Promise<void> {
     const messages = changes.flatMap(change => this.#idsOf(change).map(id => [id, { typed: !!change.typed }] as const))
     const deleted = await this.notices.findDeleted(new Map(messages))
-    this.#noticed = new Map(changes.map(change => [change.key, this.#idsOf(change).some(id => deleted.includes(id))]))
+    this.#isDeleted = new Map(changes.map(change => [change.key, this.#idsOf(change).some(id => deleted.includes(id))]))
   }
 
   #idsOf(change: Outgoing): string[] {
-    return idsOfCopies(change, this.state.self, this.state.id)
+    return possibleIds(change, this.state.self, this.state.id)
   }
 }

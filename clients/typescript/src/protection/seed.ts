@@ -1,4 +1,4 @@
-// What a device without a roster can start one from. Pure. See docs/protocol.md.
+// A seed is what a device without a roster can start one from. Pure. See docs/protocol.md.
 import type { DeviceKey } from '../mls/engine.js'
 import type { Grant } from './grants.js'
 import type { Happening } from './roster.js'
@@ -6,7 +6,7 @@ import type { Happening } from './roster.js'
 /** An invitation that has ended can be followed by another one, but not while the user may still be reading it. */
 const FORGET_AFTER_MS = 60_000
 
-export interface Offer {
+export interface Seed {
   /** `plain` has the members of a conversation that the user has accepted while it was plain. */
   kind: 'invitation' | 'successor' | 'plain'
   grants: Grant[]
@@ -24,18 +24,18 @@ export interface Offer {
   endedAt?: number
 }
 
-/** Reports whether an invitation can take the place of the offer. One that was shown never changes. */
-export const isVacant = (offer: Offer | undefined, now: number) =>
-  !offer || (offer.endedAt !== undefined && Math.abs(now - offer.endedAt) > FORGET_AFTER_MS)
+/** Reports whether an invitation can take the place of the seed. One that was shown never changes. */
+export const isVacant = (seed: Seed | undefined, now: number) =>
+  !seed || (seed.endedAt !== undefined && Math.abs(now - seed.endedAt) > FORGET_AFTER_MS)
 
 /** With `strict`, only an explicit answer to a pending invitation with a welcome takes anybody. */
-export function accepted(offer: Offer, explicitly: boolean, strict: boolean): Offer {
-  const takesAll = !strict || (explicitly && offer.by !== undefined && offer.pending === true)
-  return { ...offer, accepted: true, ...(!takesAll && { grants: [], withRoles: undefined }) }
+export function accepted(seed: Seed, explicitly: boolean, strict: boolean): Seed {
+  const takesAll = !strict || (explicitly && seed.by !== undefined && seed.pending === true)
+  return { ...seed, accepted: true, ...(!takesAll && { grants: [], withRoles: undefined }) }
 }
 
-/** Returns the start from an accepted offer. `isRejected` says that its signer's key is not in the record. */
-export function startFrom({ grants, withRoles, provisional }: Offer, isRejected: boolean): Happening {
+/** Returns the start from an accepted seed. `isRejected` says that its signer's key is not in the record. */
+export function startFrom({ grants, withRoles, provisional }: Seed, isRejected: boolean): Happening {
   if (isRejected || grants.length === 0) return { kind: 'start', grants: [], provisional: true }
   return { kind: 'start', grants, withRoles, provisional }
 }
