@@ -66,7 +66,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
 
   async function erase() {
     current.current?.unwatch()
-    // Offline, the device stays listed, and the next sign-in offers to remove it.
+    // Offline, the device stays listed, and the next sign-in suggests removing it.
     if (current.current?.me.online) forgetDevice(account, current.current.me.deviceId)
     await current.current?.me.signOut().catch(console.warn) // The next line also erases a store that has failed.
     await eraseLocalData(account)

@@ -47,7 +47,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const note = noteOn(draft)
   const mentions = mentionsIn(text, chat, session, editing?.entry.mentions)
   const isBlank = draft.isEmpty && !editing
-  const offersTools = isBlank && (tools ?? toolsError) !== undefined
+  const showsTools = isBlank && (tools ?? toolsError) !== undefined
   const obstacle = attached.find(file => file.obstacle)?.obstacle
   // The microphone must not start by itself when its code arrives.
   const [wantsRecorder, setWantsRecorder] = useState(false)
@@ -179,13 +179,13 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
           />
         </div>
         <EmojiButton field={input} />
-        {offersTools && (
+        {showsTools && (
           <button type="button" class="icon-button" aria-label={t('New poll')} title={t('New poll')} onClick={openPoll}>
             <Icon name="poll" />
           </button>
         )}
         <TimerButton chat={chat} disabled={editing !== undefined} />
-        {offersTools ? (
+        {showsTools ? (
           <button
             key="record"
             type="button"

@@ -11,7 +11,7 @@ import { suggest, typedName } from './suggest.js'
 
 const MAX_SHOWN = 6
 
-/** Offers the members while the cursor follows an @. The focus stays in the field. */
+/** Suggests the members while the cursor follows an @. The focus stays in the field. */
 export function MentionPicker({
   chat,
   field: { current: field },

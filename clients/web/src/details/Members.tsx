@@ -45,7 +45,7 @@ export function Members({ chat }: { chat: Conversation }) {
   const [invitees, setInvitees] = useState<string[]>([])
   const heading = useRef<HTMLHeadingElement>(null) // It takes the focus from a row that is removed.
   useEffect(() => {
-    me.blocks().then(setBlocked, () => undefined) // Offline, the menu offers to block, which does no harm.
+    me.blocks().then(setBlocked, () => undefined) // Offline, the menu has “Block”, which does no harm.
   }, [me])
   useEffect(() => {
     const load = () => void chat.invitees().then(setInvitees, () => undefined)

@@ -35,7 +35,7 @@ function announce(key: string): void {
   for (const watcher of watchers) watcher(key)
 }
 
-// Another tab has changed a draft. A tab that kept its own copy would overwrite that, or send it again.
+// Another tab has changed a draft. A tab that kept its own version would overwrite that, or send it again.
 addEventListener('storage', event => {
   const key = event.key?.replace(SENT, '') ?? ''
   shared.get(key)?.reload()

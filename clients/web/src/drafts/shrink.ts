@@ -100,7 +100,7 @@ async function checkWhole(original: Input, result: Blob): Promise<void> {
   }
 }
 
-/** Sound that every browser plays is copied, because many cannot encode AAC. */
+/** Sound that every browser plays stays as it is, because many cannot encode AAC. */
 async function planSound(
   track: InputAudioTrack | null,
 ): Promise<{ bitrate: number; options?: ConversionAudioOptions }> {

@@ -14,7 +14,7 @@ async function reload(): Promise<void> {
   if (!hasFragileDraft() || (await confirm({ title: t('Update now?'), text, action: t('Update') }))) location.reload()
 }
 
-/** Starts a new version when the page is hidden and nothing would be lost. Until then, it offers that. */
+/** Starts a new version when the page is hidden and nothing would be lost. Until then, it shows a button for that. */
 export function Update() {
   const refresh = useRefresh()
   useLayoutEffect(() => {

@@ -17,8 +17,8 @@ const MAX_SHOWN = 50
 const UNREADABLE = ['PictureUnreadable', 'VideoUnreadable']
 const noneChosen = () => t('Choose a conversation.')
 
-/** Resolves when the copy is in the outbox, from where it is also sent after an outage. */
-const queueCopy = (
+/** Resolves when the forwarded message is in the outbox, from where it is also sent after an outage. */
+const queueForward = (
   from: Conversation,
   id: string,
   to: Conversation,
@@ -68,7 +68,7 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
       const to = latest(session.me, chat)
       if (!canWrite(to.info) || !mayPost(to.info, session.me.did))
         throw new Error(t('Not forwarded to {name}. You can no longer write there.', { name: title(chat) }))
-      await queueCopy(from, entry.id, to, { file, keepMetadata: asFile === true }).catch((cause: unknown) => {
+      await queueForward(from, entry.id, to, { file, keepMetadata: asFile === true }).catch((cause: unknown) => {
         if (UNREADABLE.includes(codeOf(cause) ?? '')) {
           setAsFile(false)
           throw new Error(

@@ -16,7 +16,7 @@ interface Props {
   value: string[]
   onChange: (accounts: string[]) => void
   label?: string
-  /** The members of the group, who are not offered. With them, the list waits until the field is used. */
+  /** The members of the group, who are not suggested. With them, the list waits until the field is used. */
   members?: readonly string[]
 }
 

@@ -4,15 +4,15 @@ import { usePreference } from './preferences.js'
 import { useSession } from './session.js'
 import { useShell } from './shell.js'
 
-/** A reconnect or a message that is faster than this needs no notice. */
-const NOTICE_AFTER_MS = 2000
+/** A reconnect or a message that is faster than this needs no banner. */
+const BANNER_AFTER_MS = 2000
 
 /** Reports whether a condition has held for long enough to say so. */
 export function useLasting(holds: boolean): boolean {
   const [hasLasted, setLasted] = useState(false)
   useEffect(() => {
     if (!holds) return undefined
-    const timer = setTimeout(setLasted, NOTICE_AFTER_MS, true)
+    const timer = setTimeout(setLasted, BANNER_AFTER_MS, true)
     return () => {
       clearTimeout(timer)
       setLasted(false)

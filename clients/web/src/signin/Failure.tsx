@@ -81,7 +81,7 @@ interface Props {
   onClose?: () => void
 }
 
-/** Explains why the client is not running or cannot connect, and offers the way out. */
+/** Explains why the client is not running or cannot connect, and shows the way out. */
 export function Failure({ error, account, perform, onRestart, onSignOut, onErase, onClose }: Props) {
   const code = kindOf(error)
   const shell = useContext(ShellContext)

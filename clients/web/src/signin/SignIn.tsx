@@ -50,9 +50,9 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
   const checked = useLinkCheck(followed && route, () => Promise.resolve(oauth.config))
   const obstacle = obstacleOf(checked)
   const link = checked.hasEnded ? undefined : followed
-  const offer = link || !signUpNeedsLink ? signUpUrl : undefined
+  const signUpAt = link || !signUpNeedsLink ? signUpUrl : undefined
   const isInvited = (link ?? accountInLink(route)) !== undefined
-  const signUpIsFirst = offer !== undefined && isInvited && !problem && !obstacle
+  const signUpIsFirst = signUpAt !== undefined && isInvited && !problem && !obstacle
   const putRecord = () => Promise.reject(new Error('nobody is signed in'))
   const identity = () => Promise.resolve(repositoryIdentity({ ...oauth.config, putRecord }))
   const stay = () => {
@@ -81,7 +81,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
       {isIncomplete(location.hash) && <Problem text={explainIncomplete()} />}
       {accountInLink(location.hash) && <p>{t('This link starts a chat. Sign in to see with whom.')}</p>}
       {!link && !stays && (isOnHomeScreen() ? <PasteLink /> : <HomeScreenHint />)}
-      {signUpIsFirst && <SignUp oauth={oauth} url={offer} isFirst />}
+      {signUpIsFirst && <SignUp oauth={oauth} url={signUpAt} isFirst />}
       {link && (
         <p>
           {signUpIsFirst ? t('If you have an account, sign in.') : t('Sign in to send your request.')}{' '}
@@ -104,7 +104,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
         )}
         {!handle && <Problem text={problem} />}
       </Form>
-      {offer && !signUpIsFirst && <SignUp oauth={oauth} url={offer} isFirst={false} />}
+      {signUpAt && !signUpIsFirst && <SignUp oauth={oauth} url={signUpAt} isFirst={false} />}
       <small>{t('You enter your password at your account’s own server. Catbird never sees it.')}</small>
       <a href="help.html" target="_blank">
         {t('Help')}

@@ -15,7 +15,7 @@ import { t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { PartDialog, usePart } from '../ui/Part.js'
 import { linesOf, type Line } from './lines.js'
-import { Notice } from './Notice.js'
+import { EventLine } from './EventLine.js'
 import { Preview } from './Preview.js'
 import type { Viewport } from './viewport.js'
 
@@ -221,7 +221,7 @@ function Row({ entry, at, previous, unread, accepted, wording, shares, ...rest }
         {entry.kind === 'message' ? (
           <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
         ) : (
-          <Notice entry={entry} shares={shares} />
+          <EventLine entry={entry} shares={shares} />
         )}
       </>
     )

@@ -8,7 +8,7 @@ import { Icon } from './Icon.js'
 /** These keep the user from sending or reading. They come first, in this order, and cannot be dismissed. */
 const BLOCKING = ['disconnected', 'closed', 'strangers', 'offline'] as const
 
-/** The others in their order: the account's safety, the open conversation, the loss of messages, and then offers. */
+/** The others in their order: the account's safety, the open conversation, the loss of messages, and then suggestions. */
 const DISMISSIBLE = [
   'signIn',
   'historyRequest',

@@ -84,7 +84,7 @@ function Withheld({ did }: { did: string }) {
 }
 
 /** An entry that is not a message. `shares` says that the group shares earlier messages, or has. */
-export function Notice({ entry, shares }: { entry: Exclude<Line['content'], MessageEntry>; shares: boolean }) {
+export function EventLine({ entry, shares }: { entry: Exclude<Line['content'], MessageEntry>; shares: boolean }) {
   const { me, shortNameOf } = useSession()
   const did = 'did' in entry && !('unverified' in entry) ? entry.did : undefined
   if (did !== undefined && did !== me.did && shortNameOf(did) === PENDING)
