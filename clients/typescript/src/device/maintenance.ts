@@ -42,7 +42,7 @@ export class Maintenance {
   async #updateKeys(group: Group): Promise<void> {
     const { log, requests, state, task } = this.parts
     await log.confirm()
-    if (state.current.group === group) await requests.updateKeys(group)
+    if (state.current.group === group) await requests.commits.updateKeys(group)
     else task.wake()
   }
 }

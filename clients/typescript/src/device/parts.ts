@@ -19,7 +19,7 @@ import { EarlierSends } from '../send/earliersends.js'
 import { Handover } from '../send/handover.js'
 import type { Host } from '../send/host.js'
 import { Invitation } from '../send/invitation.js'
-import { Requests } from '../send/requests.js'
+import { requestsOf } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
 import { Uploads } from '../send/uploads.js'
@@ -75,7 +75,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
     roster,
     stamps,
   }
-  const requests = new Requests(context, state, parts, task)
+  const requests = requestsOf({ ...parts, context, state }, task)
   const reportLoss = (convoId: string, loss: Loss) => host.reportLoss(convoId, loss)
   return {
     ...{ ...parts, context, host, requests, starts, state, task, trust },

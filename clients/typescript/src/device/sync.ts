@@ -137,7 +137,7 @@ export class Sync {
     await roster.refresh()
     if (state.current.seq > 0) await context.wait(({ registration }) => registration.recheckRecord())
     try {
-      await requests.join(joiner)
+      await requests.joining.join(joiner)
     } catch (error) {
       if (!state.current.group || !hasCode(error, 'GroupBroken')) throw error
       await state.update(repairBy('commit'))

@@ -76,7 +76,7 @@ export class Worker {
       }
       // A change never fails while the server may have stored it.
       if (error.temporary || state.current.pending || error.code === 'NotAccepted') throw error
-      if (pending?.next) requests.commitRefused()
+      if (pending?.next) requests.commits.commitRefused()
       if (hasCode(error, 'EpochMismatch', 'KeyPackageNotFound') && (await this.#refusals.retryAfterConflict())) return
       if (pending && uploads.mayHaveExpired(error, change)) return task.wake()
       const refused = pending?.next && hasCode(error, 'InvalidCommit', 'NotAuthorized')
@@ -115,7 +115,7 @@ export class Worker {
   /** Takes the next step for a change. Returns false if it has to wait; the task is then woken in time. */
   async #prepare(change: Queued): Promise<boolean> {
     const { context, earlierSends, invitation, log, outbox, rejoins, requests, state, uploads } = this.parts
-    if (change.kind === 'create') return requests.create(change).then(() => true)
+    if (change.kind === 'create') return requests.joining.create(change).then(() => true)
     // Without live events, the device does not notice an interruption, and checks the log before each request.
     if (!context.online) await context.wait(async device => device.connecting)
     if (!context.online) log.doubt()
@@ -148,15 +148,15 @@ export class Worker {
       case 'send':
       case 'resend':
       case 'sendAgain':
-        return requests.send(group, change)
+        return requests.messages.send(group, change)
       case 'add':
-        return requests.add(group, change)
+        return requests.joining.add(group, change)
       case 'configure':
-        return requests.configure(group, change)
+        return requests.members.configure(group, change)
       case 'remove':
-        return requests.remove(group, change).then(() => true)
+        return requests.members.remove(group, change).then(() => true)
       default:
-        return requests.updateKeys(group, change.kind === 'updateKeys' ? change : undefined).then(() => true)
+        return requests.commits.updateKeys(group, change.kind === 'updateKeys' ? change : undefined).then(() => true)
     }
   }
 

@@ -38,7 +38,10 @@ export class Handover {
     const present = minus(roster.present, [this.self])
     if (minus(roster.admins, [this.self]).length === 0 || both(admins, present).length > 0) return false
     const appoint = await this.#mostActive(both(present, membersIn(guard.roster.granted)))
-    return appoint !== undefined && requests.configure(group, { kind: 'configure', appoint, id: '', key: randomId() })
+    return (
+      appoint !== undefined &&
+      requests.members.configure(group, { kind: 'configure', appoint, id: '', key: randomId() })
+    )
   }
 
   /** Returns the candidate who has written last, or else the first. */

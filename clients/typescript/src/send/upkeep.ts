@@ -25,14 +25,14 @@ export class Upkeep {
     const { roster, guard, amendments, requests } = this.parts
     const charter = guard.charter(group)
     if (!charter) {
-      const wait = await requests.upgrade(group)
+      const wait = await requests.protection.upgrade(group)
       if (wait > 0 && wait < Infinity) this.task.wakeWithin(wait)
       return wait === 0
     }
     const orphaned = both(charter.admins, listedIn(this.state.current)).length === 0
     const succeeds = orphaned && roster.admins[0] === this.context.signer.did
     const { answer } = amendments
-    if (!succeeds && !answer && !requests.mustAskForProfile) {
+    if (!succeeds && !answer && !requests.commits.mustAskForProfile) {
       this.#dueAt = undefined
       return false
     }
@@ -42,8 +42,8 @@ export class Upkeep {
       this.task.wakeWithin(this.#dueAt - performance.now())
       return false
     }
-    if (answer && !succeeds) await requests.answer(group, answer)
-    else await requests.updateKeys(group)
+    if (answer && !succeeds) await requests.profile.answer(group, answer)
+    else await requests.commits.updateKeys(group)
     if (this.state.current.pending) this.#dueAt = undefined
     return this.state.current.pending !== undefined
   }

@@ -1,0 +1,73 @@
+import { CatbirdError } from '../../base/errors.js'
+import { concat } from '../../base/tls.js'
+import { settleLacks } from '../../catchup/audience.js'
+import { nextCopy } from '../../catchup/resend.js'
+import { meaningOf } from '../../content/meaning.js'
+import { uploadsIn } from '../../files/ref.js'
+import type { Group } from '../../mls/engine.js'
+import { encodeMessageId, encodeSentAgain } from '../../mls/header.js'
+import { couldAllRead, readersOf } from '../../state/epochs.js'
+import { isWithdrawn, secondsLeft } from '../../state/typed.js'
+import * as queue from '../../state/queue.js'
+import type { Encryption } from './encryption.js'
+import type { Of, Parts } from './parts.js'
+
+/** Prepares a stored message once more: as a repetition after a restore, or as a copy for a member's new device. */
+export class RepetitionRequests {
+  constructor(private readonly parts: Parts & { encryption: Encryption }) {}
+
+  /** Finishes a repetition whose content is gone, and reports whether it did. */
+  async dropIfErased(change: Of<'resend'>): Promise<boolean> {
+    const { context, outbox } = this.parts
+    await context.wait(async () => context.messages.index?.caughtUp()) // The log may have had its deletion.
+    const item = await context.messages.read(change.position)
+    const withdrawn = isWithdrawn(item, context.api.session.now())
+    if (!withdrawn && !item.erased) return false
+    const missed = !withdrawn && !change.forRejoined
+    await outbox.finish(change, [], missed ? new CatbirdError('InvalidRequest', 'the history was cleared') : undefined)
+    return true
+  }
+
+  async repeat(group: Group, change: Of<'resend'>): Promise<void> {
+    const { context, encryption } = this.parts
+    const item = await context.messages.read(change.position)
+    const expiresIn = secondsLeft(item, context.api.session.now())
+    if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops it.
+    await encryption.encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn }, expiresIn)
+  }
+
+  /** Prepares the next copy, or finishes the change. Devices that have the message recognize it by its id. */
+  async sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
+    const { context, encryption, guard, notices, outbox, state } = this.parts
+    if (change.ids.length === 0) {
+      await outbox.finish(change)
+      return
+    }
+    const next = await nextCopy(context, notices, change)
+    const { current } = state
+    const { directWith, unreachable } = current.info
+    if ('settled' in next)
+      return state.update(settleLacks(current, next.settled, unreachable), queue.copying(current, change.key))
+    if (directWith !== undefined && !group.peers.some(leaf => leaf.did === directWith))
+      throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
+    if (guard.objection('message')) return
+    const { item, position } = next
+    const { kind, expiresAt, files } = meaningOf(item, 0)
+    const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
+    const sentAt = item.firstSent ?? Date.parse(item.createdAt)
+    // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
+    const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
+    const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
+    const sending = item.typed && { attachments, silent: kind === 'edit' || directWith === undefined, expiresIn }
+    await encryption.encrypt(group, change, item.data, sending, expiresIn, {
+      position,
+      header: concat([id, encodeSentAgain()]),
+    })
+  }
+
+  /** A restore can bring back a removed member, and a PDS can add a device. Neither must get what it could not read. */
+  couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
+    const { state } = this.parts
+    return couldAllRead(group, forRejoined ? readersOf(state.current) : state.current.readers, position)
+  }
+}
