@@ -6,11 +6,12 @@ import { meaningOf } from '../content/meaning.js'
 import type { MessagesView } from '../messages/messages.js'
 import type { Group, Leaf } from '../mls/engine.js'
 import { shortKey } from '../mls/header.js'
-import { both, minus } from '../protection/extension.js'
+import { accountsOf, both, minus } from '../protection/extension.js'
 import { readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Audience } from '../state/messagefields.js'
 import { patchCatchup, type Patch } from '../state/patch.js'
+import { noteNewDevices } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
 
@@ -122,12 +123,14 @@ export async function noteAudience(
     if (staying.has(leaf.did) && !has.has(keyOf(leaf))) dropped.set(shortKey(leaf), info.messageCount)
   const oldest = messages.state.now() - limitsOf(current).ms
   let lacking = before.lacking.filter(({ did, at }) => staying.has(did) && at > oldest)
-  for (const leaf of next.peers.filter(leaf => staying.has(leaf.did) && !had.has(keyOf(leaf)))) {
+  const newLeaves = next.peers.filter(leaf => staying.has(leaf.did) && !had.has(keyOf(leaf)))
+  for (const leaf of newLeaves) {
     const start = Math.max(joined.find(([did]) => did === leaf.did)?.[1] ?? 0, dropped.get(shortKey(leaf)) ?? 0)
     dropped.delete(shortKey(leaf))
     const lack = await unansweredBy(messages, leaf.did, start)
     if (lack.positions.length > 0 && !(await isRejected(leaf))) lacking = withLack(lacking, lack)
   }
   const audience = { joined, dropped: [...dropped].slice(-MAX_ACCOUNTS), lacking }
-  return JSON.stringify(audience) === JSON.stringify(before) ? [] : patchCatchup({ audience })
+  const hasChanged = JSON.stringify(audience) !== JSON.stringify(before)
+  return [hasChanged && patchCatchup({ audience }), group && noteNewDevices(accountsOf(newLeaves))]
 }

@@ -4,11 +4,12 @@ import { CatbirdError } from '../base/errors.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { summarize } from '../content/summary.js'
 import type { History } from '../messages/history.js'
+import { MAIN } from '../messages/rows.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { CopyOffer, Summary } from '../model/types.js'
 import { union } from '../protection/extension.js'
 import type { Item, Queued } from '../state/snapshot.js'
-import { isDirect, lackingAny, lacksIn, limitsOf, mayBeCopied, versionsOf } from './audience.js'
+import { audienceIn, isDirect, lackingAny, lacksIn, limitsOf, MAX_LACKED, mayBeCopied, versionsOf } from './audience.js'
 import { findOriginal, newcomersSince } from './newcomers.js'
 
 /** Describes an own message that still shows. */
@@ -75,6 +76,27 @@ export async function summarizeOffer(history: History): Promise<Pick<Summary, 't
   if (current.outbox.some(({ kind }) => kind === 'sendAgain')) return nothing
   const { ids } = await offerAgain(history)
   return ids.length > 0 ? { ...nothing, toSendAgain: ids.length } : nothing
+}
+
+/**
+ * Reports whether a conversation has messages that no member would send again to a new device of this account. Only
+ * its author sends a message again, and only while it is recent, this account has not answered it, and nobody has
+ * joined since. A disappearing message does not count, because it is in no backup either.
+ */
+export async function hasIrreplaceable({ rows, did, state }: History): Promise<boolean> {
+  const { members, status } = state.current.info
+  const { imports } = rows.progress
+  if (imports.end > imports.first) return true
+  const authors = status === 'removed' || status === 'replaced' ? [] : members.filter(member => member !== did)
+  const since = state.now() - limitsOf(state.current).ms
+  const lastJoin = audienceIn(state.current).joined.at(-1)?.[1] ?? 0
+  let newer = 0
+  for await (const { row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {
+    if (row.kind !== 'message' || row.erased || row.expiresAt !== undefined) continue
+    if (row.source.position < lastJoin) return true
+    if (!authors.includes(row.sender) || Date.parse(row.source.at) < since || ++newer > MAX_LACKED) return true
+  }
+  return false
 }
 
 interface Notices {

@@ -60,7 +60,7 @@ import { maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
-import { toForward, postAnew } from './forward.js'
+import { toForward, toPostAnew } from './forward.js'
 import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
@@ -281,11 +281,11 @@ export class Conversation {
   /** Posts one of your messages, or a pinned one, as a new message of yours, and returns its id. Its pin moves too, if you may change the profile. */
   async postAnew(id: string): Promise<string> {
     const old = checkMessageId(id)
-    const pin = await postAnew(
-      this,
-      old,
-      this.#info.pins?.includes(old) === true && maySetTimer(this.#info, this.#owner.did),
-    )
+    const entry = await this.entry(old)
+    const mayMovePin = this.#info.pins?.includes(old) && maySetTimer(this.#info, this.#owner.did)
+    if (entry && !entry.own && !mayMovePin)
+      throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
+    const pin = await this.post(await toPostAnew(entry, file => this.downloadBytes(file)))
     if (this.#info.pins?.includes(old))
       await this.#change(this.#profileChange({ pin, unpin: [old] })).catch(ignore('NotAuthorized'))
     return pin

@@ -37,35 +37,21 @@ export async function toForward(
   return { ...pickContent(entry), files, forwarded: true, mentions: undefined }
 }
 
-interface Chat {
-  entry(id: string): Promise<MessageEntry | undefined>
-  downloadBytes(file: Attachment): Promise<Binary>
-  post(draft: Draft): Promise<string>
-}
-
-/** Posts the present content of an own message, or with `anyAuthor` of another, for the time that it has left. */
-export async function postAnew(chat: Chat, id: string, anyAuthor: boolean): Promise<string> {
-  const entry = await chat.entry(id)
-  if (entry && !entry.own && !anyAuthor)
-    throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
-  const draft = await repetitionOf(entry, file => chat.downloadBytes(file))
-  if (!draft) throw new CatbirdError('MessageNotFound', 'the message or its files are gone')
-  const expiresIn = entry?.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined
-  return chat.post({ ...draft, expiresIn })
-}
-
-/** Returns a draft that says a message again, without the files that are gone. */
-async function repetitionOf(
+/** Returns a draft that says a message again, for the time that it has left, and without the files that are gone. */
+export async function toPostAnew(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
-): Promise<Draft | undefined> {
-  if (!entry || entry.deleted || entry.unsupported) return undefined
+): Promise<Draft> {
+  const gone = new CatbirdError('MessageNotFound', 'the message or its files are gone')
+  if (!entry || entry.deleted || entry.unsupported) throw gone
   const files: NewFile[] = []
   for (const file of entry.files) {
     const data = await download(file).catch(ignore('UploadNotFound'))
     if (data) files.push({ ...file, data })
   }
-  return entry.text || files.length > 0 ? { ...pickContent(entry), files, mentions: undefined } : undefined
+  if (!entry.text && files.length === 0) throw gone
+  const expiresIn = entry.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined
+  return { ...pickContent(entry), files, mentions: undefined, expiresIn }
 }
 
 /**

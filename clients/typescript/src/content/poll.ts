@@ -95,7 +95,10 @@ export function readPoll(shown: Shown): Poll | undefined {
   return isValid && typeof single === 'boolean' ? { question: question.trim(), single, options } : undefined
 }
 
-export const byArrival = (a: Logged, b: Logged) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq
+const byArrival = (a: Logged, b: Logged) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq
+
+/** Returns the edit that has closed a poll: the first to arrive, because the author chooses the order of edits. */
+export const closingIn = <Edit extends Logged>(edits: Edit[] = []) => [...edits].sort(byArrival).at(0)
 
 /** A closing names the members by six digits each, so that it fits into a message in any group. */
 const shortName = (did: string) => toHex(sha256(toUtf8(did)).subarray(0, 3))

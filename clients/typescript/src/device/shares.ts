@@ -22,6 +22,7 @@ import { noteFetched, settleShare } from '../state/sharing.js'
 import type { Item } from '../state/snapshot.js'
 import { rosterIn, shownInfo } from '../state/standing.js'
 import { importPage } from '../timeline/transfer.js'
+import { newestRows } from '../timeline/view.js'
 import { hasAllSince } from '../timeline/votes.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
@@ -101,7 +102,7 @@ export class Shares {
   }
 
   unsharedPins(convoId: string): Promise<string[]> {
-    const history = this.#historyOf(convoId)
+    const history = this.follower.historyOf(convoId)
     return this.follower.read(history, () => (sharesHistory(history.snapshot.info) ? unsharedPins(history) : []))
   }
 
@@ -150,9 +151,9 @@ export class Shares {
   /** An admin's share is sent even if it is empty, because it empties `toShareWith` on the other admins' devices. */
   async #send(actor: Actor, to: string[], evenIfEmpty = false): Promise<void> {
     const { id: convoId, outbox, state } = actor
-    const history = this.#historyOf(convoId)
+    const history = this.follower.historyOf(convoId)
     const share = await this.follower.read(history, () =>
-      chooseShare(history, row => hasAllSince(history, { owner: history, row })),
+      chooseShare(history, newestRows(history), row => hasAllSince(history, { owner: history, row })),
     )
     if (share.threads.length === 0 && !evenIfEmpty) return
     const { bytes, key } = await sealShare(share)
@@ -199,7 +200,7 @@ export class Shares {
     const { uploadId: id, size, key } = pointer
     if (size <= 0 || size > MAX_BYTES + 1024) throw damaged('with the shared messages is too large')
     const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
-    const history = this.#historyOf(actor.id)
+    const history = this.follower.historyOf(actor.id)
     const receiver = this.#receiverOf(history, item)
     const keep = async (threads: Thread[]) => {
       const { kept, isDecided } = await checkThreads(receiver, threads)
@@ -264,11 +265,5 @@ export class Shares {
         this.context.report(error, id)
       return undefined
     }
-  }
-
-  #historyOf(convoId: string): History {
-    const history = this.follower.histories.get(convoId)
-    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
-    return history
   }
 }

@@ -27,22 +27,19 @@ export class Contents {
     return item && marksOf(this.records, this.messages.state.id, item)
   }
 
-  async erase({ position, offset }: Source, why: Erasure): Promise<void> {
-    if (offset === undefined) return this.messages.erase(position, why)
-    const items = await this.imported(position)
-    const item = items[offset]
-    if (!item || item.erased) return
-    await this.#replace(
-      position,
-      items.with(offset, { ...item, data: new Uint8Array(), proof: undefined, erased: why }),
-    )
+  async erase(source: Source, why: Erasure): Promise<void> {
+    if (source.offset === undefined) return this.messages.erase(source.position, why)
+    if (!(await this.read(source))?.erased)
+      await this.amend(source, { data: new Uint8Array(), proof: undefined, erased: why })
   }
 
   /** Changes fields of an imported message. */
   async amend({ position, offset = 0 }: Location, fields: Partial<Item>): Promise<void> {
     const items = await this.imported(position)
     const item = items[offset]
-    if (item) await this.#replace(position, items.with(offset, { ...item, ...fields }))
+    if (!item) return
+    this.forget()
+    await this.records.set(this.keyOf(position), items.with(offset, { ...item, ...fields }))
   }
 
   imported(page: number): Promise<Item[]> {
@@ -54,11 +51,6 @@ export class Contents {
       }
     }
     return this.#last.items
-  }
-
-  #replace(page: number, items: Item[]): Promise<void> {
-    this.forget()
-    return this.records.set(this.keyOf(page), items)
   }
 
   /** Frees the memory of the last page. */

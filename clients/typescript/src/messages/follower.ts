@@ -62,6 +62,12 @@ export class Follower {
     messages.index = new Index(this, history)
   }
 
+  historyOf(convoId: string): History {
+    const history = this.histories.get(convoId)
+    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
+    return history
+  }
+
   /** Stops following a conversation, and returns the keys of its pages. */
   release(id: string): Promise<string[]> {
     return this.exclusive(async () => {

@@ -4,7 +4,6 @@ import type { Group, Leaf } from '../mls/engine.js'
 import { both, readCharter } from '../protection/extension.js'
 import { leavesChanged } from './membership.js'
 import { lazily, patchKeys, type Patch } from './patch.js'
-import { noteNewDevices } from './sharing.js'
 import type { Mark, Reader, Snapshot } from './snapshot.js'
 
 const keyOf = (leaf: Leaf) => toBase64(leaf.signatureKey)
@@ -33,7 +32,6 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
     patchKeys({ lastProfileHash: lastProfileHash(before), departed: stillIn(group, before) }),
     leavesChanged(before, group),
-    noteNewDevices(before, group),
     !before.group && patchKeys({ arrival: { ...before.arrival, at: start?.createdAt } }),
   ]
 }

@@ -1,9 +1,6 @@
 // Records which shares of the history the device has yet to send, to suggest and to fetch.
-import { nameOf } from '../account/lookups.js'
-import { equal } from '../base/bytes.js'
 import { pointerIn } from '../content/pointer.js'
-import type { Group } from '../mls/engine.js'
-import { accountsOf, both, charterOf, minus, union } from '../protection/extension.js'
+import { both, minus, union } from '../protection/extension.js'
 import { sharesHistory } from '../protection/extras.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
 import type { Item, Snapshot } from './snapshot.js'
@@ -17,18 +14,12 @@ export const oweShare = ({ info, owedShare = [] }: Snapshot, dids: string[]): Pa
 export const settleShare = ({ owedShare = [] }: Snapshot, dids: string[]): Patch =>
   patchQueue({ owedShare: minus(owedShare, dids) })
 
-/** Notes the members who have a new device in the next epoch. */
-export function noteNewDevices({ group, info }: Snapshot, next: Group): Patch {
-  if (!group || group.peers === next.peers) return []
-  return lazily(({ newDevices = [] }, self) => {
+/** Notes that these members have a new device. Only an admin of a group that shares its history keeps that. */
+export const noteNewDevices = (dids: string[]): Patch =>
+  lazily(({ info, newDevices = [] }, self) => {
     if (!sharesHistory(info) || !info.admins.includes(self)) return newDevices.length > 0 ? skipNewDevices() : []
-    const known = new Map(group.peers.map(leaf => [nameOf(leaf), leaf.signatureKey]))
-    const added = next.peers.filter(leaf => !equal(known.get(nameOf(leaf)) ?? new Uint8Array(), leaf.signatureKey))
-    if (added.length === 0) return []
-    const members = minus(charterOf(group, self)?.members ?? [], [self])
-    return patchQueue({ newDevices: both(union(newDevices, accountsOf(added)), members) })
+    return dids.length > 0 ? patchQueue({ newDevices: union(both(newDevices, info.members), dids) }) : []
   })
-}
 
 export const skipNewDevices = (): Patch => patchQueue({ newDevices: undefined })
 

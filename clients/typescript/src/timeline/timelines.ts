@@ -22,8 +22,7 @@ import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
-import { offerAgain, summarizeOffer } from '../catchup/resend.js'
-import { hasIrreplaceable } from '../catchup/irreplaceable.js'
+import { hasIrreplaceable, offerAgain, summarizeOffer } from '../catchup/resend.js'
 import { inviteesOf, joinedAtIn, listedMembers } from './listed.js'
 import { Passages } from './passages.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
@@ -425,8 +424,6 @@ export class Timelines {
   }
 
   #history(convoId: string): History {
-    const history = this.follower.histories.get(convoId)
-    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
-    return history
+    return this.follower.historyOf(convoId)
   }
 }

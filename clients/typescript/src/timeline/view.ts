@@ -3,7 +3,7 @@ import { emojiKey } from '../content/compose.js'
 import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
 import { meaningOf, sentAt, type Meaning } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
-import { byArrival, pollOf, readPoll, type Poll } from '../content/poll.js'
+import { closingIn, pollOf, readPoll, type Poll } from '../content/poll.js'
 import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
@@ -199,8 +199,7 @@ export class View {
     const { row } = message
     first ??= contentIn(await this.#itemAt(message, row.source))
     if (!readPoll(first)) return undefined
-    // The author chooses the order of edits, and could put a later one first.
-    const source = row.edits?.slice().sort(byArrival)[0]
+    const source = closingIn(row.edits)
     const edit = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
     return pollOf(first, row, [...this.#members], edit)
   }

@@ -1,9 +1,10 @@
 // Chooses what a share has: the pins, the open polls, and then the newest messages.
 import type { MessageRow, Source } from '../../content/fold.js'
 import { meaningOf } from '../../content/meaning.js'
-import { byArrival, readPoll } from '../../content/poll.js'
+import { closingIn, readPoll } from '../../content/poll.js'
 import type { History } from '../../messages/history.js'
 import { locate } from '../../messages/indexer.js'
+import type { Row } from '../../messages/rows.js'
 import { mayHaveProof } from '../../protection/proof.js'
 import { MAX_BYTES, MAX_ENTRIES, sizeOf, type Share, type Signed, type Thread } from './file.js'
 
@@ -23,8 +24,7 @@ async function signedAt({ contents }: History, source: Source): Promise<Signed |
 async function versionsOf(history: History, row: MessageRow, members: Set<string>): Promise<Signed[] | undefined> {
   if (row.erased || !members.has(row.sender)) return undefined
   const { edits = [] } = row
-  // The first edit of a poll closes it, and no later one counts.
-  const edit = edits.length > 1 && (await isPoll(history, row)) ? [...edits].sort(byArrival)[0] : edits.at(-1)
+  const edit = edits.length > 1 && (await isPoll(history, row)) ? closingIn(edits) : edits.at(-1)
   const versions: Signed[] = []
   for (const source of edit ? [row.source, edit] : [row.source]) {
     const signed = await signedAt(history, source)
@@ -46,18 +46,6 @@ export async function unsharedPins(history: History): Promise<string[]> {
   return unshared
 }
 
-async function* newestFirst({ rows, ranges }: History): AsyncGenerator<MessageRow, void> {
-  let left = REACH
-  for (const { list, from = 0, to = rows.count(list) } of ranges.toReversed()) {
-    for await (const { index, row } of rows.walk(list, to - 1, -1)) {
-      if (index < from) break
-      if (row.kind !== 'message') continue
-      if (left-- === 0) return
-      yield row
-    }
-  }
-}
-
 async function isPoll({ contents }: History, row: MessageRow): Promise<boolean> {
   const item = row.erased ? undefined : await contents.read(row.source)
   return item?.proof !== undefined && readPoll(meaningOf(item)) !== undefined
@@ -68,6 +56,7 @@ const isOpenPoll = async (history: History, row: MessageRow) => !row.edits?.leng
 /** The index must be up to date. `hasAllVotes` says whether this device has all votes of a poll. */
 export async function chooseShare(
   history: History,
+  newestFirst: AsyncIterable<{ owner: History; row: Row }>,
   hasAllVotes: (row: MessageRow) => Promise<boolean>,
 ): Promise<Share> {
   const { info, seq } = history.snapshot
@@ -77,7 +66,9 @@ export async function chooseShare(
     const row = (await history.rows.find(id))?.row
     if (row?.kind === 'message') pinned.push(row)
   }
-  for await (const row of newestFirst(history)) {
+  for await (const { owner, row } of newestFirst) {
+    if (owner !== history || newest.length === REACH) break
+    if (row.kind !== 'message') continue
     if (polls.length < MAX_POLLS && (await isOpenPoll(history, row))) polls.push(row)
     newest.push(row)
   }
