@@ -8,7 +8,8 @@ import { emojiKey } from './compose.js'
 
 const TYPE = 'blue.catbird.poll'
 const EMOJI = [...Array.from('123456789', digit => `${digit}\ufe0f\u20e3`), '🔟']
-const MAX_LINE = 300
+export const MAX_POLL_OPTIONS = EMOJI.length
+export const MAX_POLL_LINE = 300
 
 export interface NewPoll {
   question: string
@@ -53,7 +54,7 @@ interface Votes {
 }
 
 const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
-const fits = (line: string) => line !== '' && line.length <= MAX_LINE
+const fits = (line: string) => line !== '' && line.length <= MAX_POLL_LINE
 
 function toLine(text: unknown): string {
   if (typeof text !== 'string') throw invalid('the question and the options of a poll must be strings')
@@ -64,10 +65,10 @@ function toLine(text: unknown): string {
 export function newPoll(poll: NewPoll): { text: string; custom: Custom } {
   const { question, options, single } = Object(poll) as Record<string, unknown>
   const [first, lines] = [toLine(question), Array.isArray(options) ? options.map(toLine).filter(Boolean) : []]
-  if (lines.length < 2 || lines.length > EMOJI.length || new Set(lines).size < lines.length)
+  if (lines.length < 2 || lines.length > MAX_POLL_OPTIONS || new Set(lines).size < lines.length)
     throw invalid('a poll needs 2 to 10 different options')
   if (![first, ...lines].every(fits))
-    throw invalid(`the question and each option have 1 to ${String(MAX_LINE)} characters`)
+    throw invalid(`the question and each option have 1 to ${String(MAX_POLL_LINE)} characters`)
   const text = [first, ...lines.map((line, i) => `${EMOJI[i] ?? ''} ${line}`)].join('\n')
   return { text, custom: { type: TYPE, value: { single: single === true } } }
 }

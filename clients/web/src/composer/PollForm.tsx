@@ -1,4 +1,4 @@
-import { newPoll, type Conversation } from '@catbird/client'
+import { MAX_POLL_LINE, MAX_POLL_OPTIONS, newPoll, type Conversation } from '@catbird/client'
 import { useLayoutEffect } from 'preact/hooks'
 import { draftOf } from '../drafts/draft.js'
 import { EMPTY_POLL } from '../drafts/poll.js'
@@ -9,9 +9,6 @@ import { Form } from '../ui/Form.js'
 import { useAction } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
 import { isComposing } from './keys.js'
-
-const MAX_OPTIONS = 10
-const MAX_LENGTH = 300
 
 /** It names no time zone, and so means the same on every screen. */
 const wordDate = (day: string, time: string) =>
@@ -29,7 +26,7 @@ export function PollForm({ chat, onSent, onClose }: { chat: Conversation; onSent
   const { question, options, several, day, time } = form
   const set = (change: Partial<typeof form>) => {
     const next = { ...form, ...change }
-    if (next.options.length < MAX_OPTIONS && next.options.at(-1)) next.options = [...next.options, '']
+    if (next.options.length < MAX_POLL_OPTIONS && next.options.at(-1)) next.options = [...next.options, '']
     draft.writePoll(next)
   }
   const free = options.findIndex(option => !option.trim())
@@ -65,7 +62,7 @@ export function PollForm({ chat, onSent, onClose }: { chat: Conversation; onSent
       {label}
       <input
         dir="auto"
-        maxLength={MAX_LENGTH}
+        maxLength={MAX_POLL_LINE}
         value={value}
         onKeyDown={toNextField}
         onInput={event => {
