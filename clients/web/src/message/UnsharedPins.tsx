@@ -41,7 +41,7 @@ export function UnsharedPins({ chat }: { chat: Conversation }) {
                   run(() => chat.postAnew(entry.id))
                 }}
               >
-                {t('Post again')}
+                {t('Post as new')}
               </button>
             )}
           </p>

@@ -10,10 +10,13 @@ import { rich } from '../ui/rich.js'
 import type { Line } from './lines.js'
 import { PeopleLine } from './PeopleLine.js'
 
-const gaps = (): Record<Gap['reason'], string> => ({
+/** A share closes no gap, because only its sender could tell that it leaves nothing out. */
+const gaps = (hasShared: boolean): Record<Gap['reason'], string> => ({
   expired: t('Some messages expired before this device received them.'),
   keysLost: t('Some messages were sent while this device was out of the conversation.'),
-  newDevice: t('Some messages from before you signed in here are not on this device.'),
+  newDevice: hasShared
+    ? t('A member has shared earlier messages with this device. Some may be missing.')
+    : t('Some messages from before you signed in here are not on this device.'),
   undecryptable: t('Some messages could not be decrypted.'),
   untrusted: t('Messages from a device that failed verification are hidden.'),
   unverified: t('Messages from a device that could not be verified are missing.'),
@@ -83,8 +86,16 @@ function Withheld({ did }: { did: string }) {
       )
 }
 
-/** An entry that is not a message. `shares` says that the group shares earlier messages, or has. */
-export function EventLine({ entry, shares }: { entry: Exclude<Line['content'], MessageEntry>; shares: boolean }) {
+/** An entry that is not a message. `shares` is the group's setting, and `hasShared` says that a share has arrived. */
+export function EventLine({
+  entry,
+  shares,
+  hasShared,
+}: {
+  entry: Exclude<Line['content'], MessageEntry>
+  shares: boolean
+  hasShared: boolean
+}) {
   const { me, shortNameOf } = useSession()
   const did = 'did' in entry && !('unverified' in entry) ? entry.did : undefined
   if (did !== undefined && did !== me.did && shortNameOf(did) === PENDING)
@@ -101,7 +112,7 @@ export function EventLine({ entry, shares }: { entry: Exclude<Line['content'], M
         </>
       ) : entry.kind === 'missing' ? (
         <>
-          <Icon name={entry.gap.reason === 'newDevice' ? 'device' : 'warning'} /> {gaps()[entry.gap.reason]}
+          <Icon name={entry.gap.reason === 'newDevice' ? 'device' : 'warning'} /> {gaps(hasShared)[entry.gap.reason]}
         </>
       ) : entry.kind === 'timer' ? (
         <>
@@ -124,7 +135,7 @@ export function EventLine({ entry, shares }: { entry: Exclude<Line['content'], M
           <Icon name="edit" /> <Renamed did={entry.did} name={entry.name} />
         </>
       ) : (
-        <PeopleLine entries={entry.entries} shares={shares} />
+        <PeopleLine entries={entry.entries} shares={shares || hasShared} />
       )}
     </p>
   )

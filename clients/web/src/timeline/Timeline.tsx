@@ -75,7 +75,8 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
     writable: canWrite(info),
     accepted: info.accepted,
     wording: wordingKey(),
-    shares: info.history === true || entries.some(entry => 'sharedBy' in entry),
+    shares: info.history === true,
+    hasShared: entries.some(entry => 'sharedBy' in entry),
   }
   return (
     <div class="timeline">
@@ -202,6 +203,7 @@ interface RowProps {
   accepted: boolean
   wording: string
   shares: boolean
+  hasShared: boolean
   actions: MessageActions
 }
 
@@ -211,7 +213,7 @@ const continues = (entry: MessageEntry, previous: Line['content']) =>
   Date.parse(entry.at) - Date.parse(previous.at) < GROUP_MS
 
 /** An entry with the separators above it. It renders again only when one of its properties changes. */
-function Row({ entry, at, previous, unread, accepted, wording, shares, ...rest }: RowProps) {
+function Row({ entry, at, previous, unread, accepted, wording, shares, hasShared, ...rest }: RowProps) {
   return useMemo(() => {
     const startsDay = !previous || dayOf(previous.at) !== dayOf(at)
     return (
@@ -221,7 +223,7 @@ function Row({ entry, at, previous, unread, accepted, wording, shares, ...rest }
         {entry.kind === 'message' ? (
           <Message {...rest} entry={entry} first={startsDay || unread || !continues(entry, previous.content)} />
         ) : (
-          <EventLine entry={entry} shares={shares} />
+          <EventLine entry={entry} shares={shares} hasShared={hasShared} />
         )}
       </>
     )
@@ -234,6 +236,7 @@ function Row({ entry, at, previous, unread, accepted, wording, shares, ...rest }
     accepted,
     wording,
     shares,
+    hasShared,
     rest.query,
     rest.stubs,
     rest.named,

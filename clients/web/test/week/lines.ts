@@ -101,6 +101,8 @@ export const REMARKS: Record<string, ((chat: Chat, viewer: Viewer) => boolean) |
       )
       .some(said => truth.members(chat, said.start).includes(device.person) && !truth.witnessed(device, chat, said))
   },
+  'A member has shared earlier messages with this device. Some may be missing.': (chat, { truth, device }) =>
+    !!chat.shares && truth.in(chat, 'added', 'shared').some(({ who }) => who === device.person),
   'Some messages were sent while this device was out of the conversation.': (chat, { truth, device }) => {
     const first = truth.in(chat, 'left', 'removed', 'cutOff').find(({ who }) => who === device.person)
     return truth
