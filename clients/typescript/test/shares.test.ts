@@ -120,6 +120,8 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
 
   await aliceChat.add(carol.did)
   await pointers(aliceChat, 1)
+  await pointers(bobChat, 1)
+  assert.deepEqual([await bobChat.newcomers(code), await bobChat.newcomers(early)], [[], [carol.did]])
   await bobChat.edit(code, 'code 3333')
   const carolChat = await joined(carol, id)
   const shown = ['code 3333 (edited)', 'the wall', 'Day?\n1️⃣ Fri\n2️⃣ Sat 1️⃣1 2️⃣1', 'before the setting']
@@ -169,6 +171,7 @@ test("an admin gives a member's new phone the history, which can then close its 
 
 test('with the setting off, nothing has a proof, nothing is shared, and an earlier edit stays hidden', async t => {
   const { alice, aliceChat, bob, id } = await club(t)
+  const unedited = await aliceChat.post('never edited')
   const shareable = await aliceChat.post('while it was on')
   await aliceChat.setProfile({ history: false })
   await aliceChat.post('while it is off')
@@ -184,16 +187,17 @@ test('with the setting off, nothing has a proof, nothing is shared, and an earli
   const { messages } = await alice.link.call('exportMessages', id)
   assert.deepEqual(
     messages.map(message => message.proof !== undefined),
-    [true, false, false, false],
+    [true, true, false, false, false],
   )
 
   // The first share is the one for the next newcomer. It lacks the message whose latest edit has no proof.
   await aliceChat.setProfile({ history: true })
   await aliceChat.post('on again')
+  assert.deepEqual(await aliceChat.newcomers(unedited), [carol.did], 'she has joined while it was off')
   const dave = await open(t)
   await aliceChat.add(dave.did)
   assert.deepEqual(await pointers(aliceChat, 1), [[dave.did]])
-  await showsMessages(await joined(dave, id), 'on again')
+  await showsMessages(await joined(dave, id), 'never edited', 'on again')
   await assert.rejects((await alice.direct(bob.did)).setProfile({ history: true }), { code: 'NotAuthorized' })
 })
 

@@ -239,7 +239,7 @@ export class Conversation {
     return this.#owner.call('departures', this.id)
   }
 
-  /** Returns the members who have joined since the message was sent. An edit would be encrypted to them too. */
+  /** Returns the members who have joined since the message, unless it is shared with them. They would get an edit too. */
   async newcomers(id: string): Promise<string[]> {
     return this.#owner.call('newcomers', this.id, checkMessageId(id))
   }

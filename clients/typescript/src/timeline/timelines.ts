@@ -23,6 +23,7 @@ import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
 import { hasIrreplaceable, offerAgain, summarizeOffer } from '../catchup/resend.js'
+import { isShared } from '../catchup/share/choose.js'
 import { inviteesOf, joinedAtIn, listedMembers } from './listed.js'
 import { Passages } from './passages.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
@@ -124,6 +125,8 @@ export class Timelines {
     if (!message) throw notFound(id)
     const original = await this.follower.read(history, () => findOriginal(history, message.row.id))
     if (!original) return [] // It is still in the outbox.
+    if (original.owner === history && (await this.follower.read(history, () => isShared(history, original.row))))
+      return []
     const listed = original.isWitnessed ? undefined : await listedMembers(this.context, original.owner)
     return newcomersSince(history, original, listed)
   }

@@ -199,7 +199,9 @@ export class Truth {
     )
   }
 
-  hasNewcomersSince({ chat, start }: Said): boolean {
+  hasNewcomersSince(said: Said): boolean {
+    const { chat, start } = said
+    if (chat.shares && !this.timerOf(said)) return false
     return this.members(chat).some(person => !this.members(chat, start).includes(person))
   }
 

@@ -4,7 +4,8 @@ import { meaningOf } from '../../content/meaning.js'
 import { closingIn, readPoll } from '../../content/poll.js'
 import type { History } from '../../messages/history.js'
 import { locate } from '../../messages/indexer.js'
-import type { Row } from '../../messages/rows.js'
+import { MAIN, type Row } from '../../messages/rows.js'
+import { sharesHistory } from '../../protection/extras.js'
 import { mayHaveProof } from '../../protection/proof.js'
 import { MAX_BYTES, MAX_ENTRIES, sizeOf, type Share, type Signed, type Thread } from './file.js'
 
@@ -44,6 +45,21 @@ export async function unsharedPins(history: History): Promise<string[]> {
     if (owner !== history || !(await versionsOf(history, row, new Set(members)))) unshared.push(id)
   }
   return unshared
+}
+
+/**
+ * Reports whether those who have joined since a message were due to get it in their share: it is pinned or recent, a
+ * share can have it, and the setting has been on ever since.
+ */
+export async function isShared(history: History, row: MessageRow): Promise<boolean> {
+  const { info } = history.state.current
+  if (!sharesHistory(info) || !(await versionsOf(history, row, new Set(info.members)))) return false
+  let left = info.pins?.includes(row.id) ? Infinity : MAX_ENTRIES
+  for await (const { row: later } of history.rows.walk(MAIN, history.rows.count(MAIN) - 1, -1)) {
+    if (later.id === row.id) break
+    if (later.kind === 'history' || left-- === 0) return false
+  }
+  return true
 }
 
 async function isPoll({ contents }: History, row: MessageRow): Promise<boolean> {
