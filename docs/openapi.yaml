@@ -2934,6 +2934,112 @@ paths:
         - Overloaded
         - Unavailable
         - Draining
+  /xrpc/blue.catbird.mls.getUpdates:
+    post:
+      description: Returns the conversations that differ from `known`, with their new entries, and the state of the device. It changes nothing.
+      operationId: getUpdates
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                cipherSuite:
+                  enum:
+                    - MLS_128_DHKEMP256_AES128GCM_SHA256_P256
+                    - MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519
+                    - MLS_128_DHKEMX25519_CHACHA20POLY1305_SHA256_Ed25519
+                    - MLS_256_DHKEMP384_AES256GCM_SHA384_P384
+                    - MLS_256_DHKEMP521_AES256GCM_SHA512_P521
+                    - MLS_256_DHKEMX448_AES256GCM_SHA512_Ed448
+                    - MLS_256_DHKEMX448_CHACHA20POLY1305_SHA512_Ed448
+                    - MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519
+                  type: string
+                cursor:
+                  description: The id after which the next page starts.
+                  type: string
+                deviceId:
+                  description: 'Chosen by the client: letters, digits and -._~. The default device has the empty id.'
+                  maxLength: 64
+                  pattern: ^[A-Za-z0-9._~-]*$
+                  type: string
+                known:
+                  description: The conversations that the device has, with the fields of getConvos as it has stored them.
+                  items:
+                    $ref: '#/components/schemas/knownConvo'
+                  maxItems: 1000
+                  type: array
+                until:
+                  description: The last id that this page may cover. Set it if the device knows further conversations.
+                  type: string
+              type: object
+        required: false
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  conversations:
+                    items:
+                      $ref: '#/components/schemas/convoView'
+                    type: array
+                  cursor:
+                    description: The id after which the next page starts.
+                    type: string
+                  deviceState:
+                    $ref: '#/components/schemas/getDeviceStateOutput'
+                    description: The output of getDeviceState. Only the first page has it.
+                  logs:
+                    description: Pages of getMessages with deleted=true. Each starts with the entry at the known lastSeq.
+                    items:
+                      $ref: '#/components/schemas/logView'
+                    type: array
+                  unlisted:
+                    description: The known conversations that getConvos no longer lists.
+                    items:
+                      type: string
+                    type: array
+                required:
+                  - conversations
+                  - logs
+                  - unlisted
+                type: object
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/RequestEntityTooLarge'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/InternalServerError'
+        "503":
+          $ref: '#/components/responses/ServiceUnavailable'
+        "504":
+          $ref: '#/components/responses/GatewayTimeout'
+      x-errors:
+        - InvalidCursor
+        - InvalidCipherSuite
+        - NotAuthorized
+        - InvalidRequest
+        - AuthenticationRequired
+        - InvalidToken
+        - ExpiredToken
+        - ReplayDetected
+        - RateLimitExceeded
+        - AccountInactive
+        - AccountBanned
+        - AccountNotAllowed
+        - InternalServerError
+        - Overloaded
+        - Unavailable
+        - Draining
+        - MessageTooLarge
+        - OutcomeUnknown
   /xrpc/blue.catbird.mls.getWelcome:
     get:
       description: Returns a device's newest unconfirmed welcome, or with `afterSeq` the oldest one after it.
@@ -5720,7 +5826,7 @@ components:
             $ref: '#/components/schemas/memberView'
           type: array
         membersTag:
-          description: 'In getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing.'
+          description: 'In getUpdates, and in getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing.'
           type: string
         metadata:
           $ref: '#/components/schemas/metadataView'
@@ -5842,6 +5948,10 @@ components:
                   description: 'With heartbeat=true: the time between #heartbeat events, in milliseconds.'
                   format: int64
                   type: integer
+                serverTime:
+                  description: The current time on the node.
+                  format: date-time
+                  type: string
                 spreadMs:
                   description: 'If the connection closes without #reconnect, add a random part of this time, in milliseconds, to the pause before the next attempt.'
                   format: int64
@@ -6080,6 +6190,37 @@ components:
       required:
         - blocks
       type: object
+    getDeviceStateOutput:
+      properties:
+        getBackups:
+          $ref: '#/components/schemas/getBackupsOutput'
+        getBlocks:
+          $ref: '#/components/schemas/getBlocksOutput'
+        getDevices:
+          $ref: '#/components/schemas/getDevicesOutput'
+        getHistoryRequests:
+          $ref: '#/components/schemas/getHistoryRequestsOutput'
+        getKeyPackages:
+          $ref: '#/components/schemas/getKeyPackagesOutput'
+        getLinks:
+          $ref: '#/components/schemas/getLinksOutput'
+        getPushKey:
+          $ref: '#/components/schemas/getPushKeyOutput'
+        getWelcomes:
+          $ref: '#/components/schemas/getWelcomesOutput'
+        listKeyPackages:
+          $ref: '#/components/schemas/listKeyPackagesOutput'
+        pushDigest:
+          type: string
+      required:
+        - getDevices
+        - listKeyPackages
+        - getWelcomes
+        - getHistoryRequests
+        - getLinks
+        - getBlocks
+        - getBackups
+      type: object
     getDevicesOutput:
       properties:
         devices:
@@ -6144,6 +6285,35 @@ components:
       required:
         - links
         - asked
+      type: object
+    getMessagesOutput:
+      properties:
+        convo:
+          $ref: '#/components/schemas/convoView'
+        cursor:
+          description: Continues after a page. The last page has none.
+          type: string
+        deleted:
+          description: With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit.
+          items:
+            $ref: '#/components/schemas/tombstoneView'
+          type: array
+        lastSeq:
+          description: The seq of the newest entry that you can read.
+          format: int64
+          type: integer
+        messages:
+          items:
+            $ref: '#/components/schemas/messageView'
+          type: array
+        periods:
+          description: Your periods of membership, oldest first. Periods that end before the page may be missing.
+          items:
+            $ref: '#/components/schemas/periodView'
+          type: array
+      required:
+        - messages
+        - lastSeq
       type: object
     getPushKeyOutput:
       properties:
@@ -6366,6 +6536,51 @@ components:
         - deviceId
         - lastResort
       type: object
+    knownConvo:
+      properties:
+        archivedAt:
+          description: When you have archived the conversation. Show it again after a later message, unless it is muted.
+          type: string
+        convoId:
+          description: The MLS group id in lower-case hexadecimal.
+          maxLength: 256
+          pattern: ^[!-~]+$
+          type: string
+        exceptMentions:
+          description: Despite the mute, a message that has you in `notify` causes a push notification.
+          type: boolean
+        lastEntryAt:
+          description: The createdAt of the entry lastSeq, even if it has expired. Missing if unknown.
+          type: string
+        lastSeq:
+          description: The seq of the newest entry that you can read.
+          format: int64
+          minimum: 0
+          type: integer
+        lateDeletionAt:
+          description: 'In getConvos: when the newest deletion was stored that no message announces. Missing if there is none.'
+          type: string
+        membersTag:
+          description: 'In getUpdates, and in getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing.'
+          type: string
+        muted:
+          description: True if you have muted the conversation.
+          type: boolean
+        replaces:
+          description: The id of the predecessor.
+          type: string
+        timerAt:
+          description: 'In getConvos: when the newest notice of a timer was stored. Missing if there is none.'
+          type: string
+        unreadCount:
+          description: Unread messages from other members, counted even before you accept the conversation.
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - convoId
+        - lastSeq
+      type: object
     linkView:
       properties:
         convoId:
@@ -6419,6 +6634,17 @@ components:
           type: array
       required:
         - keyPackages
+      type: object
+    logView:
+      properties:
+        convoId:
+          description: The MLS group id in lower-case hexadecimal.
+          type: string
+        page:
+          $ref: '#/components/schemas/getMessagesOutput'
+      required:
+        - convoId
+        - page
       type: object
     memberDevicesView:
       properties:

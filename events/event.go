@@ -48,4 +48,5 @@ type Event struct {
 	Payload []byte            // for Ephemeral
 	After   time.Duration     // for Reconnect; for Ready, the interval of heartbeats, or 0 if there are none
 	Spread  time.Duration     // for Ready: over this time, clients should return if the connection breaks
+	Now     time.Time         // for Ready: the time of the node; zero if subscriptions share the event
 }

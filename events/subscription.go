@@ -89,7 +89,7 @@ func (s *Subscription) StartWithHeartbeat(conn Conn, interval time.Duration) {
 
 func (s *Subscription) encodeReady(heartbeat time.Duration) *encodedEvent {
 	spread := time.Duration(s.hub.spreadSeconds()) * time.Second
-	return s.hub.encode(Event{Kind: Ready, After: heartbeat, Calls: s.origin != 0, Spread: spread})
+	return s.hub.encode(Event{Kind: Ready, After: heartbeat, Calls: s.origin != 0, Spread: spread, Now: time.Now()})
 }
 
 // Align shortens the period of a subscriber's timer by up to a fiftieth, so that the timers of many

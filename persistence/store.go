@@ -41,6 +41,7 @@ type Store interface {
 	Alerts
 	Archiving
 	Summaries
+	Updates
 	Uploads
 	Backups
 	FileStores

@@ -226,9 +226,10 @@ type ConvosQuery struct {
 	Caller    string
 	Limit     int
 	Cursor    string
-	Convo     string // if set, the page has at most this conversation, and Cursor is ignored
-	NoMembers bool   // omits the lists of members
-	Accepted  *bool  // filters by whether the caller has accepted; nil means no filter
+	Convo     string   // if set, the page has at most this conversation, and Cursor is ignored
+	IDs       []string // like Convo, for up to conversation.MaxPage conversations
+	NoMembers bool     // omits the lists of members
+	Accepted  *bool    // filters by whether the caller has accepted; nil means no filter
 }
 
 // ConvosPage is a page of conversations. Cursor is "" on the last page.

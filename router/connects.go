@@ -36,7 +36,7 @@ func newConnects(maxInFlight int) *connects {
 
 // connects reports whether every client calls this endpoint when it connects.
 func (e *endpoint) connects() bool {
-	return e.name == "subscribeEvents" || e.name == "getConvos" || e.name == "getDevices" || e.name == "getDeviceState"
+	return e.name == "subscribeEvents" || e.name == "getUpdates" || e.name == "getConvos" || e.name == "getDevices" || e.name == "getDeviceState"
 }
 
 // await waits for a turn, and returns the function that ends it. It returns Overloaded if the queue is too long.

@@ -66,15 +66,20 @@ func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput,
 	if err != nil {
 		return getDevicesOutput{}, err
 	}
-	out := getDevicesOutput{Devices: make([]ownDeviceView, len(devices))}
+	return rt.viewDevices(r, in.DeviceID, devices)
+}
+
+// viewDevices returns the caller's registered devices, and the status of the device id unless that is "".
+func (rt *Router) viewDevices(r *request, id string, devices []persistence.DeviceDetails) (out getDevicesOutput, err error) {
+	out = getDevicesOutput{Devices: make([]ownDeviceView, len(devices))}
 	for i, d := range devices {
 		out.Devices[i] = ownDeviceView{d.ID, d.Name, viewKnownTime(d.RegisteredAt), viewKnownTime(d.LastSeenAt)}
 	}
-	if in.DeviceID != "" {
-		out.Status, out.RemovedAt, err = rt.deviceStatus(r, in.DeviceID, devices)
+	if id != "" {
+		out.Status, out.RemovedAt, err = rt.deviceStatus(r, id, devices)
 	}
 	if err == nil && out.Status == "removed" {
-		key, err := rt.config.Store.DeviceKey(r.ctx, r.caller, in.DeviceID)
+		key, err := rt.config.Store.DeviceKey(r.ctx, r.caller, id)
 		out.ErasedAt = viewErasure(key.ErasedAt)
 		return out, err
 	}

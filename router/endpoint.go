@@ -38,6 +38,7 @@ func endpoints() []endpoint {
 		query("listKeyPackages", (*Router).listKeyPackages),
 		query("getDevices", (*Router).getDevices),
 		query("getDeviceState", (*Router).getDeviceState),
+		frequentProcedure("getUpdates", maxBodyUpdates, (*Router).getUpdates),
 		procedure("removeDevice", maxBodyDefault, (*Router).removeDevice),
 		procedure("createHistoryRequest", maxBodyDefault, (*Router).createHistoryRequest),
 		query("getHistoryRequests", (*Router).getHistoryRequests),
@@ -122,6 +123,7 @@ const (
 	maxBodyMessage     = conversation.MaxMessage*7/5 + maxBodyDefault
 	maxBodyBookmark    = conversation.MaxRoster*7/5 + maxBodyDefault
 	maxBodyBackup      = conversation.MaxManifest*7/5 + conversation.MaxBackupUploads*40 + maxBodyDefault
+	maxBodyUpdates     = MaxKnown<<10 + maxBodyDefault
 	maxBodyCommit      = (conversation.MaxCommit+conversation.MaxGroupInfo)*7/5 + maxBodyDefault
 	maxBodyMembers     = (conversation.MaxCommit+conversation.MaxWelcome+conversation.MaxGroupInfo)*7/5 + 4*maxBodyDefault
 )

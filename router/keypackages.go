@@ -238,9 +238,13 @@ func (rt *Router) listKeyPackages(r *request, in *listKeyPackagesInput) (listKey
 		return listKeyPackagesOutput{}, err
 	}
 	stored, err := rt.config.Store.ListKeyPackages(r.ctx, r.caller, in.DeviceID)
+	return viewOwnKeyPackages(stored), err
+}
+
+func viewOwnKeyPackages(stored []persistence.KeyPackage) listKeyPackagesOutput {
 	views := make([]ownKeyPackageView, len(stored))
 	for i, k := range stored {
 		views[i] = ownKeyPackageView{hex.EncodeToString(k.Hash), k.CipherSuite, viewTime(k.Expires), k.LastResort}
 	}
-	return listKeyPackagesOutput{views}, err
+	return listKeyPackagesOutput{views}
 }

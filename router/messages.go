@@ -139,16 +139,22 @@ func (rt *Router) getMessages(r *request, in *getMessagesInput) (getMessagesOutp
 			return getMessagesOutput{}, fmt.Errorf("reset the unread count: %w", err)
 		}
 	}
+	out := viewPage(q.Convo, page)
+	if len(listed.Conversations) > 0 {
+		out.Convo = &listed.Conversations[0]
+	}
+	return out, nil
+}
+
+// viewPage converts a page of the log, whose messages it overwrites.
+func viewPage(convo string, page persistence.MessagesPage) getMessagesOutput {
 	out := getMessagesOutput{LastSeq: page.LastSeq, Periods: viewPeriods(page.Periods)}
 	if n := len(page.Messages); n > 0 && page.More {
 		out.Cursor = page.Messages[n-1].ID
 	}
-	if len(listed.Conversations) > 0 {
-		out.Convo = &listed.Conversations[0]
-	}
 	messages, deleted := splitTombstones(page.Messages)
-	out.Messages, out.Deleted = viewMessages(q.Convo, messages), deleted
-	return out, nil
+	out.Messages, out.Deleted = viewMessages(convo, messages), deleted
+	return out
 }
 
 func (in *getMessagesInput) query(r *request) (persistence.MessagesQuery, error) {

@@ -28,7 +28,8 @@ const (
 var classByName = map[string]class{
 	"sendEphemeral": classHint, "getOutdated": classHint,
 
-	"createSession": classOpening, "subscribeEvents": classOpening, "createUpload": classOpening, "getBackups": classOpening,
+	"createSession": classOpening, "subscribeEvents": classOpening, "getUpdates": classOpening,
+	"createUpload": classOpening, "getBackups": classOpening,
 
 	"sendMessage": classSend, "getMessages": classSend, "getMembers": classSend, "getCommits": classSend, "getEpoch": classSend,
 

@@ -50,6 +50,7 @@ type Store interface {
 	persistence.Exports
 	persistence.Archiving
 	persistence.Summaries
+	persistence.Updates
 	Backlog() time.Duration
 	Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error
 	DeletePushSubscription(ctx context.Context, did, device string) error

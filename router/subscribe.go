@@ -265,10 +265,11 @@ type frame struct {
 type (
 	eventType  string
 	readyEvent struct {
-		Type        eventType `json:"$type"`
-		HeartbeatMs int64     `json:"heartbeatMs,omitempty"`
-		Calls       bool      `json:"calls,omitempty"`
-		SpreadMs    int64     `json:"spreadMs,omitempty"`
+		Type        eventType  `json:"$type"`
+		HeartbeatMs int64      `json:"heartbeatMs,omitempty"`
+		Calls       bool       `json:"calls,omitempty"`
+		SpreadMs    int64      `json:"spreadMs,omitempty"`
+		ServerTime  *xrpc.Time `json:"serverTime,omitempty"`
 	}
 	heartbeatEvent struct { // also for devices and links
 		Type eventType `json:"$type"`
@@ -364,7 +365,7 @@ func eventPayload(e events.Event) any {
 	case events.Heartbeat, events.Devices, events.Links:
 		return heartbeatEvent{name}
 	default:
-		return readyEvent{name, e.After.Milliseconds(), e.Calls, e.Spread.Milliseconds()}
+		return readyEvent{name, e.After.Milliseconds(), e.Calls, e.Spread.Milliseconds(), viewKnownTime(e.Now)}
 	}
 }
 

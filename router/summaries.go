@@ -31,13 +31,23 @@ type getDeviceStateOutput struct {
 	PushDigest      string                   `json:"pushDigest,omitempty"`
 }
 
-// getDeviceState answers the queries that follow a connect. Most of their lists are usually empty, and are not read.
+// getDeviceState answers the queries that follow a connect.
 func (rt *Router) getDeviceState(r *request, in *getDeviceStateInput) (getDeviceStateOutput, error) {
 	if err := conversation.CheckDeviceID(in.DeviceID); err != nil {
 		return getDeviceStateOutput{}, err
 	}
-	has, err := rt.config.Store.DeviceSummary(r.ctx, r.caller, in.DeviceID)
-	out := getDeviceStateOutput{
+	records, err := persistence.ReadDeviceRecords(r.ctx, rt.config.Store, r.caller, in.DeviceID)
+	if err != nil {
+		return getDeviceStateOutput{}, err
+	}
+	return rt.deviceState(r, in, &records)
+}
+
+// deviceState completes the records of a device. Most of the other lists are usually empty, and are not read.
+func (rt *Router) deviceState(r *request, in *getDeviceStateInput, records *persistence.DeviceRecords) (out getDeviceStateOutput, err error) {
+	has := &records.Summary
+	out = getDeviceStateOutput{
+		OwnKeyPackages:  viewOwnKeyPackages(records.KeyPackages),
 		Welcomes:        getWelcomesOutput{Welcomes: []welcomeView{}},
 		HistoryRequests: getHistoryRequestsOutput{Requests: []historyRequestView{}},
 		Links:           getLinksOutput{Links: []linkView{}, Asked: []askedView{}},
@@ -50,8 +60,7 @@ func (rt *Router) getDeviceState(r *request, in *getDeviceStateInput) (getDevice
 		}
 	}
 	page := new(int64(conversation.MaxPage))
-	readIf(true, func() { out.Devices, err = rt.getDevices(r, &getDevicesInput{}) })
-	readIf(true, func() { out.OwnKeyPackages, err = rt.listKeyPackages(r, &listKeyPackagesInput{in.DeviceID}) })
+	out.Devices, err = rt.viewDevices(r, in.DeviceID, records.Devices)
 	readIf(len(out.Devices.Devices) > 1, func() {
 		out.KeyPackages = &getKeyPackagesOutput{}
 		*out.KeyPackages, err = rt.getKeyPackages(r, &getKeyPackagesInput{[]string{r.caller}, in.CipherSuite})
@@ -64,7 +73,7 @@ func (rt *Router) getDeviceState(r *request, in *getDeviceStateInput) (getDevice
 	readIf(has.Blocks, func() { out.Blocks, err = rt.getBlocks(r, &getBlocksInput{Limit: page}) })
 	readIf(has.Backups, func() { out.Backups, err = rt.getBackups(r, &getBackupsInput{}) })
 	if rt.config.WebPush != nil && has.PushKey != nil {
-		out.PushKey, out.PushDigest = &getPushKeyOutput{base64.RawURLEncoding.EncodeToString(has.PushKey)}, pushDigest(&has)
+		out.PushKey, out.PushDigest = &getPushKeyOutput{base64.RawURLEncoding.EncodeToString(has.PushKey)}, pushDigest(has)
 	}
 	return out, err
 }

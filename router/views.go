@@ -29,7 +29,7 @@ type convoView struct {
 	ID             string        `json:"id"`
 	GroupID        string        `json:"groupId"`
 	Creator        string        `json:"creator"`
-	Members        []memberView  `json:"members,omitempty"` // empty only if getConvos was called with members=false
+	Members        []memberView  `json:"members,omitempty"` // empty only if the caller needs no members
 	MembersTag     string        `json:"membersTag,omitempty"`
 	Epoch          int64         `json:"epoch"`
 	CipherSuite    string        `json:"cipherSuite"`
@@ -88,11 +88,17 @@ func viewConvo(v persistence.ConvoView, caller string) convoView {
 	for i, m := range v.Members {
 		out.Members[i] = memberView{DID: m.DID, JoinedAt: viewTime(m.JoinedAt), AddedBy: m.AddedBy}
 	}
-	if v.RosterState != "" {
-		tag := sha256.Sum256([]byte(v.Creator + " " + strconv.FormatBool(v.Protected) + " " + v.RosterState))
-		out.MembersTag = hex.EncodeToString(tag[:8])
-	}
+	out.MembersTag = membersTag(&v)
 	return out
+}
+
+// membersTag returns a value that changes with the members of a conversation and with each restore, or "" if it is unknown.
+func membersTag(v *persistence.ConvoView) string {
+	if v.RosterState == "" {
+		return ""
+	}
+	tag := sha256.Sum256([]byte(v.Creator + " " + strconv.FormatBool(v.Protected) + " " + v.RosterState))
+	return hex.EncodeToString(tag[:8])
 }
 
 func viewMetadata(name, description string) *metadataView {

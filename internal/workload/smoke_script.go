@@ -66,6 +66,7 @@ func (s *script) steps() []step {
 		{stepPublish, "publishKeyPackage", nil, s.publish},
 		{stepDevice, "publishKeyPackages", []string{stepPublish}, s.addDevice},
 		{stepFind, "getKeyPackages", []string{stepDevice}, s.find},
+		{"bob opens his app", "getUpdates", []string{stepDevice}, s.readUpdates},
 		{"bob reads the state of his device", "getDeviceState", []string{stepDevice}, s.readSummaries},
 		{"alice can reach bob", "getReachable", []string{stepDevice}, s.findContacts},
 		{stepCreate, "createConvo", nil, s.create},

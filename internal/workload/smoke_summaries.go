@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
 )
 
 func (s *script) readSummaries(ctx context.Context) error {
@@ -16,4 +17,12 @@ func (s *script) readSummaries(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return cmp.Or(err, checkEqual("bob has a device", len(state.GetDevices.Devices) > 0, true), checkEqual("outdated notifications", len(outdated), 1))
+}
+
+func (s *script) readUpdates(ctx context.Context) error {
+	updates, err := s.bob.GetUpdates(ctx, catbird.GetUpdates{Known: []catbird.KnownConvo{{ConvoID: "0", LastSeq: 1}}})
+	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound { // release 0.6 lacks it
+		return fmt.Errorf("%w: %w", errOptional, err)
+	}
+	return cmp.Or(err, checkEqual("unlisted conversations", len(updates.Unlisted), 1), checkEqual("the state of bob's device", updates.DeviceState != nil, true))
 }

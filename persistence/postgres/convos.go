@@ -278,6 +278,10 @@ func (s *Store) Convos(ctx context.Context, q persistence.ConvosQuery) (persiste
 		views, err := s.oneConvo(ctx, st, q)
 		return persistence.ConvosPage{Convos: views}, err
 	}
+	if q.IDs != nil {
+		views, err := s.convosByID(ctx, st, q, q.IDs)
+		return persistence.ConvosPage{Convos: views}, err
+	}
 	limit := max(1, min(q.Limit, conversation.MaxPage))
 	if q.Cursor == "" && q.Accepted == nil && !st.legacy {
 		page, usable, err := s.firstConvosPage(ctx, st, q, limit)

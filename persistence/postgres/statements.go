@@ -24,6 +24,7 @@ type statements struct {
 	insertConversation string
 	convo              string
 	usualConvo         string
+	updatedConvos      string
 	convosByID         convosTexts
 	firstConvos        convosTexts
 	convoOrder         string
@@ -55,6 +56,7 @@ func newStatements(sch schema, legacy bool) *statements {
 		insertConversation: sch.insertConversationSQL(legacy),
 		convo:              sch.convoSQL(),
 		usualConvo:         sch.usualConvoSQL(),
+		updatedConvos:      sch.updatedConvosSQL(),
 		convosByID:         newConvosTexts(sch.convosByIDSQL),
 		retireWelcomes:     sch.retireWelcomesSQL(),
 		confirmWelcomes:    sch.confirmWelcomesSQL(),

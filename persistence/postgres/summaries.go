@@ -25,13 +25,15 @@ SELECT EXISTS (SELECT FROM catbird_history_requests WHERE account = $1),
 	(SELECT ended_push FROM catbird_devices WHERE did = $2 AND id = $3)
 FROM (SELECT) one LEFT JOIN catbird_push_subscriptions s ON s.account = $1 AND s.did = $2 AND s.device = $3`
 
+func scanDeviceSummary(r pgx.CollectableRow) (d persistence.DeviceSummary, err error) {
+	err = r.Scan(&d.HistoryRequests, &d.Welcomes, &d.Blocks, &d.Backups, &d.Links,
+		&d.PushKey, &d.Push.Endpoint, &d.Push.P256DH, &d.Push.Auth, &d.Push.ServerKey, &d.Push.URL, &d.EndedPush)
+	return d, err
+}
+
 // DeviceSummary returns what a device has to look at.
 func (s *Store) DeviceSummary(ctx context.Context, did, device string) (persistence.DeviceSummary, error) {
-	found, err := readShared(ctx, s, "read a device's summary", func(r pgx.CollectableRow) (d persistence.DeviceSummary, err error) {
-		err = r.Scan(&d.HistoryRequests, &d.Welcomes, &d.Blocks, &d.Backups, &d.Links,
-			&d.PushKey, &d.Push.Endpoint, &d.Push.P256DH, &d.Push.Auth, &d.Push.ServerKey, &d.Push.URL, &d.EndedPush)
-		return d, err
-	}, deviceSummarySQL, conversation.Account(did), did, device)
+	found, err := readShared(ctx, s, "read a device's summary", scanDeviceSummary, deviceSummarySQL, conversation.Account(did), did, device)
 	if err != nil {
 		return persistence.DeviceSummary{}, err
 	}

@@ -54,6 +54,9 @@ func (s *Store) convosPage(c *conn, q persistence.ConvosQuery) (persistence.Conv
 	if q.Convo != "" {
 		return s.oneConvoPage(c, q)
 	}
+	if q.IDs != nil {
+		return s.chosenConvosPage(c, q)
+	}
 	var after cursor
 	var err error
 	q.Limit = max(q.Limit, 1)
@@ -86,6 +89,18 @@ func (s *Store) oneConvoPage(c *conn, q persistence.ConvosQuery) (p persistence.
 		p.Convos, err = s.convoViews(c, q.Caller, []cursor{{ID: q.Convo}}, !q.NoMembers)
 	}
 	return p, err
+}
+
+// chosenConvosPage returns a page with those of the conversations q.IDs that match q.
+func (s *Store) chosenConvosPage(c *conn, q persistence.ConvosQuery) (p persistence.ConvosPage, err error) {
+	for _, q.Convo = range q.IDs {
+		one, err := s.oneConvoPage(c, q)
+		if err != nil {
+			return p, err
+		}
+		p.Convos = append(p.Convos, one.Convos...)
+	}
+	return p, nil
 }
 
 // listConvos returns the cursor of each conversation on the page, and of the next one if

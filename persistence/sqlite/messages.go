@@ -92,6 +92,14 @@ const selectWithTombstones = `SELECT id, coalesce(sender_did, ''), message_type,
 	FROM (SELECT *, message_type = 'app' AND coalesce(expires_at <= ?3, false) AS deleted FROM messages)
 	WHERE convo_id = ?1 AND (NOT deleted OR catbird_kept_until > ?3) `
 
+// scanMessage scans a row of selectMessage.
+func scanMessage(rows *sql.Rows) (m persistence.Message, err error) {
+	var at int64
+	err = rows.Scan(&m.ID, &m.Sender, &m.Kind, &m.Epoch, &m.Seq, &m.Ciphertext, &at, &m.EmbedType, &m.EmbedURI, &m.Silent, &m.Deleted)
+	m.CreatedAt = fromMicros(at)
+	return m, err
+}
+
 // pageBuilder collects the rows of selectMessage up to a row limit and a byte limit, but always at
 // least one row. more reports whether rows were left out.
 type pageBuilder struct {
@@ -106,13 +114,10 @@ func (b *pageBuilder) add(rows *sql.Rows) error {
 		b.more = true
 		return errStop
 	}
-	var m persistence.Message
-	var at int64
-	err := rows.Scan(&m.ID, &m.Sender, &m.Kind, &m.Epoch, &m.Seq, &m.Ciphertext, &at, &m.EmbedType, &m.EmbedURI, &m.Silent, &m.Deleted)
+	m, err := scanMessage(rows)
 	if err != nil {
 		return err
 	}
-	m.CreatedAt = fromMicros(at)
 	b.size += len(m.Ciphertext)
 	if len(b.messages) > 0 && b.size > b.bytes {
 		b.more = true

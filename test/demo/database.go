@@ -16,7 +16,8 @@ import (
 	"catbird/conversation"
 )
 
-// databaseControls lets tests back up and restore the embedded database, expire messages, age devices, and ban accounts.
+// databaseControls lets tests back up and restore the embedded database, expire messages, age devices, ban accounts,
+// and change settings.
 type databaseControls struct {
 	*chatServer
 	dir     string // --data
@@ -26,6 +27,7 @@ type databaseControls struct {
 func (d *databaseControls) register(ctx context.Context, mux *http.ServeMux) {
 	for name, action := range map[string]func(context.Context, url.Values) (string, error){
 		"backup": d.backup, "restore": d.restore, "expire": d.expire, "age": d.age, "ban": d.ban, "unban": d.unban,
+		"configure": d.configure,
 	} {
 		mux.HandleFunc("POST /dev/"+name, func(w http.ResponseWriter, r *http.Request) {
 			d.control.Lock()
@@ -80,6 +82,22 @@ func (d *databaseControls) restore(ctx context.Context, query url.Values) (strin
 	return "", nil
 }
 
+// configure restarts all nodes with further settings.
+func (d *databaseControls) configure(ctx context.Context, settings url.Values) (string, error) {
+	for _, name := range d.cluster.names {
+		for setting := range settings {
+			d.cluster.ports[name] = append(d.cluster.ports[name], setting+"="+settings.Get(setting))
+		}
+		if _, err := d.cluster.Kill(name); err != nil {
+			return "", err
+		}
+		if err := d.cluster.start(ctx, name); err != nil {
+			return "", err
+		}
+	}
+	return "", nil
+}
+
 // takeFiles does what an operator must do if the store for files has moved on since the backup.
 func (d *databaseControls) takeFiles(ctx context.Context, node string) error {
 	status, err := d.cluster.Admin(node).Files(ctx)
@@ -124,6 +142,9 @@ func (d *databaseControls) age(ctx context.Context, query url.Values) (string, e
 	days, err := strconv.Atoi(query.Get("days"))
 	if err != nil {
 		return "", fmt.Errorf("days: %w", err)
+	}
+	if err := d.exec(ctx, `DELETE FROM catbird_access_tokens WHERE did = ? AND device = ?`, query.Get("did"), query.Get("device")); err != nil {
+		return "", err
 	}
 	return "", d.exec(ctx, `UPDATE catbird_devices SET last_seen_at = ? WHERE did = ? AND id = ?`,
 		time.Now().AddDate(0, 0, -days).UnixMicro(), query.Get("did"), query.Get("device"))

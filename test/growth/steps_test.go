@@ -132,6 +132,11 @@ var conversationSteps = []step{
 	}},
 	as(alice, "getDirect", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDirect(ctx, bob)) }),
 	as(alice, "getDeviceState", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDeviceState(ctx)) }),
+	{"getUpdates", members | convos, func(w *world) {
+		caller, seq := w.caller(alice), must(w.store.Convo(w.Context(), live, alice)).LastSeq
+		in := catbird.GetUpdates{Known: []catbird.KnownConvo{{ConvoID: live, LastSeq: max(seq-2, 0)}}}
+		w.measure(func(ctx context.Context) error { return errorOf(caller.GetUpdates(ctx, in)) })
+	}},
 	as(alice, "getOutdated", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
 		return errorOf(a.GetOutdated(ctx, []catbird.Notification{{ConvoID: live, Seq: 1}}))
 	}),

@@ -70,7 +70,7 @@ export interface ConvoView {
   creator: string
   /** Missing if getConvos was called with members=false. */
   members?: MemberView[]
-  /** In getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing. */
+  /** In getUpdates, and in getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing. */
   membersTag?: string
   epoch: number
   cipherSuite: string
@@ -147,6 +147,19 @@ export interface GetBlocksOutput {
   cursor?: string
 }
 
+export interface GetDeviceStateOutput {
+  getDevices: GetDevicesOutput
+  listKeyPackages: ListKeyPackagesOutput
+  getKeyPackages?: GetKeyPackagesOutput
+  getWelcomes: GetWelcomesOutput
+  getHistoryRequests: GetHistoryRequestsOutput
+  getLinks: GetLinksOutput
+  getBlocks: GetBlocksOutput
+  getBackups: GetBackupsOutput
+  getPushKey?: GetPushKeyOutput
+  pushDigest?: string
+}
+
 export interface GetDevicesOutput {
   devices: OwnDeviceView[]
   status?: string
@@ -171,6 +184,19 @@ export interface GetLinksOutput {
   asked: AskedView[]
   shared?: LinkView[]
   private?: PrivateAccess
+}
+
+export interface GetMessagesOutput {
+  messages: MessageView[]
+  /** The seq of the newest entry that you can read. */
+  lastSeq: number
+  /** Continues after a page. The last page has none. */
+  cursor?: string
+  /** Your periods of membership, oldest first. Periods that end before the page may be missing. */
+  periods?: PeriodView[]
+  /** With deleted=true, the page includes the tombstones of deleted and disappeared messages. They count towards limit. */
+  deleted?: TombstoneView[]
+  convo?: ConvoView
 }
 
 export interface GetPushKeyOutput {
@@ -250,6 +276,31 @@ export interface KeyPackageView {
   lastResort: boolean
 }
 
+export interface KnownConvo {
+  /** The MLS group id in lower-case hexadecimal. */
+  convoId: string
+  /** The seq of the newest entry that you can read. */
+  lastSeq: number
+  /** The createdAt of the entry lastSeq, even if it has expired. Missing if unknown. */
+  lastEntryAt?: string
+  /** In getUpdates, and in getConvos with members: while it stays the same, so do the members and devices of getMembers. It can be missing. */
+  membersTag?: string
+  /** Unread messages from other members, counted even before you accept the conversation. */
+  unreadCount?: number
+  /** The id of the predecessor. */
+  replaces?: string
+  /** In getConvos: when the newest notice of a timer was stored. Missing if there is none. */
+  timerAt?: string
+  /** In getConvos: when the newest deletion was stored that no message announces. Missing if there is none. */
+  lateDeletionAt?: string
+  /** When you have archived the conversation. Show it again after a later message, unless it is muted. */
+  archivedAt?: string
+  /** True if you have muted the conversation. */
+  muted?: boolean
+  /** Despite the mute, a message that has you in `notify` causes a push notification. */
+  exceptMentions?: boolean
+}
+
 export interface LinkView {
   /** The MLS group id in lower-case hexadecimal. */
   convoId: string
@@ -267,6 +318,12 @@ export interface LinkView {
 
 export interface ListKeyPackagesOutput {
   keyPackages: OwnKeyPackageView[]
+}
+
+export interface LogView {
+  /** The MLS group id in lower-case hexadecimal. */
+  convoId: string
+  page: GetMessagesOutput
 }
 
 export interface MemberDevicesView {
@@ -840,6 +897,31 @@ export interface Methods {
       pushDigest?: string
     }
   }
+  /** Returns the conversations that differ from `known`, with their new entries, and the state of the device. It changes nothing. */
+  getUpdates: {
+    input: {
+      /** Chosen by the client: letters, digits and -._~. The default device has the empty id. */
+      deviceId?: string
+      cipherSuite?: string
+      /** The conversations that the device has, with the fields of getConvos as it has stored them. */
+      known?: KnownConvo[]
+      /** The id after which the next page starts. */
+      cursor?: string
+      /** The last id that this page may cover. Set it if the device knows further conversations. */
+      until?: string
+    }
+    output: {
+      conversations: ConvoView[]
+      /** Pages of getMessages with deleted=true. Each starts with the entry at the known lastSeq. */
+      logs: LogView[]
+      /** The known conversations that getConvos no longer lists. */
+      unlisted: string[]
+      /** The id after which the next page starts. */
+      cursor?: string
+      /** The output of getDeviceState. Only the first page has it. */
+      deviceState?: GetDeviceStateOutput
+    }
+  }
   /** Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens. */
   removeDevice: {
     input: {
@@ -1383,6 +1465,8 @@ export interface Events {
     calls?: boolean
     /** If the connection closes without #reconnect, add a random part of this time, in milliseconds, to the pause before the next attempt. */
     spreadMs?: number
+    /** The current time on the node. */
+    serverTime?: string
   }
   /** A new message or commit, without `ciphertext` above 64 KiB. */
   message: {
@@ -1480,6 +1564,7 @@ export const VERBS: Record<keyof Methods, 'GET' | 'POST'> = {
   listKeyPackages: 'GET',
   getDevices: 'GET',
   getDeviceState: 'GET',
+  getUpdates: 'POST',
   removeDevice: 'POST',
   createHistoryRequest: 'POST',
   getHistoryRequests: 'GET',
