@@ -16,9 +16,9 @@ type benchmark struct {
 }
 
 var benchmarks = []benchmark{
-	{"capacity-one", (*suite).capacityOne},
-	{"capacity-sqlite", capacityOf(layout{nodes: 1, embedded: true}, atMost(1), atMost(.3))},
-	{"capacity-three", capacityOf(layout{nodes: 3, delay: databaseDelay}, atMost(1.1), atMost(.5))},
+	{"capacity-one", capacityOf(layout{nodes: 1})},
+	{"capacity-sqlite", capacityOf(layout{nodes: 1, embedded: true})},
+	{"capacity-three", capacityOf(layout{nodes: 3, delay: databaseDelay})},
 	{"overload", (*suite).overload},
 	{"web-push", (*suite).webPush},
 	{"rollout", (*suite).rolloutSteps},

@@ -21,56 +21,53 @@ const (
 	databaseDelay = 2 * time.Millisecond
 )
 
-// capacityOne compares one node with actors, without them, and the last release both ways.
-func (s *suite) capacityOne(ctx context.Context) ([]result, error) {
-	base, baseDir, err := s.baseline(ctx)
-	if err != nil {
-		return nil, err
-	}
-	on, off := s.onAndOff(layout{nodes: 1}, seekCapacity|seekPeak)
-	old, oldOff := newCurve(base, baseDir, on.layout, seekPeak), newCurve(base+", actors off", baseDir, off.layout, seekPeak)
-	results, err := s.searchAndCompare(ctx, atMost(1), atMost(.3), on, off, old, oldOff)
-	capacity, peak := ratioOf("capacity", on, off, (*curve).capacity), ratioOf("throughput at saturation", on, old, (*curve).peak)
-	direct := ratioOf("throughput at saturation", off, oldOff, (*curve).peak)
-	if err == nil && s.Plot != "" {
-		err = writePlot(s.Plot, on, off)
-	}
-	return append(results,
-		capacity.require(atLeast(1.2), capacity.Ratio).aim(atLeast(3), capacity.Ratio),
-		peak.require(atLeast(keptShare), peak.Ratio),
-		direct.require(atLeast(keptShare), direct.Ratio),
-	), err
-}
-
-// capacityOf returns a benchmark that compares actors on and off. The bounds are for the ratio of a send's P95.
-func capacityOf(l layout, required, goal bound) func(*suite, context.Context) ([]result, error) {
+// capacityOf returns a benchmark that compares the capacity and the latency of a layout with those of the last
+// release, and with those without actors.
+func capacityOf(l layout) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on, off := s.onAndOff(l, seekCapacity)
-		results, err := s.searchAndCompare(ctx, required, goal, on, off)
-		return append(results, ratioOf("capacity", on, off, (*curve).capacity)), err
+		base, baseDir, err := s.baseline(ctx)
+		if err != nil {
+			return nil, err
+		}
+		direct := l
+		direct.settings = []string{actorsOff}
+		sides := func(seeks sought) []*curve {
+			return []*curve{newCurve("actors on", s.dir, l, seeks), newCurve("actors off", s.dir, direct, seeks), newCurve(base, baseDir, l, seeks)}
+		}
+		found := sides(seekCapacity)
+		results, err := s.withCurves(ctx, found, func() ([]result, error) { return s.compareCapacity(found[0], found[1], found[2]) })
+		if err != nil {
+			return nil, err
+		}
+		// The latency is measured on new clusters, because the faster side has stored more during its search.
+		fresh := sides(seekNothing)
+		more, err := s.withCurves(ctx, fresh, func() ([]result, error) {
+			withOld, err := s.compareLatency(ctx, fresh[0], fresh[2], found[2].capacity()/2, latencyOfSends(.8, .3), latencyOfOpenings(.8, .3))
+			if err != nil {
+				return nil, err
+			}
+			withOff, err := s.compareLatency(ctx, fresh[0], fresh[1], found[1].capacity()/2, latencyOfSends(1, .5))
+			return append(withOld, withOff...), err
+		})
+		return append(results, more...), err
 	}
 }
 
-// searchAndCompare completes the curves, and then compares the latency with actors on and off. That comparison uses
-// new clusters, because the faster side has stored more during its search, which slows its queries.
-func (s *suite) searchAndCompare(ctx context.Context, required, goal bound, on, off *curve, others ...*curve) ([]result, error) {
-	if _, err := s.withCurves(ctx, append([]*curve{on, off}, others...), func() ([]result, error) { return nil, nil }); err != nil {
-		return nil, err
+// compareCapacity judges three complete searches.
+func (s *suite) compareCapacity(on, off, old *curve) ([]result, error) {
+	if !brief && min(off.capacity(), old.capacity()) == 0 {
+		return nil, errors.New("even the lowest load misses the limits; use an idle machine or a lower --rate")
 	}
-	capacity := off.capacity()
-	if brief {
-		capacity = s.Rate
-	} else if capacity == 0 {
-		return nil, errors.New("without actors, even the lowest load misses the limits; use an idle machine or a lower --rate")
+	gain, actors, direct := capacityRatio(on, old), capacityRatio(on, off), capacityRatio(off, old)
+	if on.layout.nodes == 1 && !on.layout.embedded {
+		actors = actors.require(atLeast(1.2), actors.Ratio).aim(atLeast(3), actors.Ratio)
+		direct = direct.require(atLeast(keptShare), direct.Ratio)
 	}
-	on, off = s.onAndOff(on.layout, 0)
-	return s.withCurves(ctx, []*curve{on, off}, func() ([]result, error) { return s.compareLatency(ctx, on, off, capacity, required, goal) })
-}
-
-func (s *suite) onAndOff(l layout, seeks sought) (on, off *curve) {
-	on = newCurve("actors on", s.dir, l, seeks)
-	l.settings = []string{actorsOff}
-	return on, newCurve("actors off", s.dir, l, seeks)
+	results := []result{gain.require(atLeast(1.7), gain.Ratio).aim(atLeast(4), gain.Ratio), actors, direct}
+	if s.Plot == "" {
+		return results, nil
+	}
+	return results, writePlot(s.Plot, on, off)
 }
 
 // withCurves starts the sides, measures them in turn at rising rates, calls then, and verifies what they have stored.
@@ -106,40 +103,54 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 	return results, err
 }
 
-// compareLatency compares the P95 of a send at a third, two thirds and all of the capacity without actors.
-func (s *suite) compareLatency(ctx context.Context, on, off *curve, capacity float64, required, goal bound) (results []result, err error) {
-	order := []*curve{on, off}
-	for thirds := 1.0; thirds <= 3; thirds++ {
-		rate := capacity * thirds / 3
-		var ours, theirs []float64
-		failed := 0
-		for range min(s.Rounds, maxClusterRounds) {
-			for _, c := range order {
-				p, err := c.measureAt(ctx, rate, s.window(pointWindow))
-				if err != nil {
-					return nil, err
-				}
-				if c == on {
-					ours, failed = append(ours, p.SendP95), failed+p.Failed
-				} else {
-					theirs = append(theirs, p.SendP95)
-				}
+// latency is a P95, and the most that it may be, and should be, as a share of the other side's.
+type latency struct {
+	what           string
+	of             figure
+	required, goal float64
+}
+
+func latencyOfSends(required, goal float64) latency {
+	return latency{"a send", func(s chatSample) float64 { return s.SendP95 }, required, goal}
+}
+
+func latencyOfOpenings(required, goal float64) latency {
+	return latency{"an opening", func(s chatSample) float64 { return s.OpeningP95 }, required, goal}
+}
+
+// compareLatency measures two sides in turn at one rate.
+func (s *suite) compareLatency(ctx context.Context, ours, other *curve, rate float64, figures ...latency) (results []result, err error) {
+	if brief {
+		rate = s.Rate
+	}
+	ours.samples, other.samples = nil, nil
+	order := []*curve{ours, other}
+	for range min(s.Rounds, maxClusterRounds) {
+		for _, c := range order {
+			p, err := c.measureAt(ctx, rate, s.window(pointWindow))
+			if err != nil {
+				return nil, err
 			}
-			slices.Reverse(order) // a round takes a minute, so the jobs of each minute would always meet the same side
+			c.samples = append(c.samples, p.chatSample)
 		}
+		slices.Reverse(order) // a round takes a minute, so the jobs of each minute would always meet the same side
+	}
+	failed := slices.Max(ours.values(func(s chatSample) float64 { return float64(s.Failed) }))
+	for _, f := range figures {
+		a, b := ours.median(f.of), other.median(f.of)
 		r := result{
-			Name: fmt.Sprintf("P95 of a send at %.0f/s, actors on / off", rate), Ratio: median(ours) / median(theirs), Valid: failed == 0,
-			Catbird: fmt.Sprintf("%.1f ms", median(ours)), Baseline: fmt.Sprintf("%.1f ms", median(theirs)), Notes: fmt.Sprint("errors ", failed),
+			Name: fmt.Sprintf("P95 of %s at %.0f/s, %s / %s", f.what, rate, ours.name, other.name), Ratio: a / b, Valid: failed == 0,
+			Catbird: fmt.Sprintf("%.1f ms", a), Baseline: fmt.Sprintf("%.1f ms", b), Notes: fmt.Sprint("errors in the worst round ", failed),
 		}
-		results = append(results, r.require(required, r.Ratio).aim(goal, r.Ratio))
+		results = append(results, r.require(atMost(f.required), r.Ratio).aim(atMost(f.goal), r.Ratio))
 	}
 	return results, context.Cause(ctx)
 }
 
-func ratioOf(what string, ours, baseline *curve, of func(*curve) float64) result {
-	a, b := of(ours), of(baseline)
+func capacityRatio(ours, baseline *curve) result {
+	a, b := ours.capacity(), baseline.capacity()
 	return result{
-		Name: what + ", " + ours.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f/s", a), Baseline: fmt.Sprintf("%.0f/s", b),
+		Name: "capacity, " + ours.name + " / " + baseline.name, Catbird: fmt.Sprintf("%.0f/s", a), Baseline: fmt.Sprintf("%.0f/s", b),
 		Ratio: a / b, Target: "none", Valid: true,
 	}
 }

@@ -61,11 +61,12 @@ type curve struct {
 	bisected int
 }
 
-// sought is a set of figures that a search must find.
+// sought is the figure that a search must find.
 type sought int
 
 const (
-	seekCapacity sought = 1 << iota
+	seekNothing sought = iota
+	seekCapacity
 	seekPeak
 )
 
@@ -95,7 +96,7 @@ func (c *curve) peak() (rate float64) {
 func (c *curve) nextRate(first float64) float64 {
 	n := len(c.points)
 	switch {
-	case c.seeks == 0:
+	case c.seeks == seekNothing:
 		return 0
 	case n == 0 && c.seeks == seekPeak:
 		return first * rateStep * rateStep
@@ -114,7 +115,7 @@ func (c *curve) nextRate(first float64) float64 {
 }
 
 func (c *curve) isBeyond(p *point) bool {
-	if c.seeks&seekPeak != 0 {
+	if c.seeks == seekPeak {
 		return p.fallsShort()
 	}
 	return !p.isWithinLimits()

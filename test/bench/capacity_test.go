@@ -9,7 +9,7 @@ import (
 
 // simulated returns the curve of a server whose sends reach their limit at capacity, and that completes at most peak.
 func simulated(name string, capacity, peak float64) *curve {
-	return search(newCurve(name, "", layout{}, seekCapacity|seekPeak), capacity, peak)
+	return search(newCurve(name, "", layout{}, seekCapacity), capacity, peak)
 }
 
 func search(c *curve, capacity, peak float64) *curve {
@@ -24,20 +24,13 @@ func search(c *curve, capacity, peak float64) *curve {
 
 func TestTheSearchFindsCapacityAndPeak(t *testing.T) {
 	for _, capacity := range []float64{30, 137, 312, 590} {
-		if c := simulated("", capacity, 600); c.capacity() >= capacity || c.capacity() < .95*capacity || c.peak() != 600 {
-			t.Errorf("got the capacity %v and the peak %v, want %v and 600", c.capacity(), c.peak(), capacity)
+		c, peak := simulated("", capacity, 600), search(newCurve("", "", layout{}, seekPeak), capacity, 600)
+		if c.capacity() >= capacity || c.capacity() < .95*capacity || peak.peak() != 600 {
+			t.Errorf("got the capacity %v and the peak %v, want %v and 600", c.capacity(), peak.peak(), capacity)
 		}
 	}
 	if c := simulated("", 10, 60); c.capacity() != 0 || len(c.points) == maxSteps {
 		t.Errorf("below the first rate: got the capacity %v after %d steps", c.capacity(), len(c.points))
-	}
-}
-
-func TestASearchForOneFigureIsShorter(t *testing.T) {
-	both := simulated("", 137, 600)
-	capacity, peak := search(newCurve("", "", layout{}, seekCapacity), 137, 600), search(newCurve("", "", layout{}, seekPeak), 137, 600)
-	if capacity.capacity() != both.capacity() || peak.peak() != both.peak() || max(len(capacity.points), len(peak.points)) >= len(both.points) {
-		t.Errorf("got the capacity %v in %d steps, and the peak %v in %d", capacity.capacity(), len(capacity.points), peak.peak(), len(peak.points))
 	}
 }
 

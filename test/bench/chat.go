@@ -67,6 +67,7 @@ func perSecond(s chatSample) float64   { return s.Messages / s.Seconds }
 func statements(s chatSample) float64  { return s.cost.statements }
 func databaseCPU(s chatSample) float64 { return s.cost.database }
 func nodeCPU(s chatSample) float64     { return s.cost.nodes }
+func totalCPU(s chatSample) float64    { return s.cost.nodes + s.cost.database + s.cost.redis }
 func medianDelay(s chatSample) float64 { return s.P50 }
 
 func (c *chatSide) values(of figure) (values []float64) {

@@ -47,18 +47,21 @@ type everyday struct {
 	readers sync.WaitGroup
 }
 
-// chatOn returns a benchmark that measures what a message costs on this many nodes, with actors and without.
+// chatOn returns a benchmark that measures what a message costs on this many nodes, beside the last release.
 func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
-		on := &everyday{chatSide: chatSide{name: "actors on"}, dir: s.dir, layout: layout{nodes: nodes}}
-		other := &everyday{chatSide: chatSide{name: s.Base}, dir: s.baseDir, layout: on.layout}
-		if s.Base == "" {
-			other.name, other.dir, other.layout.settings = "actors off", s.dir, []string{actorsOff}
+		base, baseDir, err := s.baseline(ctx)
+		if err != nil {
+			return nil, err
 		}
-		results, err := s.runEveryday(ctx, on, other)
-		return append(results,
-			on.against(&other.chatSide, "PostgreSQL's µs per message", databaseCPU), on.against(&other.chatSide, "the nodes' µs per message", nodeCPU),
-		), err
+		now := &everyday{chatSide: chatSide{name: "now"}, dir: s.dir, layout: layout{nodes: nodes}}
+		old := &everyday{chatSide: chatSide{name: base}, dir: baseDir, layout: now.layout}
+		results, err := s.runEveryday(ctx, now, old)
+		if err != nil {
+			return results, err
+		}
+		cpu := now.mustKeep(atMost(.5), &old.chatSide, "µs per message in the nodes, PostgreSQL and Redis", totalCPU)
+		return append(results, cpu.aim(atMost(.25), cpu.Ratio)), nil
 	}
 }
 

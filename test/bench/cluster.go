@@ -79,9 +79,13 @@ func (s *suite) compareClusters(ctx context.Context, load clusterLoad) (results 
 		}
 	}
 	one, three, direct, old := sides[0], sides[1], sides[2], sides[3]
+	forwarded := compare("three nodes / one", 0, three.samples, one.samples)
+	if !load.subscribed {
+		forwarded = forwarded.require(atLeast(.55), forwarded.Ratio).aim(atLeast(.8), forwarded.Ratio)
+	}
 	return []result{
 		compare("three nodes with Catbird-Owner / three of "+base, keptShare, direct.samples, old.samples),
-		compare("three nodes / one", 0, three.samples, one.samples),
+		forwarded,
 		compareWithGoal("three nodes with Catbird-Owner / one", .8, direct.samples, one.samples),
 		compareDatabaseCPU("PostgreSQL's CPU per message, three nodes / one", 1.5, three, one),
 		compareDatabaseCPU("the same with Catbird-Owner", 1.5, direct, one),

@@ -43,7 +43,7 @@ type options struct {
 	Rounds  int           `default:"5" help:"Number of rounds for each side of a comparison."`
 	For     time.Duration `default:"4s" help:"Duration of one round."`
 	Rate    float64       `default:"100" help:"Messages per second in chat-one, chat-three, growth-chat and send-latency. The rollout and the first step of a capacity take a quarter of it."`
-	Plot    string        `placeholder:"FILE" help:"Write the latency of capacity-one against its load to this SVG file."`
+	Plot    string        `placeholder:"FILE" help:"Write the latency of a capacity benchmark against its load to this SVG file."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Number of conversations in memory for actor-memory."`
 	Base    string        `placeholder:"COMMIT" help:"Compare with the server and the load generator of this commit, instead of the last release."`

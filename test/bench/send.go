@@ -5,7 +5,11 @@ import (
 	"time"
 )
 
-const actorsOff = "ENABLE_ACTOR_SYSTEM=false"
+const (
+	actorsOff = "ENABLE_ACTOR_SYSTEM=false"
+	// keptSends is how much of the baseline's throughput send-many must keep.
+	keptSends = .9
+)
 
 // loadSide returns a side that runs l.
 func (s *suite) loadSide(l sendLoad) side {
@@ -17,7 +21,7 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	const name = "sendMessage, 1,000 conversations of 10"
 	load := sendLoad{conversations: 1000, members: 10}
 	if s.Base != "" {
-		return s.compareWithBase(ctx, name, keptShare, load)
+		return s.compareWithBase(ctx, name, keptSends, load)
 	}
 	base, baseDir, err := s.baseline(ctx)
 	if err != nil {
@@ -37,8 +41,9 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
+	kept := compare(name+", now / "+base, keptSends, sides[0], sides[5])
 	return []result{
-		compare(name+", now / "+base, keptShare, sides[0], sides[5]),
+		kept.aim(atLeast(1.5), kept.Ratio),
 		compareWithGoal("the same / NATS JetStream", 1.5, sides[0], sides[1]),
 		compare("the same, actors on / off", 0, sides[0], sides[2]),
 		compare("20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),
