@@ -178,8 +178,8 @@ describe('a backup', () => {
 
     await aliceChat.post('more')
     await backUp(alice)
-    const [part = 0, ...closing] = spy.sizes.splice(0)
-    assert.ok(part > text.length && closing.length === 1)
+    const [part = 0, ...others] = spy.sizes.splice(0)
+    assert.ok(part > text.length && others.length === 0)
     const sizeNow = async () => (await listBackups(alice)).backups[0]?.size ?? 0
     const before = await sizeNow()
     await aliceChat.delete(long)

@@ -31,6 +31,8 @@ export interface Part {
   leftOut?: Covered
   /** How many were too large. */
   tooLarge?: number
+  /** The last range of a closing's `covers`. It grows with every message, so the closing's archive leaves it out. */
+  lastCovered?: Covered
 }
 
 /** Returns the closings, the parts of imported messages, and then the others. */
@@ -96,6 +98,7 @@ function toPart(value: unknown): Part {
     messages: count(fields.messages),
     leftOut: optional(fields.leftOut, toCovered),
     tooLarge: optional(fields.tooLarge, count),
+    lastCovered: optional(fields.lastCovered, toCovered),
     salt: bytes(fields.salt),
     uploads: list(fields.uploads, upload => [short(fieldsOf(upload)[0]), count(fieldsOf(upload)[1])]),
   }

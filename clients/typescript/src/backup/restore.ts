@@ -62,7 +62,8 @@ async function importConversation(
   let missing = 0
   // The closing is read first, for the newest name. What it says about gaps is true only after the other parts.
   async function store(conversation: ArchivedConversation, messages: Archived[], part: Part) {
-    if (part.name === CLOSING) closing = conversation
+    const { name, lastCovered = [] } = part
+    if (name === CLOSING) closing = { ...conversation, covers: (conversation.covers ?? []).concat(lastCovered) }
     const described = { ...(closing ?? conversation), covers: [], gaps: undefined }
     await me.link.call('importMessages', described, messages)
     onStored(messages.length)

@@ -1,7 +1,7 @@
 // Brings this device's backup up to date. It starts from the server's manifest, so it also repairs what a restore
 // of the server has undone.
 import { encode } from '@msgpack/msgpack'
-import { toConversation } from '../archive/records.js'
+import { optional, toConversation, toCovered } from '../archive/records.js'
 import { sha256 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
@@ -130,9 +130,12 @@ export class Writer {
       const { leftOut } = await this.#ensure(label, () => this.#writeBlock(conversation, block), block.replaces)
       if (leftOut) covers = without(covers, leftOut)
     }
-    const last = toConversation({ ...conversation, ...closing, covers })
+    const last = toConversation({ ...conversation, ...closing, covers: covers.slice(0, -1) })
     const label = { convoId: info.id, name: CLOSING, version: (await sha256(encode(last))).slice(0, 32) }
-    await this.#ensure(label, () => writePart(this.me, this.own, this.room, last, [[]], this.signal))
+    const part = await this.#ensure(label, () => writePart(this.me, this.own, this.room, last, [[]], this.signal))
+    const lastCovered = optional(covers.at(-1), toCovered)
+    this.#isStored &&= JSON.stringify(part.lastCovered) === JSON.stringify(lastCovered)
+    part.lastCovered = lastCovered
   }
 
   async #writeBlock(conversation: ArchivedConversation, block: Block) {
