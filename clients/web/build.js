@@ -64,12 +64,25 @@ async function describeBuild(outdir, onDemand) {
 /** The entry point of the client that the page loads on demand. It takes what it imports from the libraries. */
 const LATE_ENTRY = resolve(CLIENT, exports['./backup'].default)
 
-/** Returns the names that LATE_ENTRY imports, by path. */
-async function importsOfLateEntry() {
+/** Returns the values that files import, by path. */
+async function importsOf(files) {
   const found = new Map()
-  for (const [, list, path] of (await readFile(LATE_ENTRY, 'utf8')).matchAll(/^import \{([^}]+)\} from "(.+)"/gm))
-    found.set(path, new Set([...(found.get(path) ?? []), ...list.split(',').map(name => /\S+/.exec(name)[0])]))
+  for (const file of files) {
+    for (const [, list, path] of (await readFile(file, 'utf8')).matchAll(/^import \{([^}]+)\} from ["'](.+)["']/gm)) {
+      const names = list.split(',').flatMap(name => /^\s*(?!type )(\w+)/.exec(name)?.[1] ?? [])
+      found.set(path, new Set([...(found.get(path) ?? []), ...names]))
+    }
+  }
   return found
+}
+
+/** Returns what the app and its demo import from the client. The rest of the client stays out of the first download. */
+async function importsOfApp() {
+  const files = []
+  for (const folder of ['src', 'demo'])
+    for (const name of (await readdir(folder, { recursive: true })).sort())
+      if (/\.tsx?$/.test(name)) files.push(`${folder}/${name}`)
+  return new Map([...(await importsOf(files))].filter(([path]) => path.startsWith('@catbird/client')))
 }
 
 /**
@@ -78,9 +91,12 @@ async function importsOfLateEntry() {
  */
 async function buildLibraries(names, outdir) {
   const sourceOf = name => (name === OAUTH_LIBRARY ? resolve('src/signin', name) : name)
-  const imports = names.map((name, i) => `import * as library${i} from ${JSON.stringify(sourceOf(name))}`)
-  const entries = names.map((name, i) => `'${name}': library${i}`)
-  for (const [i, [path, used]] of [...(await importsOfLateEntry())].entries()) {
+  const ofApp = await importsOfApp()
+  const whole = names.filter(name => !ofApp.has(name))
+  const imports = whole.map((name, i) => `import * as library${i} from ${JSON.stringify(sourceOf(name))}`)
+  const entries = whole.map((name, i) => `'${name}': library${i}`)
+  const partial = [...[...ofApp].filter(([path]) => names.includes(path)), ...(await importsOf([LATE_ENTRY]))]
+  for (const [i, [path, used]] of partial.entries()) {
     imports.push(`import * as used${i} from '${path}'`)
     entries.push(`'${path}': { ${[...used].map(name => `${name}: used${i}.${name}`)} }`)
   }
