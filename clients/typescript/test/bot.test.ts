@@ -5,6 +5,7 @@ import { memoryStore, type Catbird, type Conversation, type NewMessageOptions, t
 import { backUp } from './support/backups.js'
 import { copyableStore, joined, methodOf, open, pair, reaches, texts, unreachable, until } from './support/clients.js'
 import { Network } from './support/network.js'
+import { isListing } from './support/updates.js'
 
 const offline = () => Promise.reject(new TypeError('offline'))
 
@@ -191,7 +192,7 @@ test('a reply is sent once, also if its conversation is replaced before or after
 
   // The bot learns of the replacement only when its reply is refused.
   const network = new Network()
-  network.refuses = method => method === 'getConvos' && !network.calls.includes('sendMessage')
+  network.refuses = method => isListing(method) && !network.calls.includes('sendMessage')
   const again = await open(t, { ...bot.options, fetch: network.fetch })
   const { next } = read(t, again)
   const one = await next()

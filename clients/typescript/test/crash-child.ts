@@ -47,7 +47,7 @@ const me: Catbird = await Catbird.open({
     }),
   },
   fetch: (url, init) =>
-    init?.body && !String(url).endsWith('createSession') ? fetch(url, init).then(step) : fetch(url, init),
+    init?.body && !/(createSession|getUpdates)$/.test(String(url)) ? fetch(url, init).then(step) : fetch(url, init),
 })
 const chat = (): Conversation => me.conversation(job.convoId)
 const operations = {

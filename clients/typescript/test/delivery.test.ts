@@ -11,6 +11,7 @@ import {
   identity,
   joined,
   newDid,
+  methodOf,
   open,
   pair,
   recordsOf,
@@ -23,6 +24,7 @@ import { Network } from './support/network.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { replayScene } from './support/scenes.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 async function directPair(t: TestContext) {
   const [alice, bob] = await Promise.all([open(t), open(t)])
@@ -64,7 +66,7 @@ test('a member without a device is unreachable before anybody writes, also after
 test('the sender is told of a device that it cannot add', async t => {
   const { bob, aliceChat } = await pair(t)
   const withoutGroups: typeof fetch = (url, init) =>
-    new Request(url).url.includes('getConvos') ? Promise.reject(new Error('offline')) : fetch(url, init)
+    isListing(methodOf(url)) ? Promise.reject(new Error('offline')) : fetch(url, init)
   const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: withoutGroups })
   await phone.close()
   recordsOf(bob.did).delete('phone')

@@ -17,7 +17,6 @@ import {
   reaches,
   storedTexts,
   until,
-  withoutBundle,
   type Client,
 } from './support/clients.js'
 import { failingAfter, KINDS } from './support/crashes.js'
@@ -25,6 +24,7 @@ import { Deferred } from '../src/base/async.js'
 import { Network } from './support/network.js'
 import { LONG, long } from './support/tier.js'
 import { showsMessages } from './support/timeline.js'
+import { isListing, withoutBundle } from './support/updates.js'
 
 const ids = (chats: Conversation[]) => chats.map(chat => chat.id)
 const keysOf = ({ values }: ReturnType<typeof copyableStore>, id: string) =>
@@ -325,7 +325,7 @@ test('a predecessor that the device lists later does not bring a forgotten conve
   const { id } = await first.replace()
   const withoutFirst: typeof fetch = async (url, init) => {
     const response = await fetch(url, init)
-    if (methodOf(url) !== 'getConvos') return response
+    if (!isListing(methodOf(url))) return response
     const page = (await response.json()) as { conversations: { id: string }[] }
     return Response.json({ ...page, conversations: page.conversations.filter(view => view.id !== first.id) })
   }

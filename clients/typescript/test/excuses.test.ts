@@ -7,8 +7,9 @@ import type { Page } from '../src/api/api.js'
 import { composeDeletion } from '../src/content/compose.js'
 import { legacyId } from '../src/content/legacy.js'
 import { reportTag } from '../src/content/mimi.js'
-import { gapsOf, joined, methodOf, open, texts, until } from './support/clients.js'
+import { gapsOf, joined, open, texts, until } from './support/clients.js'
 import { engine } from './support/mls.js'
+import { editing } from './support/updates.js'
 
 /** Sends a deletion that the client would refuse. */
 async function forgeDeletion(t: TestContext, did: string, chat: Conversation, replaces: string): Promise<void> {
@@ -23,15 +24,13 @@ async function forgeDeletion(t: TestContext, did: string, chat: Conversation, re
   forged.mock.restore()
 }
 
-const without =
-  (seq: number): typeof fetch =>
-  async (url, init) => {
-    const response = await fetch(url, init)
-    if (methodOf(url) !== 'getMessages' || !response.ok) return response
-    const page = (await response.json()) as Page
-    const periods = [{ fromSeq: 0, toSeq: seq - 1 }, { fromSeq: seq + 1 }]
-    return Response.json({ ...page, periods, messages: page.messages.filter(entry => entry.seq !== seq) })
-  }
+const without = (seq: number) =>
+  editing({
+    getMessages(page: Page) {
+      const periods = [{ fromSeq: 0, toSeq: seq - 1 }, { fromSeq: seq + 1 }]
+      Object.assign(page, { periods, messages: page.messages.filter(entry => entry.seq !== seq) })
+    },
+  })
 
 for (const kind of ['a plain direct conversation', 'an upgraded group']) {
   for (const hasRight of [false, true]) {

@@ -20,6 +20,7 @@ import {
 } from './support/clients.js'
 import { withoutAddBack } from './support/network.js'
 import { LONG, long } from './support/tier.js'
+import { isListing } from './support/updates.js'
 
 test('expired messages are reported once, with their place, and the report is stored', async t => {
   const { bob, aliceChat, bobChat, id } = await pair(t)
@@ -140,7 +141,7 @@ test('a new device shows a gap for a message behind many commits, also if it joi
   await until(phone, 'change', () => phone.conversations()[0]?.info.accepted)
   await phone.close()
   const noList: typeof fetch = (url, init) =>
-    methodOf(url) === 'getConvos' ? Promise.reject(new Error('offline')) : fetch(url, init)
+    isListing(methodOf(url)) ? Promise.reject(new Error('offline')) : fetch(url, init)
   const chat = (await open(t, { ...phone.options, fetch: noList })).conversation(id)
   await chat.send('joined')
   assert.deepEqual(gapsOf(chat), ['newDevice'])

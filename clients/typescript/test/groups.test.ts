@@ -17,11 +17,11 @@ import {
   texts,
   unreachable,
   until,
-  withoutBundle,
 } from './support/clients.js'
 import { damaged } from './support/liar.js'
 import { engine, joinFromServer } from './support/mls.js'
 import { long } from './support/tier.js'
+import { withoutBundle } from './support/updates.js'
 
 const PICTURE = { type: 'image/png', data: new Uint8Array(64 << 10).fill(7) }
 

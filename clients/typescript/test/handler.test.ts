@@ -35,6 +35,7 @@ import { Log, shortenPauses } from './support/handlers.js'
 import { replayScene } from './support/scenes.js'
 import { testDriver } from './support/sqlite.js'
 import { LONG } from './support/tier.js'
+import { withoutLogs } from './support/updates.js'
 
 /** Starts a handler, and records the texts that it gets and its failures. */
 function handle(bot: Catbird, handler: MessageHandler, options: HandlerOptions = {}) {
@@ -294,7 +295,7 @@ test('a successor stops waiting for a predecessor whose log cannot be read, and 
   const failing: typeof fetch = (url, init) =>
     methodOf(url) === 'getMessages' && new Request(url).url.includes(stuck.id)
       ? Promise.resolve(Response.json({ error: 'Unavailable' }, { status: 503 }))
-      : fetch(url, init)
+      : withoutLogs(url, init)
   const again = await open(t, { ...bot.options, fetch: failing })
   await texts(await reaches(again, successor.id, 'active'), 'after')
   const { calls } = handle(again, () => undefined, { accept: () => true })

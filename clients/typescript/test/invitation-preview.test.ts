@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Conversation, InvitationPreview, Options } from '@catbird/client'
 import { copyableStore, identity, methodOf, open, reaches, shiftClock, storedTexts, texts } from './support/clients.js'
+import { isListing } from './support/updates.js'
 
 const PATIENCE_MS = 60_000
 
@@ -143,8 +144,7 @@ test('a group has no preview, and the server cannot put the words of another acc
   // The server calls a chat of Carol's one with Alice.
   const carol = await open(t)
   network.edit = (method, { conversations }) => {
-    if (method === 'getConvos')
-      for (const view of conversations as { directWith?: string }[]) view.directWith &&= alice.did
+    if (isListing(method)) for (const view of conversations as { directWith?: string }[]) view.directWith &&= alice.did
   }
   const forged = await carol.direct(bob.did)
   await forged.send('I am Alice')

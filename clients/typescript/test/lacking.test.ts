@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { toUtf8 } from '../src/base/bytes.js'
 import { backUp, transfer } from './support/backups.js'
-import { cluster, gapsOf, joined, open, pair, reaches, until, type Client } from './support/clients.js'
+import { cluster, gapsOf, joined, methodOf, open, pair, reaches, until, type Client } from './support/clients.js'
 import { Network } from './support/network.js'
 import { replayScene } from './support/scenes.js'
 import { describeEntry, shows, showsMessages } from './support/timeline.js'
+import { isListing, editing } from './support/updates.js'
 
 const PICTURE = { type: 'image/png', data: Uint8Array.of(1, 2, 3) }
 
@@ -78,12 +79,10 @@ test('a device that has missed the clearing of a profile does not bring it back'
   await aliceChat.setProfile({ name: '' })
   await aliceChat.updateKeys()
   const { lastSeq } = await cluster.call<{ lastSeq: number }>(alice.did, 'getMessages', { convoId: id, sinceSeq: 0 })
-  const hiding: typeof fetch = async (url, init) => {
-    const response = await fetch(url, init)
-    if (!response.ok || !response.url.includes('getMessages')) return response
-    const page = (await response.json()) as { messages: { seq: number }[] }
-    return Response.json({ ...page, messages: page.messages.filter(({ seq }) => seq !== lastSeq - 1) })
-  }
+  const hiding = editing({
+    getMessages: (page: { messages: { seq: number }[] }) =>
+      (page.messages = page.messages.filter(({ seq }) => seq !== lastSeq - 1)),
+  })
   const back = await open(t, { ...bob.options, fetch: hiding })
   const chat = back.conversation(id)
   await until(back, 'change', () => chat.info.name === '' || aliceChat.info.name !== '')
@@ -193,7 +192,7 @@ test('a backup that is restored before the device has joined leaves no gap', asy
   await bob.signOut()
   const offline = { service: cluster.url, did: bob.did, deviceId: 'phone' }
   const withoutGroups: typeof fetch = (url, init) =>
-    new Request(url).url.includes('getConvos') ? Promise.reject(new Error('offline')) : fetch(url, init)
+    isListing(methodOf(url)) ? Promise.reject(new Error('offline')) : fetch(url, init)
   const early = await open(t, { ...offline, fetch: withoutGroups })
   await restore(early)
   await early.close()
@@ -234,13 +233,11 @@ async function withheldBackup(t: TestContext) {
   const withheld = await aliceChat.entry(await aliceChat.post('two'))
   await aliceChat.post('three')
   const { lastSeq } = await cluster.call<{ lastSeq: number }>(bob.did, 'getMessages', { convoId: id, sinceSeq: 0 })
-  const withholding: typeof fetch = async (url, init) => {
-    const response = await fetch(url, init)
-    if (!response.ok || !response.url.includes('getMessages')) return response
-    const page = (await response.json()) as { messages: { seq: number }[] }
-    const periods = [{ fromSeq: 1, toSeq: lastSeq - 2 }, { fromSeq: lastSeq }]
-    return Response.json({ ...page, periods, messages: page.messages.filter(({ seq }) => seq !== withheld?.seq) })
-  }
+  const periods = [{ fromSeq: 1, toSeq: lastSeq - 2 }, { fromSeq: lastSeq }]
+  const withholding = editing({
+    getMessages: (page: { messages: { seq: number }[] }) =>
+      Object.assign(page, { periods, messages: page.messages.filter(({ seq }) => seq !== withheld?.seq) }),
+  })
   const back = await open(t, { ...bob.options, fetch: withholding })
   await shows(await back.conversation(id).timeline(), 'one', '[missing]', 'three')
   const restore = await backUp(back)

@@ -7,6 +7,7 @@ import { backUp } from './support/backups.js'
 import { cluster, joined, methodOf, open, pair, reaches, until } from './support/clients.js'
 import { Network } from './support/network.js'
 import { shows, showsMessages } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 for (const when of ['online', 'away']) {
   test(`a block by a client that does not leave ends the direct conversation on a device that is ${when}`, async t => {
@@ -67,7 +68,7 @@ test('nobody joins an ended conversation when its backup comes before the list',
   await shows(await his.timeline(), 'hello', '[left]')
   const restore = await backUp(bob)
   const holdList: typeof fetch = async (url, init) => {
-    if (methodOf(url) === 'getConvos') await restored.promise
+    if (isListing(methodOf(url))) await restored.promise
     return fetch(url, init)
   }
   const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: holdList })

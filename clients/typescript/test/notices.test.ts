@@ -30,6 +30,7 @@ import { limitedStore, Network, photo } from './support/files.js'
 import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 const ALL = 1_000_000
 
@@ -498,7 +499,7 @@ for (const order of ['before', 'after']) {
     await bob.signOut()
     const restored = new Deferred()
     const holdList: typeof fetch = async (url, init) => {
-      if (order === 'before' && methodOf(url) === 'getConvos') await restored.promise
+      if (order === 'before' && isListing(methodOf(url))) await restored.promise
       return fetch(url, init)
     }
     const phone = await open(t, { did: bob.did, deviceId: 'phone', fetch: holdList })

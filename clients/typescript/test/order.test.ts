@@ -15,6 +15,7 @@ import {
   storedTexts,
   until,
 } from './support/clients.js'
+import { withoutLogs } from './support/updates.js'
 
 const ALL = ['1', '2', '3', '4', '5', '6']
 
@@ -69,7 +70,8 @@ test('messages keep their order if the user accepts between two pages of the log
     {
       async fetch(input, init) {
         const url = new URL(String(input))
-        if (methodOf(url) !== 'getMessages' || url.searchParams.get('convoId') !== chat.id) return fetch(input, init)
+        if (methodOf(url) !== 'getMessages' || url.searchParams.get('convoId') !== chat.id)
+          return withoutLogs(input, init)
         url.searchParams.set('limit', '1')
         if (held) stopped.resolve()
         if (held) await accepted.promise

@@ -16,12 +16,12 @@ import {
   shiftClock,
   storedTexts,
   until,
-  withoutBundle,
 } from './support/clients.js'
 import { Cluster } from './support/cluster.js'
 import { crowd, registerDevice } from './support/crowd.js'
 import { LONG } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
+import { withoutBundle } from './support/updates.js'
 
 const DAY = 86_400_000
 /** A wait fails if the device has sent nothing for this long. */
@@ -161,7 +161,7 @@ test('conversations share one backoff while the server refuses them', async t =>
   )
   await first.close()
   const laptop = await open(t, { ...first.options, fetch: wire.fetch })
-  await wire.reach(1, 'getConvos')
+  await wire.reach(1, 'getUpdates')
   outage.status = 429
   await open(t, { did: laptop.did, identity, deviceId: 'phone' })
   await wire.reach(chats.length / 2, 'getMembers')
@@ -184,7 +184,7 @@ test('a returning device fetches the members only if they or their devices have 
   const visit = async () => {
     wire.all.length = 0
     const me = await open(t, bob.options)
-    await wire.reach(1, 'getConvos')
+    await wire.reach(1, 'getUpdates')
     await me.loadInbox()
     const timeline = await me.conversation(chat.id).timeline()
     await me.conversation(chat.id).post('again')
@@ -214,10 +214,10 @@ for (const release of ['0.4', '0.3']) {
     })
     const { alice, bob: closed, chat } = await group(t, { fetch: wire.fetch })
     await closed.close()
-    const [listings, carol] = [wire.of('getConvos').length, await open(t, { identity })]
+    const [listings, carol] = [wire.of('getUpdates').length, await open(t, { identity })]
     const bob = await open(t, closed.options)
     const bobChat = bob.conversation(chat.id)
-    await wire.reach(listings + 1, 'getConvos')
+    await wire.reach(listings + 1, 'getUpdates')
 
     const changes: [() => Promise<unknown>, string[]][] = [
       [() => chat.add(carol.did), [alice.did, bob.did, carol.did]],
@@ -316,7 +316,8 @@ test('a burst of messages gets one read mark and one receipt, and the server has
   const start = performance.now()
   const posts = Promise.all(Array.from({ length: 20 }, () => chat.post('burst')))
   const marks: Promise<void>[] = []
-  for await (const { seq } of bobChat.messages({ from: 1 })) if (marks.push(bobChat.markRead(seq)) === 20) break
+  for await (const { seq, sender } of bobChat.messages({ from: 1 }))
+    if (sender !== bob.did && marks.push(bobChat.markRead(seq)) === 20) break
   // On a slow machine, the burst has pauses, each of which ends one mark.
   const allowed = 2 + Math.floor((performance.now() - start) / 500)
   await Promise.all([posts, ...marks])
@@ -326,7 +327,7 @@ test('a burst of messages gets one read mark and one receipt, and the server has
   await bob.close()
   const phone = await open(t, { did: bob.did, identity, deviceId: 'phone', fetch: wire.fetch })
   await until(phone, 'change', () => phone.conversations().length > 0)
-  assert.match(wire.of('getConvos').at(-1)?.body ?? '', /"unreadCount":0/)
+  assert.match(wire.of('getUpdates').at(-1)?.body ?? '', /"unreadCount":0/)
 })
 
 test('a device pauses before it repeats an external commit that the server has acknowledged and dropped', async t => {

@@ -20,6 +20,7 @@ import {
 import { recordLookups } from './support/lookups.js'
 import { Network } from './support/network.js'
 import { shows, showsMessages, when } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 const APP = 'https://chat.example.org/'
 const ACCEPTING = { acceptSubgroups: true }
@@ -42,7 +43,7 @@ async function asking(t: TestContext, chat: Conversation, options: Partial<Optio
 /** Returns a closed device of the account that is listed, but has no leaf. */
 async function leafless(t: TestContext, { did }: Client, sender: Conversation) {
   const network = new Network()
-  network.refuses = method => method === 'getConvos'
+  network.refuses = isListing
   const phone = await open(t, { did, deviceId: 'phone', fetch: network.fetch })
   await phone.close()
   network.mend()
@@ -99,7 +100,7 @@ for (const last of ['getWelcome', 'acceptConvo'])
       ...erin.options,
       store: stored,
       // The list is slow, so that any other request overtakes it.
-      fetch: (url, init) => delay(methodOf(url) === 'getConvos' ? 300 : 0).then(() => fetch(url, init)),
+      fetch: (url, init) => delay(isListing(methodOf(url)) ? 300 : 0).then(() => fetch(url, init)),
     })
     const asked: string[] = []
     app.on('change', ({ info }) => info.accepted || asked.push(info.status))

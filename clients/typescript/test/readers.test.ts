@@ -28,6 +28,7 @@ import { counterfeit, enter, epochOf, Liar, openWithTrees as open, readableWith,
 import { engine } from './support/mls.js'
 import { replayScene } from './support/scenes.js'
 import { long } from './support/tier.js'
+import { editing } from './support/updates.js'
 
 type View = { id: string; replaces?: string; replacedBy?: string; protected?: boolean; members: { did: string }[] }
 
@@ -37,15 +38,8 @@ const doubts = (client: Client, chat: Conversation) => until(client, 'change', (
 const refuses = (call: Promise<unknown>) => assert.rejects(call, { code: 'UnconfirmedMembers' })
 
 /** Returns a fetch that changes the entries of getConvos. */
-function withViews(change: (view: View) => void, next = fetch): typeof fetch {
-  return async (url, init) => {
-    const response = await next(url, init)
-    if (methodOf(url) !== 'getConvos' || !response.ok) return response
-    const body = await response.json()
-    body.conversations.forEach(change)
-    return Response.json(body)
-  }
-}
+const withViews = (change: (view: View) => void, next = fetch) =>
+  editing({ getConvos: (body: { conversations: View[] }) => body.conversations.forEach(change) }, next)
 
 /** Returns a fetch that answers one method itself. */
 const answering =
@@ -201,7 +195,7 @@ test('a new device that accepts a welcome of the server convinces no other devic
   const registered = await open(t, {
     did: bob.did,
     deviceId: 'phone',
-    fetch: answering('getConvos', () => ({ conversations: [] })),
+    fetch: editing({ getConvos: (body: { conversations: View[] }) => (body.conversations = []) }),
   })
   await registered.close()
   const epoch = await epochOf(bob.did, id)

@@ -43,13 +43,13 @@ test('reconnect() replaces a silent connection, and does not wait for a request 
   const { alice, aliceChat, bobChat } = await pair(t, {
     service,
     fetch(url, init) {
-      if (!hanging || methodOf(url) !== 'getDevices') return fetch(url, init)
+      if (!hanging || methodOf(url) !== 'getUpdates') return fetch(url, init)
       hanging.resolve()
       hanging = undefined
       return new Promise(() => {})
     },
   })
-  await until(alice, 'online', () => alice.online)
+  await alice.loadInbox()
   silence()
   await bobChat.send('Are you there?')
 
@@ -58,13 +58,12 @@ test('reconnect() replaces a silent connection, and does not wait for a request 
   const start = performance.now()
   alice.reconnect()
   await promise
-  assert.equal(alice.online, false)
   alice.reconnect()
   alice.reconnect()
-  await until(alice, 'online', () => alice.online)
-  assert.ok(performance.now() - start < RESPONSE_TIMEOUT_MS, 'the client has waited for a timeout')
   await assertTexts(aliceChat, 'Are you there?')
-  assert.equal(subscriptions.length, before + 1)
+  assert.ok(performance.now() - start < RESPONSE_TIMEOUT_MS, 'the client has waited for a timeout')
+  await until(alice, 'online', () => alice.online)
+  assert.equal(subscriptions.length, before + 2)
   assert.deepEqual(alice.errors, [])
 
   await alice.close()

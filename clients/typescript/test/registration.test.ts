@@ -20,6 +20,7 @@ import {
   until,
 } from './support/clients.js'
 import { assertLeaves, engine } from './support/mls.js'
+import { editing } from './support/updates.js'
 
 const DAY = 86_400_000
 
@@ -100,14 +101,11 @@ test('a device publishes its deleted record again, unless it was removed', async
 })
 
 /** Returns a fetch for which getDevices has `history` in the place of its own status and times. */
-const withHistory =
-  (history: object): typeof fetch =>
-  async (url, init) => {
-    const response = await fetch(url, init)
-    if (methodOf(url) !== 'getDevices' || !response.ok) return response
-    const { devices } = (await response.json()) as { devices: unknown }
-    return Response.json({ devices, ...history })
-  }
+const withHistory = (history: object) =>
+  editing({
+    getDevices: (output: object) =>
+      Object.assign(output, { status: undefined, removedAt: undefined, removalsSince: undefined }, history),
+  })
 
 test('an unknown device registers again only if its removal would have been recorded', async t => {
   const ago = (ms: number) => new Date(Date.now() - ms).toISOString()
@@ -120,7 +118,7 @@ test('an unknown device registers again only if its removal would have been reco
   for (const removalsSince of [undefined, ago(-60_000)])
     assert.equal((await next(await reopen(removalsSince), 'close'))[0].code, 'DeviceRemoved')
   const lost = await reopen(ago(3_600_000))
-  await until(lost, 'online', () => lost.online)
+  await lost.loadInbox()
   assert.equal((await Catbird.listDevices(device.options)).length, 1)
 })
 

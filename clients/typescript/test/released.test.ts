@@ -6,8 +6,9 @@ import { decode, encode } from '@msgpack/msgpack'
 import type { Message } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { fromBase64 } from '../src/base/bytes.js'
-import { cluster, methodOf, newDirectory, open, reaches, storedTexts, texts } from './support/clients.js'
+import { cluster, newDirectory, open, reaches, storedTexts, texts } from './support/clients.js'
 import { crashing, KINDS } from './support/crashes.js'
+import { editing } from './support/updates.js'
 
 interface Recording {
   convoId: string
@@ -32,16 +33,14 @@ function recorded(name: keyof typeof stores) {
 }
 
 /** The replayed messages get new times, by which the clients would take the server for a restored one. */
-const withRecordedTimes: typeof fetch = async (url, init) => {
-  const response = await fetch(url, init)
-  if (methodOf(url) !== 'getMessages' || !response.ok) return response
-  const page = await response.json()
-  for (const [name, content] of Object.entries(stores.alice)) {
-    const stored = name.startsWith('message') && (decode(Buffer.from(content, 'base64')) as Message)
-    for (const entry of page.messages) if (stored && entry.seq === stored.seq) entry.createdAt = stored.createdAt
-  }
-  return Response.json(page)
-}
+const withRecordedTimes = editing({
+  getMessages(page: { messages: { seq: number; createdAt: string }[] }) {
+    for (const [name, content] of Object.entries(stores.alice)) {
+      const stored = name.startsWith('message') && (decode(Buffer.from(content, 'base64')) as Message)
+      for (const entry of page.messages) if (stored && entry.seq === stored.seq) entry.createdAt = stored.createdAt
+    }
+  },
+})
 
 test('the stores of 21f0b9e open, finish their pending changes and continue to chat', async t => {
   for (const { did, method, body } of requests) {

@@ -112,13 +112,13 @@ test('requests: one request answers the lists of a start until something changes
     return { me, wire }
   }
 
-  const old = await start(record('getDeviceState'))
+  const old = await start(record('getUpdates'))
   assert(old.wire.take().includes('getBlocks'))
   await old.me.close()
 
   const usual = await start()
   assert.equal(await usual.me.testPush(), 'sent')
-  assert.deepEqual(usual.wire.take(), ['createSession', 'getConvos', 'getDeviceState', 'getDevices', 'testPush'])
+  assert.deepEqual(usual.wire.take(), ['getUpdates', 'testPush'])
   await usual.me.close()
 
   await cluster.call(first.did, 'deletePushSubscription', { deviceId: first.deviceId })

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { assertTexts, cluster, joined, open, reaches, texts } from './support/clients.js'
 import { Network } from './support/network.js'
+import { isListing } from './support/updates.js'
 
 for (const way of ['a welcome', 'its own commit'] as const)
   test(`a device that returns by ${way} asks nothing about a member who then returns too`, async t => {
@@ -20,7 +21,7 @@ for (const way of ['a welcome', 'its own commit'] as const)
 
     // The server lists the device again, before that has read anything.
     const network = new Network()
-    network.refuses = method => ['getConvos', 'getMessages', 'getGroupInfo'].includes(method ?? '')
+    network.refuses = method => isListing(method) || ['getMessages', 'getGroupInfo'].includes(method ?? '')
     const refused = network.refused.promise
     const early = await open(t, { ...bob.options, fetch: network.fetch })
     await refused

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { toUtf8 } from '../src/base/bytes.js'
-import { joined, open, pair } from './support/clients.js'
+import { joined, methodOf, open, pair } from './support/clients.js'
 import { describeEntry, messagesIn, shows, showsMessages } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 test('archives that fill each other’s holes give a timeline in the order of time', async t => {
   const me = await open(t)
@@ -38,7 +39,7 @@ for (const hasList of [true, false]) {
     await aliceChat.remove(carol.did)
     await aliceChat.post('after')
     const noList: typeof fetch = (url, init) =>
-      String(url).includes('getConvos') ? Promise.reject(new Error('offline')) : fetch(url, init)
+      isListing(methodOf(url)) ? Promise.reject(new Error('offline')) : fetch(url, init)
     const chat = (await open(t, { ...bob.options, fetch: hasList ? fetch : noList })).conversation(id)
     if (!hasList) await chat.updateKeys() // It reads the log first.
     const timeline = await showsMessages(chat, 'before', 'visit', 'after')

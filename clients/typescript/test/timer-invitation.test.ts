@@ -85,7 +85,7 @@ test('an earlier timer applies to an invitation that is accepted after a restart
   await reaches(carol, id, 'active')
   await carol.close()
   const network = new Network()
-  t.after(network.hold('getConvos').release)
+  t.after(network.hold('getUpdates').release)
   const chat = (await open(t, { ...carol.options, fetch: network.fetch })).conversation(id)
   await chat.post('hi')
   await showsTimed(chat, '[3600]', 'hello 3600', 'hi 3600')

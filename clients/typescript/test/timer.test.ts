@@ -24,6 +24,7 @@ import {
 import { Network, withServerClock } from './support/network.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { recordsWith, showsTimed } from './support/timeline.js'
+import { isListing } from './support/updates.js'
 
 const HOUR = 3600
 
@@ -201,10 +202,10 @@ test('a timer without proof counts on a new device, which never signs it', async
     const method = methodOf(url)
     server.called.push(method)
     const response = await fetch(url, init)
-    if (!server.lies || (method !== 'getConvos' && method !== 'getNotices')) return response
-    const { conversations } = (await response.json()) as { conversations?: object[] }
+    if (!server.lies || (!isListing(method) && method !== 'getNotices')) return response
+    const { conversations, ...rest } = (await response.json()) as { conversations?: object[] }
     return Response.json(
-      conversations ? { conversations: conversations.map(view => ({ ...view, timerAt })) } : { notices },
+      conversations ? { ...rest, conversations: conversations.map(view => ({ ...view, timerAt })) } : { notices },
     )
   }
   const phone = await open(t, { did: alice.did, deviceId: 'phone', fetch: lying })

@@ -16,21 +16,13 @@ import { cluster, gapsOf, joined, methodOf, newDid, open, pair, reaches, texts, 
 import { enter, Liar, store } from './support/liar.js'
 import { engine } from './support/mls.js'
 import { shows, showsMessages } from './support/timeline.js'
+import { editing } from './support/updates.js'
 
 type Method = 'getBookmark' | 'getConvos' | 'getMembers' | 'getMessages' | 'getNotices'
 type Lies = { [M in Method]?: (body: Output<M>, query: URLSearchParams) => void }
 
 /** Returns a fetch that changes the responses of an honest server. */
-const lying =
-  (lies: Lies): typeof fetch =>
-  async (url, init) => {
-    const response = await fetch(url, init)
-    const lie = lies[methodOf(url) as Method]
-    if (!lie || !response.ok) return response
-    const body = (await response.json()) as never
-    lie(body, new URL(url as string).searchParams)
-    return Response.json(body)
-  }
+const lying = (lies: Lies) => editing(lies)
 
 const lastSeqOf = async (did: string, convoId: string) =>
   (await cluster.call<Page>(did, 'getMessages', { convoId, sinceSeq: 0 })).lastSeq

@@ -62,6 +62,11 @@ export class Registration {
     return this.#stored.since
   }
 
+  /** Whether the device has recently removed another one, which check() repeats after a restore. */
+  get hasRemovals(): boolean {
+    return this.#stored.removals.some(({ at }) => this.context.api.session.now() - at <= REMEMBER_REMOVALS_MS)
+  }
+
   /** Registers the device unless the store says that it is. */
   async load(): Promise<void> {
     const { api, records, signer } = this.context
@@ -94,6 +99,12 @@ export class Registration {
         this.context.report(error)
       })
     }
+    if (this.#isLost(found)) await this.#registerAgain()
+  }
+
+  /** Like check, for the devices that another response has listed. It repeats no removal. */
+  async observe(found: Devices): Promise<void> {
+    await this.#stopIfRemoved(found)
     if (this.#isLost(found)) await this.#registerAgain()
   }
 

@@ -1,4 +1,4 @@
-import type { KeyHolder } from '../api/session.js'
+import type { Kept, KeyHolder } from '../api/session.js'
 import type { SessionKey } from '../api/tokens.js'
 import { backoff, Task } from '../base/async.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
@@ -9,6 +9,8 @@ import type { Context } from './context.js'
 
 /** The service for which the server has stored the key. Only a service token names it, and those end. */
 const AUDIENCE = 'keyAudience'
+/** The last session that the key has started. One from a service token may do more than the key, and is never stored. */
+const SESSION = 'session'
 const ED25519_KEY_BYTES = 32
 /** Each attempt to store the key takes one of the account's sessions. */
 const MAX_RETRY_MS = 1_200_000
@@ -56,6 +58,11 @@ export class SignIn implements KeyHolder {
     const { api, engine, records, signer } = this.context
     this.key = await loadSessionKey(records, signer, engine)
     api.session.holder = this
+    api.session.offer(await records.get<Kept>(SESSION))
+  }
+
+  keep(session: Kept): void {
+    void this.context.records.trySet(SESSION, session).catch(() => undefined)
   }
 
   /** Has the server store the key. If that fails, it continues in the background. */

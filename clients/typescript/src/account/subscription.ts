@@ -23,28 +23,47 @@ export class Subscription {
   /** Delivers live events until the lifetime ends, and reconnects with backoff. */
   async run(onEvent: (event: ServerEvent) => void): Promise<void> {
     const { context } = this
-    const { lifetime, registration } = context
-    for (let failures = 0; !lifetime.reason; failures++) {
+    const { api, lifetime } = context
+    for (let failures = 0, isOpening = true; !lifetime.reason; failures++) {
       const restart = (this.#restart = new Deferred()).promise
       let spreadMs = 0
       try {
-        // The WebSocket API does not expose a 401 response, so this call renews an expired session first.
-        if ((await Promise.race([registration.check(2), restart])) !== 'restart')
-          spreadMs = await connect(context, restart, event => {
-            context.api.bundle?.noteEvent(event.kind)
-            if (event.kind === 'ready') failures = 0
+        const token = await Promise.race([this.#token(isOpening), restart])
+        if (token !== 'restart')
+          spreadMs = await connect(context, token, restart, event => {
+            api.bundle?.noteEvent(event.kind)
+            if (event.kind === 'ready') {
+              failures = 0
+              api.session.noteSubscription(event.serverTime)
+            }
             if (event.kind === 'ready' || event.kind === 'devices') context.directory.refreshOwn.wake()
             onEvent(event)
           })
       } catch (error) {
         context.report(error)
       }
-      context.api.bundle?.noteEvent('disconnected')
+      api.session.noteSubscription()
+      api.bundle?.noteEvent('disconnected')
       onEvent({ kind: 'disconnected' })
       const pauseMs = backoff(failures + 2) + Math.random() * spreadMs
       // A network that has just returned may still refuse the first attempt, so the backoff starts over.
-      if (await Promise.race([lifetime.sleep(pauseMs), restart])) failures = -1
+      isOpening = (await Promise.race([lifetime.sleep(pauseMs), restart])) === 'restart'
+      if (isOpening) failures = -1
     }
+  }
+
+  /**
+   * The WebSocket API does not expose a 401 response, so a request first renews a session that has ended. An app that
+   * opens or wakes up saves that request, unless it may have to repeat a removal before it sends anything.
+   */
+  async #token(isOpening: boolean): Promise<string> {
+    const { api, registration } = this.context
+    const isDirect = isOpening && !registration.hasRemovals
+    const token = isDirect && (await api.session.subscriptionToken().catch(() => undefined))
+    if (token) return token
+    api.session.noteSubscription()
+    await registration.check(isDirect ? 1 : 2)
+    return api.session.accessToken()
   }
 
   /** Drops the connection, and connects without a pause. */
@@ -60,13 +79,14 @@ export class Subscription {
  */
 async function connect(
   { api, lifetime }: WorkerContext,
+  token: string,
   restart: Promise<unknown>,
   onEvent: (event: ServerEvent) => void,
 ): Promise<number> {
   const Socket = globalThis.WebSocket ?? (await import('ws')).default
   const query = 'heartbeat=true&devices=true&bookmarks=true&preferences=true&links=true&calls=true'
   const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?${query}`
-  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${await api.session.accessToken()}`])
+  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${token}`])
   const ended = new Deferred<number>()
   const end = () => ended.resolve(0)
   let timer = setTimeout(end, RESPONSE_TIMEOUT_MS)

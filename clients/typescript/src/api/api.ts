@@ -3,16 +3,21 @@ import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.j
 import type { AccountOptions } from '../model/types.js'
 import type { Bundle } from './bundle.js'
 import { Calls } from './calls.js'
-import { Http, ResponseError, type Input, type Method, type Output } from './http.js'
-import { VERBS, type MessageView } from './methods.gen.js'
+import { Http, isQuery, ResponseError, type Input, type Method, type Output } from './http.js'
+import type { MessageView } from './methods.gen.js'
 import { Pace, type Origin } from './pace.js'
 import { Session } from './session.js'
 
 // The types of the API are generated. See docs/api.md.
 
-export type { ConvoView, MemberDevicesView as Member, PeriodView as Period } from './methods.gen.js'
+export type {
+  ConvoView,
+  GetDevicesOutput as Devices,
+  KnownConvo,
+  MemberDevicesView as Member,
+  PeriodView as Period,
+} from './methods.gen.js'
 export type Page = Omit<Output<'getMessages'>, 'messages'> & { messages: Entry[] }
-export type Devices = Output<'getDevices'>
 /** An entry of the log. The `epoch` of a commit is the one that it starts. */
 export type Entry = Omit<MessageView, 'id' | 'convoId'>
 export type Request = { [M in Method]: { method: M; input: Input<M> } }[Method]
@@ -107,7 +112,7 @@ export class Api {
       else if (!OWN_LIMITS.includes(method)) this.pace.noteRefusal(retryAfterMs)
       throw error
     } finally {
-      if (VERBS[method] === 'POST') this.bundle?.noteChange(method)
+      if (!isQuery(method)) this.bundle?.noteChange(method)
     }
   }
 

@@ -4,12 +4,20 @@ import type { Input, Method, Output } from './http.js'
 
 /** No event reports another device's blocks and backups, so the answers must not get old. */
 const VALID_MS = 10_000
-/** How long a list that the app requests at its start waits for the first connect. */
+/** How long a list waits for the first connect, and for the response that follows a connect. */
 const CONNECT_PATIENCE_MS = 5000
 const PAGE_SIZE = 100
 
 /** The procedures and events that change none of the answers. */
-const UNRELATED_CALLS: Method[] = ['commit', 'putBookmark', 'putNotice', 'sendEphemeral', 'sendMessage', 'updateRead']
+const UNRELATED_CALLS: Method[] = [
+  'commit',
+  'getUpdates',
+  'putBookmark',
+  'putNotice',
+  'sendEphemeral',
+  'sendMessage',
+  'updateRead',
+]
 const UNRELATED_EVENTS = ['bookmark', 'changed', 'ephemeral', 'heartbeat', 'message', 'read']
 
 type State = Output<'getDeviceState'>
@@ -18,19 +26,16 @@ type Bundled = keyof State & Method
 const canonical = (input: object) => JSON.stringify(input, Object.keys(input).sort())
 
 /**
- * Answers the queries that follow a connect from one getDeviceState. That request starts after the subscription, so an
+ * Answers the queries that follow a connect from its getUpdates. That request starts after the subscription, so an
  * event follows each later change, and ends the answers. So does a change that this device makes.
  */
 export class Bundle {
   /** The input of each query for which the state has the output. */
   readonly #inputs: { [M in Bundled]: Input<M> }
   readonly #firstEvent = new Deferred()
-  #current?: { state: Promise<State | undefined>; since: number }
+  #current?: { state: Deferred<State | undefined>; since: number }
 
-  constructor(
-    { did, deviceId, cipherSuite }: { did: string; deviceId: string; cipherSuite: string },
-    private readonly fetch: () => Promise<State>,
-  ) {
+  constructor({ did, deviceId, cipherSuite }: { did: string; deviceId: string; cipherSuite: string }) {
     this.#inputs = {
       getBackups: {},
       getBlocks: { limit: PAGE_SIZE },
@@ -46,15 +51,19 @@ export class Bundle {
 
   /** Must be called before anything else reacts to the event. */
   noteEvent(kind: string): void {
-    // After a failure, each query is sent by itself.
-    if (kind === 'ready') this.#current = { state: this.fetch().catch(() => undefined), since: Date.now() }
-    else if (!UNRELATED_EVENTS.includes(kind)) this.#current = undefined
+    if (!UNRELATED_EVENTS.includes(kind)) this.#end()
+    if (kind === 'ready') this.#current = { state: new Deferred(), since: Date.now() }
     this.#firstEvent.resolve()
   }
 
   /** Must be called after each attempt of a procedure. */
   noteChange(method: Method): void {
-    if (!UNRELATED_CALLS.includes(method)) this.#current = undefined
+    if (!UNRELATED_CALLS.includes(method)) this.#end()
+  }
+
+  /** Must be called before getUpdates is sent. The result takes the state. Without one, each query is sent by itself. */
+  expect(): ((state?: State) => void) | undefined {
+    return this.#current?.state.resolve
   }
 
   /** Returns undefined if the query must be sent. */
@@ -70,6 +79,11 @@ export class Bundle {
     return (await sha256(toUtf8([endpoint, ...keys, url].join('\n')))) === (await this.#state())?.pushDigest
   }
 
+  #end(): void {
+    this.#current?.state.resolve(undefined)
+    this.#current = undefined
+  }
+
   #awaitConnect(): Promise<void> {
     return within(CONNECT_PATIENCE_MS, this.#firstEvent.promise, () => {
       this.#firstEvent.resolve()
@@ -78,9 +92,9 @@ export class Bundle {
 
   async #state(): Promise<State | undefined> {
     // Only the wall clock runs while the device sleeps.
-    if (this.#current && Math.abs(Date.now() - this.#current.since) > VALID_MS) this.#current = undefined
+    if (this.#current && Math.abs(Date.now() - this.#current.since) > VALID_MS) this.#end()
     const current = this.#current
-    const state = await current?.state
+    const state = current && (await within(CONNECT_PATIENCE_MS, current.state.promise, () => undefined))
     return current === this.#current ? state : undefined
   }
 }

@@ -4,7 +4,7 @@ import { toUtf8 } from '../base/bytes.js'
 import { CatbirdError, refusesAccount } from '../base/errors.js'
 import { parseObject, stringify } from '../base/json.js'
 import type { AccountOptions } from '../model/types.js'
-import { VERBS, type Methods } from './methods.gen.js'
+import type { Methods } from './methods.gen.js'
 import { dropDeadConnections, PROBE_TIMEOUT_MS, RESPONSE_TIMEOUT_MS } from './probe.js'
 
 export type Method = keyof Methods
@@ -12,6 +12,9 @@ export type Input<M extends Method> = Methods[M]['input']
 export type Output<M extends Method> = Methods[M]['output']
 
 export const PREFIX = 'blue.catbird.mls.'
+
+/** Reports whether a method is called with GET. A test compares this with VERBS, which would enlarge an app's download. */
+export const isQuery = (method: Method) => /^(get(?!Updates)|list|export)/.test(method)
 
 const SILENCE_TIMEOUT_MS = 60_000
 // fetch does not report the progress of an upload, so a large one gets the time that a slow connection needs.
@@ -86,7 +89,6 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   getCommits: 'commits',
   getConvos: 'conversations',
   getDevices: 'devices',
-  getDeviceState: 'getDevices',
   getGroupInfo: 'groupInfo',
   getHistoryRequests: 'requests',
   getKeyPackages: 'keyPackages',
@@ -99,6 +101,7 @@ const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   getPushKey: 'serverKey',
   getReachable: 'dids',
   getBookmark: 'bookmark',
+  getUpdates: 'unlisted',
   getWelcome: 'welcome',
   getWelcomes: 'welcomes',
   leaveConvo: 'newEpoch',
@@ -170,7 +173,7 @@ export class Http {
   async request<M extends Method>(method: M, input: Input<M>, token: string): Promise<Output<M>> {
     const url = this.url(method)
     const headers = new Headers({ authorization: `Bearer ${token}` })
-    const body = VERBS[method] === 'GET' ? undefined : stringify(input)
+    const body = isQuery(method) ? undefined : stringify(input)
     if (body) headers.set('content-type', 'application/json')
     else {
       for (const [name, values] of Object.entries<unknown>({ ...input })) {

@@ -1,4 +1,4 @@
-import { backoff, within, type Lifetime } from '../base/async.js'
+import { backoff, Deferred, within, type Lifetime } from '../base/async.js'
 import { toBase64 } from '../base/bytes.js'
 import { CatbirdError, hasCode, refusesAccount, toError } from '../base/errors.js'
 import type { AccountOptions, Removal, Retention } from '../model/types.js'
@@ -12,6 +12,8 @@ const MAX_BAN_PAUSE_MS = 60_000
 /** How long a caller waits for the server's time, and how soon it is requested again. */
 const TIME_PATIENCE_MS = 2000
 const TIME_RETRY_MS = 5000
+/** An access token is valid for an hour. */
+const FRESH_MS = 55 * 60_000
 // A single refusal may be a reused token or a key that the server has not fetched yet.
 const REFUSALS_UNTIL_SIGNED_OUT = 3
 
@@ -41,6 +43,8 @@ export interface KeyHolder {
   believesRemoval(): boolean
   /** When the device registered, by the server's clock. */
   registeredAt?(): number
+  /** Stores a session that the key has started, for the next process. */
+  keep?(session: Kept): void
 }
 
 /** What another process needs to continue a session. */
@@ -51,6 +55,11 @@ export interface Resumable {
 }
 
 type Created = Output<'createSession'>
+
+/** `startedAt` is by the device's clock. */
+export type Kept = Created & { service: string; startedAt: number }
+
+const isFresh = (startedAt: number) => Math.abs(Date.now() - startedAt) < FRESH_MS
 
 const isRefusal = (error: unknown): error is ResponseError => error instanceof ResponseError && error.status === 401
 
@@ -75,6 +84,11 @@ export class Session {
   /** Called before the first use of a session from a service token. The key of a removed device starts none. */
   admit?: (accessToken: string) => Promise<void>
   #accessToken?: Promise<string>
+  #startedAt?: number
+  /** The session of an earlier process, until a subscription has tried it. */
+  #kept?: Kept
+  /** Resolves with the server's time if the first subscription succeeds. */
+  readonly #subscribed = new Deferred<string | undefined>()
   #refusals = 0
   #keyRefusals = 0
   #timeCheck?: { startedAt: number; done: Promise<void> }
@@ -126,6 +140,27 @@ export class Session {
       const text = refusesAccount(code) ? message : `cannot create a session: ${message}` // Apps show a refusal.
       throw new CatbirdError(code, text, { cause, temporary: true })
     }))
+  }
+
+  /**
+   * Lets the first subscription try the session of an earlier process. Requests wait for the outcome, which shows that
+   * the session is still valid, and brings the server's time.
+   */
+  offer(kept?: Kept): void {
+    if (kept?.service === this.options.service && isFresh(kept.startedAt)) this.#kept = kept
+  }
+
+  /** A refused subscription does not say why, so a device with a key replaces a session that may have ended. */
+  subscriptionToken(): Promise<string> {
+    if (this.holder?.key && !isFresh(this.#startedAt ?? Date.now())) this.#accessToken = this.#startedAt = undefined
+    return this.#kept ? Promise.resolve(this.#kept.accessToken) : this.accessToken()
+  }
+
+  /** Takes the time from a subscription that is ready. There is none if it has ended, or the node is of release 0.6. */
+  noteSubscription(serverTime?: string): void {
+    this.#subscribed.resolve(serverTime)
+    if (!serverTime) this.#kept = undefined
+    else if (this.holder && this.clock.isInDoubt) this.clock.set(Date.parse(serverTime))
   }
 
   /** Continues a session of an earlier process. If the server refuses it, the next attempt starts a new one. */
@@ -196,9 +231,16 @@ export class Session {
 
   async #create(): Promise<string> {
     if (this.#ban && performance.now() < this.#ban.until) throw this.#ban.error
+    const kept = this.#kept
+    const serverTime = kept && (await within(TIME_PATIENCE_MS, this.#subscribed.promise, () => undefined))
+    this.#kept = undefined
+    if (serverTime) return this.#begin({ ...kept, serverTime })
     const key = this.holder?.key
     const result = key && (await this.#tryKey(key))
-    if (result && !isRefusal(result)) return this.#begin(result)
+    if (result && !isRefusal(result)) {
+      this.holder?.keep?.({ ...result, service: this.options.service, startedAt: Date.now() })
+      return this.#begin(result)
+    }
     if (result?.code === 'DeviceRemoved' && this.holder?.believesRemoval()) throw this.noteRemoval(result.erasedAt)
     const mayPass = result && !hasCode(result, 'UnknownDeviceKey') && ++this.#keyRefusals < REFUSALS_UNTIL_SIGNED_OUT
     try {
@@ -233,7 +275,7 @@ export class Session {
     })
   }
 
-  async #begin(created: Created, admit?: Session['admit']): Promise<string> {
+  async #begin(created: Created & Partial<Kept>, admit?: Session['admit']): Promise<string> {
     const { accessToken, serverTime, features, retentionSeconds: seconds, minRetentionSeconds } = created
     this.retention = seconds === undefined ? undefined : { seconds, minSeconds: minRetentionSeconds ?? seconds }
     this.clock.set(serverTime ? Date.parse(serverTime) : Date.now())
@@ -243,6 +285,7 @@ export class Session {
     this.#set({ signedOut: false, removed: this.removed })
     await admit?.(accessToken)
     this.latest = { accessToken, features, reading: { server: this.now(), wall: Date.now() } }
+    this.#startedAt = created.startedAt ?? Date.now()
     this.#ban = undefined
     this.#set({ signedOut: false, removed: undefined })
     return accessToken

@@ -25,6 +25,7 @@ import type { Archived } from '../timeline/types.js'
 import { Bookmarks, fetchBookmark } from '../trust/bookmarks.js'
 import { checkExpected, mayBeExpected, type Expected, type Groups } from '../trust/expected.js'
 import { heldKeysOf } from '../trust/holds.js'
+import { isIdle, type Known } from './known.js'
 import { assemble, type Parts } from './parts.js'
 import { Sync } from './sync.js'
 import { Worker } from './worker.js'
@@ -37,6 +38,8 @@ const IMPORT_PATIENCE_MS = 10_000
 const DELETION_PATIENCE_MS = 20_000
 /** The log can grow while the device reads it. */
 const MAX_READINGS = 5
+/** How long a conversation in which nothing is due leaves the processor to a start. */
+const IDLE_DELAY_MS = 1500
 
 /**
  * One conversation, as the rest of the device sees it. Its methods only record what its task then applies:
@@ -114,6 +117,12 @@ export class Actor {
     this.#task.wake()
   }
 
+  /** Like wake, but an idle conversation takes its time. So a start and its connect share one step, after the urgent ones. */
+  wakeSoon(): void {
+    if (isIdle(this.state.current, this.state.self)) this.#task.wakeWithin(IDLE_DELAY_MS)
+    else this.wake()
+  }
+
   /** Starts no further step. */
   stop(): void {
     this.#task.stop()
@@ -126,6 +135,15 @@ export class Actor {
   noteEntry(seq: number, entry?: Entry): void {
     this.#parts.log.notify(seq, entry)
     this.wake()
+  }
+
+  /** The server had nothing to add to `known`, which was sent when api.interruptions had the given value. */
+  noteUnchanged({ sent, epoch }: Known, interruptions: number): void {
+    const { log, trust } = this.#parts
+    log.compare(sent, interruptions)
+    if (interruptions === this.context.api.interruptions) trust.members.noteListed({ ...sent, epoch })
+    if (log.isRead) this.wakeSoon()
+    else this.wake()
   }
 
   /** The members have changed, or may have. */

@@ -18,6 +18,8 @@ export class Actors implements Host {
   readonly #actors = new Map<string, Actor>()
   /** The conversation whose timeline was read last. */
   #shown?: string
+  /** Set from a connect until its listing, which usually shows that no members need to be fetched. */
+  #awaitsListing = false
 
   constructor(
     private readonly context: WorkerContext,
@@ -101,12 +103,18 @@ export class Actors implements Host {
   /** The user is looking at the conversation. */
   noteShown(convoId: string): void {
     this.#shown = convoId
-    this.find(convoId)?.reviewDevices()
+    if (!this.#awaitsListing) this.find(convoId)?.reviewDevices()
   }
 
   /** The device has missed events, so the devices of any member may have changed. */
   noteConnected(): void {
     for (const actor of this.all()) actor.doubtDevices()
+    this.#awaitsListing = true
+  }
+
+  /** The listing has ended, with or without success. */
+  noteListed(): void {
+    this.#awaitsListing = false
     this.find(this.#shown)?.reviewDevices()
   }
 

@@ -125,8 +125,7 @@ export class Device implements Backend {
 
   #bundleReads(): void {
     const { api, engine, signer } = this.context
-    const input = { deviceId: signer.deviceId, cipherSuite: engine.cipherSuite }
-    api.bundle = new Bundle({ ...input, did: signer.did }, () => api.call('getDeviceState', input, 2))
+    api.bundle = new Bundle({ did: signer.did, deviceId: signer.deviceId, cipherSuite: engine.cipherSuite })
   }
 
   /** Without a connection, the last reading of the server's clock says which messages have disappeared. */
@@ -152,8 +151,8 @@ export class Device implements Backend {
     registration.withdrawals.task.wake()
     registration.expiry.wake()
     this.#timelines.follower.review()
-    // An unlisted conversation waits for getConvos, which shows whether its invitation needs an answer.
-    for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wake()
+    // An unlisted conversation waits for the listing, which shows whether its invitation needs an answer.
+    for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wakeSoon()
     this.#keeper.start()
     this.#shares.start()
 

@@ -69,8 +69,8 @@ export class Forgetting {
   }
 
   /** Leaves out the entries of getConvos that belong to a forgotten conversation and to no new membership. */
-  admit(views: ConvoView[], requestedAt: number): Promise<ConvoView[]> {
-    return this.#filter(views, view => this.#admits(view, requestedAt))
+  admit<T extends { view: ConvoView }>(entries: T[], requestedAt: number): Promise<T[]> {
+    return this.#filter(entries, ({ view }) => this.#admits(view, requestedAt))
   }
 
   /** Leaves out the welcomes of memberships that the device has forgotten, or that the account has not accepted since. */

@@ -1,4 +1,4 @@
-import type { Context } from '../account/context.js'
+import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import type { Input, Output } from '../api/http.js'
 import { Deferred, Task } from '../base/async.js'
@@ -8,7 +8,9 @@ import { acceptsPredecessor, isEstablished, isInvited } from '../state/standing.
 import type { Timelines } from '../timeline/timelines.js'
 import type { Groups } from '../trust/expected.js'
 import type { Actors } from './actors.js'
+import { knownOf, type Known } from './known.js'
 import { isLinked, LinkChecker, MAX_PREDECESSORS } from './links.js'
+import { fetchUpdates } from './updates.js'
 
 // With more changed conversations than this, listing all of them needs fewer requests.
 const MAX_FETCHED_SINGLY = 100
@@ -43,7 +45,7 @@ export class Listing {
   }
 
   constructor(
-    private readonly context: Context,
+    private readonly context: WorkerContext,
     private readonly actors: Actors,
     private readonly timelines: Timelines,
     /** Is called after each complete listing. */
@@ -104,7 +106,10 @@ export class Listing {
     this.#changed = new Set()
     try {
       let allKnown = changed !== undefined
-      if (!changed) await this.#listAll()
+      if (!changed)
+        await this.#listAll().finally(() => {
+          this.actors.noteListed()
+        })
       for (const convoId of changed ?? []) {
         const hasMembers = this.#isEstablished(convoId) || this.#isInvited(convoId)
         await this.#fetchPage({ convoId, members: hasMembers ? false : undefined })
@@ -125,12 +130,7 @@ export class Listing {
     const unlisted = new Set(
       this.actors.all().flatMap(({ id, state }) => (state.current.info.status === 'removed' ? [] : [id])),
     )
-    let cursor: string | undefined
-    do {
-      const page = await this.#fetchPage({ limit: 100, cursor })
-      for (const view of page.conversations) unlisted.delete(view.id)
-      cursor = page.cursor
-    } while (cursor)
+    if (!(await this.#applyUpdates(unlisted))) await this.#listWithoutUpdates(unlisted)
     this.#unlisted = [...unlisted]
     for (const id of unlisted) this.actors.find(id)?.checkMembers()
     for (const actor of this.actors.all()) if (actor.state.current.info.status === 'removed') actor.wake()
@@ -139,20 +139,78 @@ export class Listing {
     this.onListed()
   }
 
+  /** Deletes what the server lists from `unlisted`. Returns false if a node lacks getUpdates. */
+  async #applyUpdates(unlisted: Set<string>): Promise<boolean> {
+    const { actors, context } = this
+    for (let cursor: string | undefined; ;) {
+      const updates = await fetchUpdates(context, (after, limit) => this.#describe(after, limit), cursor)
+      if (!updates) return false
+      for (const known of updates.unchanged) {
+        const actor = actors.find(known.sent.convoId)
+        actor?.noteUnchanged(known, updates.asOf.interruptions)
+        if (actor) this.timelines.noteUnchanged(known.sent)
+        unlisted.delete(known.sent.convoId)
+      }
+      if (!this.#hasListed) this.#observed++
+      const usable = updates.changed.filter(({ view }) => {
+        unlisted.delete(view.id)
+        const isUsable = view.members !== undefined || this.#needsNoMembers(view)
+        if (!isUsable) this.refetch(view.id)
+        return isUsable
+      })
+      const observed = await this.#observeAll(usable, updates.asOf.time, 0)
+      if (!(cursor = updates.cursor)) return true
+      // The entries stay in memory until they are applied, so the next page waits for those of this one.
+      const last = observed.findLast(({ ahead }) => ahead)
+      await actors.find(last?.view.id)?.settle()
+    }
+  }
+
+  /** While a cluster upgrades from release 0.6, each conversation fetches its own entries. */
+  async #listWithoutUpdates(unlisted: Set<string>): Promise<void> {
+    await this.context.registration.check()
+    let cursor: string | undefined
+    do {
+      const page = await this.#fetchPage({ limit: 100, cursor })
+      for (const view of page.conversations) unlisted.delete(view.id)
+      cursor = page.cursor
+    } while (cursor)
+  }
+
+  #describe(after: string, limit: number): Known[] {
+    const known: Known[] = []
+    const rest = this.actors.all().filter(({ id }) => id > after)
+    for (const { id, state, wantsBookmark } of rest.sort((a, b) => (a.id < b.id ? -1 : 1))) {
+      const { current, self } = state
+      const awaitsEntry = wantsBookmark && (current.guarded === true || current.info.protected)
+      const one = knownOf(current, self, awaitsEntry ? undefined : this.timelines.expectedUnread(id))
+      if (one && known.push(one) === limit) break
+    }
+    return known
+  }
+
   async #fetchPage(query: Input<'getConvos'>, depth = 0): Promise<Output<'getConvos'>> {
     const asOf = { interruptions: this.context.api.interruptions, time: performance.now() }
     const page = await this.context.api.background(query.convoId).call('getConvos', query)
-    // The account has been invited again or has accepted, or the conversation has changed its kind.
-    const isUsual = ({ id, accepted, protected: guarded }: ConvoView) =>
-      (accepted ? this.#isEstablished(id) : this.#isInvited(id)) &&
-      guarded === this.actors.get(id).state.current.guarded
-    if (query.members === false && !page.conversations.every(isUsual))
+    if (query.members === false && !page.conversations.every(view => this.#needsNoMembers(view)))
       return this.#fetchPage({ convoId: query.convoId }, depth)
-    page.conversations = await this.actors.forgetting.admit(page.conversations, asOf.time)
-    await this.actors.ensure(page.conversations.map(view => view.id))
+    const entries = page.conversations.map(view => ({ view, asOf }))
+    return { ...page, conversations: (await this.#observeAll(entries, asOf.time, depth)).map(({ view }) => view) }
+  }
+
+  /** Returns the entries that do not belong to a forgotten conversation. */
+  async #observeAll(entries: Listed[], requestedAt: number, depth: number): Promise<Listed[]> {
+    const admitted = await this.actors.forgetting.admit(entries, requestedAt)
+    await this.actors.ensure(admitted.map(({ view }) => view.id))
     // The app may forget a conversation in the meantime.
-    for (const view of page.conversations) await this.#observe({ view, asOf }, depth).catch(ignore('ConvoNotFound'))
-    return page
+    for (const entry of admitted) await this.#observe(entry, depth).catch(ignore('ConvoNotFound'))
+    return admitted
+  }
+
+  /** It is false if the account has been invited again or has accepted, or the conversation has changed its kind. */
+  #needsNoMembers({ id, accepted, protected: guarded }: ConvoView): boolean {
+    const isSame = accepted ? this.#isEstablished(id) : this.#isInvited(id)
+    return isSame && guarded === this.actors.get(id).state.current.guarded
   }
 
   #isEstablished(convoId: string): boolean {
@@ -165,7 +223,8 @@ export class Listing {
     return actor !== undefined && isInvited(actor.state.current)
   }
 
-  async #observe({ view, asOf }: Listed, depth: number): Promise<void> {
+  async #observe(entry: Listed, depth: number): Promise<void> {
+    const { view } = entry
     if (!this.#hasListed) this.#observed++
     const actor = this.actors.get(view.id)
     // The predecessor's entry binds its successor.
@@ -179,7 +238,11 @@ export class Listing {
     const carriesConsent =
       this.actors.find(links.replaces)?.state.current.info.accepted === true ||
       (successor !== undefined && acceptsPredecessor(successor, view.id, this.context.signer.did))
-    await actor.observe({ view: { ...view, ...links }, asOf }, carriesConsent, depth === 0 ? this.#groups : undefined)
+    await actor.observe(
+      { ...entry, view: { ...view, ...links } },
+      carriesConsent,
+      depth === 0 ? this.#groups : undefined,
+    )
     // An archive has come before the list, and the successor may have deleted some of its messages.
     if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
   }

@@ -54,12 +54,16 @@ export class Sync {
     this.#checkReplacement ||= hasSuccessor(state.current) && view.replacedBy === undefined
     await invitation.observe(entry, preview)
     await notices.observe(view, asOf.time)
-    log.observe(view, asOf.interruptions)
+    log.observe(view, asOf.interruptions, entry.ahead)
     if (asOf.interruptions === context.api.interruptions) trust.members.noteListed(view)
     const known = listedIn(state.current)
     const listed = view.members?.map(m => m.did) ?? known
-    if (state.current.info.status === 'removed' || listed.join() !== known.join()) this.checkMembers()
-    else task.wake()
+    if (state.current.info.status === 'removed' || listed.join() !== known.join()) {
+      this.checkMembers()
+      return
+    }
+    if (view.members && isEstablished(state.current, state.self)) await state.ensure(membership.tagged(view.membersTag))
+    task.wake()
   }
 
   /** It may leave an external commit pending. */

@@ -42,6 +42,13 @@ export const pageInput = (convoId: string, sinceSeq: number, limit = 100) => ({
 /** Returns the sinceSeq of a page that repeats the device's last entry, and so shows whether the log still has it. */
 export const beforeAnchor = ({ seq, anchor }: Snapshot) => (seq === 0 ? 0 : (anchor?.seq ?? seq) - 1)
 
+/** A page that has come with the listing, and the value of api.interruptions when that was requested. */
+export interface Ahead {
+  sinceSeq: number
+  page: Page
+  interruptions: number
+}
+
 /**
  * Reads the server's log into a conversation, in order and exactly once.
  *
@@ -52,6 +59,7 @@ export class Log {
   /** Runs before each entry of a page is applied. `flush` stores the entries so far. */
   beforeEntry?: (entry: Mark, flush: () => Promise<void>) => Promise<void>
   readonly #buffer = new Map<number, Entry>()
+  #ahead?: Ahead
   #lastSeq = 0
   /** The value of api.interruptions at which the log was last found to agree with the device. */
   #confirmedAt = -1
@@ -95,8 +103,14 @@ export class Log {
   }
 
   /** Compares the end of the log with a view that was requested when api.interruptions had the given value. */
-  observe({ lastSeq, lastEntryAt, lastMessageAt }: ConvoView, interruptions: number): void {
-    this.#listed = { lastSeq, lastMessageAt }
+  observe(view: ConvoView, interruptions: number, ahead?: Ahead): void {
+    this.#listed = { lastSeq: view.lastSeq, lastMessageAt: view.lastMessageAt }
+    this.#ahead = ahead
+    this.compare(view, interruptions)
+  }
+
+  /** Like observe, if only the end of the server's log is known. */
+  compare({ lastSeq, lastEntryAt }: Pick<ConvoView, 'lastSeq' | 'lastEntryAt'>, interruptions: number): void {
     const { seq, anchor } = this.state.current
     const isCurrent = interruptions === this.context.api.interruptions
     if (isCurrent && anchor?.seq === lastSeq && lastEntryAt && lastEntryAt !== anchor.createdAt)
@@ -117,20 +131,22 @@ export class Log {
     if (this.#suspect || (this.context.online && coversUnread(state.current))) await this.fetch()
     while (state.current.group && state.current.seq < this.#lastSeq) {
       const entry = this.#confirmed ? this.#buffer.get(state.current.seq + 1) : undefined
-      await (entry ? this.entries.apply(entry) : this.fetch())
+      await (entry ? this.entries.apply(entry) : this.fetch(this.#ahead))
     }
+    this.#ahead = undefined
     this.#buffer.clear()
   }
 
   /** Like catchUp, but also makes sure that the log agrees with the device. Call it before writing to the log. */
   async confirm(): Promise<void> {
+    if (this.#ahead) await this.catchUp()
     if (!this.#confirmed && this.state.current.seq > 0) this.doubt()
     await this.catchUp()
   }
 
   /** Fetches and applies new entries for as long as the device has their keys. */
-  fetch(): Promise<void> {
-    return this.#read(() => this.state.current.group !== undefined)
+  fetch(ahead?: Ahead): Promise<void> {
+    return this.#read(() => this.state.current.group !== undefined, Infinity, ahead)
   }
 
   /** Asks whether the part of the log that the account may read goes beyond the device's position. */
@@ -187,20 +203,20 @@ export class Log {
     this.#confirmedAt = interruptions
   }
 
-  /** Applies entries up to `end` while `canApply` holds. It makes at least one request. */
-  async #read(canApply: () => boolean, end = Infinity): Promise<void> {
+  /** Applies entries up to `end` while `canApply` holds. Without `ahead`, it makes at least one request. */
+  async #read(canApply: () => boolean, end: number, ahead?: Ahead): Promise<void> {
     try {
-      await this.#readPages(canApply, end)
+      await this.#readPages(canApply, end, ahead)
     } finally {
       this.state.summarize({ loading: undefined })
     }
   }
 
-  async #readPages(canApply: () => boolean, end: number): Promise<void> {
+  async #readPages(canApply: () => boolean, end: number, ahead?: Ahead): Promise<void> {
     const { state } = this
-    for (;;) {
+    for (; ; ahead = undefined) {
       const announced = this.#lastSeq
-      const page = await this.#nextPage(canApply() ? undefined : 1)
+      const page = await this.#nextPage(canApply() ? undefined : 1, ahead)
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
       if (page.messages.length > SHORT_BACKLOG) {
@@ -234,18 +250,25 @@ export class Log {
   }
 
   /** Returns a page that continues the device's log, after going back if the server has lost entries. */
-  async #nextPage(limit?: number): Promise<Page> {
+  async #nextPage(limit?: number, ahead?: Ahead): Promise<Page> {
     const { context, state } = this
-    for (;;) {
+    for (; ; ahead = undefined) {
       const { seq, anchor } = state.current
       const { interruptions } = context.api
       const confirmed = this.#confirmed && anchor !== undefined
+      const sinceSeq = confirmed ? seq : beforeAnchor(state.current)
+      // The page must be as good as a new response: no interruption, doubt or announcement has come since its request.
+      const isRecent = ahead?.interruptions === interruptions && !this.#suspect && ahead.page.lastSeq >= this.#lastSeq
+      const given = isRecent && ahead?.sinceSeq === sinceSeq ? withTombstones(ahead.page) : undefined
+      this.#ahead = undefined
       this.#suspect = false
       if (!confirmed) this.#confirmedAt = -1
-      const page = await this.#page(confirmed ? seq : beforeAnchor(state.current), limit).catch((error: unknown) => {
-        this.#suspect ||= !confirmed
-        throw error
-      })
+      const page =
+        given ??
+        (await this.#page(sinceSeq, limit).catch((error: unknown) => {
+          this.#suspect ||= !confirmed
+          throw error
+        }))
       if (confirmed && interruptions !== context.api.interruptions) continue
       if (page.lastSeq === 0 && anchor && context.api.session.now() - Date.parse(anchor.createdAt) > ABANDONED_MS)
         return page

@@ -3,6 +3,7 @@ import type { ConvoView } from '../api/api.js'
 import { fromBase64 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import type { Vouched } from '../protection/bookmark.js'
+import type { Ahead } from '../receive/log.js'
 import { isVacant } from '../protection/seed.js'
 import { hasBasis, isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
@@ -16,6 +17,8 @@ export interface Listed {
   view: ConvoView
   /** The values of api.interruptions and performance.now() when it was requested. */
   asOf: { interruptions: number; time: number }
+  /** The new entries of its log, if they have come with it. */
+  ahead?: Ahead
 }
 
 /** What the server has for a device that is not in a protected conversation yet. */

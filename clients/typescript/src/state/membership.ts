@@ -33,10 +33,14 @@ export const ended = ({ info, wasAccepted }: Snapshot, how: 'removed' | 'replace
 export const withMembers = (members: string[]) => patchMembership({ info: { members } })
 
 /** The server has listed the members, and this account among them. */
-export const listed = ({ info }: Snapshot, members: string[]): Patch => [
+export const listed = (before: Snapshot, members: string[]): Patch => [
   withMembers(members),
-  info.status === 'removed' && joining(),
+  members.join() !== listedIn(before).join() && tagged(undefined),
+  before.info.status === 'removed' && joining(),
 ]
+
+/** The server's list with this tag has the accounts that the device has stored. */
+export const tagged = (membersTag: string | undefined) => patchMembership({ membersTag })
 
 /** The server's list lacks the devices of these leaves. */
 export const unlisted = (before: Snapshot, names: string[]): Patch =>

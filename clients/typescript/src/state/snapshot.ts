@@ -282,6 +282,8 @@ export interface Membership {
   creator?: string
   /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
   listed?: string[]
+  /** The server's tag of a list that had the same accounts. Only the server can compute it. */
+  membersTag?: string
   /** The leaves of devices that the server no longer lists. The next sender removes them. */
   unlisted?: string[]
   /** The successor that the device has followed. It stays when the server takes the link back. */

@@ -1,5 +1,5 @@
 import type { WorkerContext } from '../account/context.js'
-import type { ConvoView } from '../api/api.js'
+import type { ConvoView, KnownConvo } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, ignore } from '../base/errors.js'
 import { compose, composeTimer, type Composed } from '../content/compose.js'
@@ -307,7 +307,7 @@ export class Timelines {
     const rejoinedAt = joinedAtIn(view, history.did) > memberSince ? joinedAtIn(view, history.did) : undefined
     if (view.members && (memberSince !== progress.joinedAt || rejoinedAt !== progress.rejoinedAt)) {
       Object.assign(progress, { joinedAt: memberSince, rejoinedAt })
-      history.touch(false)
+      history.touch() // The server does not repeat members that the device has.
     }
     // The app may have closed before it stored that the mark had arrived.
     if (progress.reading.unsent && view.unreadCount > 0)
@@ -315,6 +315,20 @@ export class Timelines {
     if (this.#opened.has(history)) this.#checkMembers(history)
     history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
     this.follower.wake(history)
+  }
+
+  /** Returns the unread count that the server should have, or undefined if observe() has work to do even then. */
+  expectedUnread(convoId: string): number | undefined {
+    const { joinedAt, reading } = this.#history(convoId).rows.progress
+    const hasWork = joinedAt === undefined || reading.imported !== undefined || (reading.unsent && reading.count > 0)
+    return hasWork ? undefined : reading.count
+  }
+
+  /** Like observe, if the server has the expected count. A later step needs it for held and imported messages. */
+  noteUnchanged({ convoId, lastSeq, unreadCount = 0 }: KnownConvo): void {
+    const history = this.#history(convoId)
+    if (this.#opened.has(history)) this.#checkMembers(history)
+    history.counted = { lastSeq, count: unreadCount }
   }
 
   #checkMembers(history: History): void {

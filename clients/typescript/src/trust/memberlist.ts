@@ -45,7 +45,7 @@ export class MemberList {
   }
 
   /** Takes an entry that was requested during this connection. Its tag can show that the stored list is up to date. */
-  noteListed({ membersTag: tag, epoch }: ConvoView): void {
+  noteListed({ membersTag: tag, epoch }: Pick<ConvoView, 'membersTag' | 'epoch'>): void {
     const { version } = this
     if (tag === undefined || this.#connected?.version !== version) return
     this.#connected.tag = tag

@@ -176,6 +176,8 @@ export class Server {
         const all = [...this.convos.values()].filter(convo => convo.branchOf(peer.name).members.includes(peer.did))
         return { conversations: all.filter(({ id }) => id === (input.convoId ?? id)).map(c => this.#view(peer, c)) }
       }
+      case 'getUpdates': // It calls no conversation unchanged. An entry among the conversations overrides `unlisted`.
+        return { ...this.#answer(peer, 'getConvos', input), logs: [], unlisted: [...this.convos.keys()] }
       case 'getWelcomes':
         return { welcomes: [] }
       case 'getLinks':

@@ -30,6 +30,7 @@ import { attacks, Target } from './hostile.js'
 import { Random } from './random.js'
 import { recordsWith } from './records.js'
 import { Browser } from './tabs.js'
+import { withoutLogs } from '../support/updates.js'
 
 test('a device notices a restore even if the entries that took the place of its last ones have expired', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -437,7 +438,7 @@ for (const obstacle of ['a pending message', 'a slow lookup']) {
     const slow: typeof fetch = async (url, init) => {
       const isLog = methodOf(url) === 'getMessages' && String(url).includes(id)
       if (isLog && obstacle === 'a pending message' && !isLate) throw new TypeError('offline')
-      return fetch(url, init)
+      return withoutLogs(url, init)
     }
     if (obstacle === 'a slow lookup') unreachable.add(bob.did)
     t.after(() => unreachable.delete(bob.did))

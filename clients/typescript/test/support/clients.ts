@@ -18,6 +18,7 @@ import {
 import { randomId } from '../../src/base/bytes.js'
 import { Cluster } from './cluster.js'
 import { accountIn, answerQuery } from './repository.js'
+import { editing } from './updates.js'
 
 /** How long a test waits for an event, in milliseconds. */
 const PATIENCE = Number(process.env.PATIENCE ?? 60_000)
@@ -176,20 +177,9 @@ export function shiftClock(t: TestContext, ms: number): void {
 
 export const methodOf = (url: unknown) => new URL(String(url)).pathname.split('.').at(-1)
 
-/** Returns a fetch that edits the output of a query, also where getDeviceState has it. */
-export const withEdited =
-  <T>(method: string, edit: (output: T) => object, inner = fetch): typeof fetch =>
-  async (url, init) => {
-    const response = await inner(url, init)
-    if (!response.ok || ![method, 'getDeviceState'].includes(methodOf(url) ?? '')) return response
-    const output = await response.json()
-    if (methodOf(url) === method) return Response.json(edit(output))
-    return Response.json({ ...output, [method]: output[method] && edit(output[method]) })
-  }
-
-/** Refuses getDeviceState, so that a test sees when the device makes each of its queries. */
-export const withoutBundle: typeof fetch = async (url, init) =>
-  methodOf(url) === 'getDeviceState' ? Response.json({ error: 'InvalidRequest' }, { status: 400 }) : fetch(url, init)
+/** Returns a fetch that replaces the output of a query, also where getUpdates has it. */
+export const withEdited = <T extends object>(method: string, edit: (output: T) => object, inner = fetch) =>
+  editing({ [method]: (output: T) => Object.assign(output, edit(output)) }, inner)
 
 /** Answers as a server that no longer has the group's past states, so that a new device has only its bookmark. */
 export const withoutPastStates: typeof fetch = async (url, init) =>

@@ -47,6 +47,11 @@ export class Cluster extends DevServer {
     await this.request('POST', `restore?${new URLSearchParams({ backup })}`)
   }
 
+  /** Restarts the nodes with further settings. */
+  async configure(settings: Record<string, string>): Promise<void> {
+    await this.request('POST', `configure?${String(new URLSearchParams(settings))}`)
+  }
+
   /** Ends the retention of a conversation's application messages and their files, up to and including `upToSeq`. */
   async expire(convoId: string, upToSeq: number): Promise<void> {
     await this.request('POST', `expire?${new URLSearchParams({ convo: convoId, seq: String(upToSeq) })}`)

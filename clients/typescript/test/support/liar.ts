@@ -7,6 +7,7 @@ import { encodeCharter } from '../../src/protection/extension.js'
 import { cluster, identity, joined, methodOf, open } from './clients.js'
 import { engine } from './mls.js'
 import { withTrees } from './trees.js'
+import { applyEdits, listingAll, type Edits } from './updates.js'
 
 /** The prefix is no valid length, so the server never finds an extension by chance. */
 const PREFIX = '////////'
@@ -18,9 +19,10 @@ export const openWithTrees = async (t: TestContext, options: Partial<Options> = 
 
 export class Liar {
   /** Functions that change the response of a method in place. */
-  readonly lies: Record<string, ((body: never) => void) | undefined> = {}
+  readonly lies: Edits = {}
 
-  readonly fetch: typeof fetch = async (url, init) => {
+  readonly fetch: typeof fetch = async (url, given) => {
+    const init = this.lies.getConvos ? listingAll(url, given) : given
     const input = init?.body ? JSON.parse(await new Response(init.body).text()) : undefined
     if (input?.groupInfo) input.groupInfo = hide(input.groupInfo)
     const response = await fetch(url, { ...init, body: input && JSON.stringify(input) })
@@ -28,7 +30,7 @@ export class Liar {
     const body = await response.json()
     const method = methodOf(url)!
     if (method === 'getGroupInfo') body.groupInfo = body.groupInfo.slice(PREFIX.length)
-    this.lies[method]?.(body as never)
+    applyEdits(this.lies, url, body)
     return Response.json(body)
   }
 

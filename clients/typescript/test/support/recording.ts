@@ -5,9 +5,10 @@ import type { TestContext } from 'node:test'
 import { indexedDBStore, sqliteStore, type Options, type SharedLink, type Store } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
 import { provideIndexedDB, restoreFiles, restoreIndexedDB, type Database, type Files } from '../stores/containers.js'
-import { methodOf, newDirectory } from './clients.js'
+import { newDirectory } from './clients.js'
 import { Repeater, type Write } from './repeater.js'
 import { testDriver } from './sqlite.js'
+import { editing } from './updates.js'
 
 export interface Recording {
   /** The start of its DIDs. */
@@ -80,13 +81,11 @@ async function repeatRequests(recording: Recording): Promise<typeof fetch> {
   if ('link' in recording)
     repeater.replacements.set(recording.link.expiresAt, new Date(Date.now() + 86_400_000).toISOString())
   for (const request of recording.requests) await repeater.repeat(request)
-  return async (url, init) => {
-    const response = await repeater.fetch(url, init)
-    if (!['getMessages', 'getCommits'].includes(methodOf(url)!) || !response.ok) return response
-    const times = recording.times[new URL(String(url)).searchParams.get('convoId')!]!
-    const page = await response.json()
+  type Entries = Partial<Record<'messages' | 'deleted' | 'commits', { seq: number; createdAt: string }[]>>
+  const withTimes = (page: Entries, query: URLSearchParams) => {
+    const times = recording.times[query.get('convoId')!]!
     for (const entry of [page.messages, page.deleted, page.commits].flatMap(list => list ?? []))
       entry.createdAt = times[entry.seq] ?? entry.createdAt
-    return Response.json(page)
   }
+  return editing({ getMessages: withTimes, getCommits: withTimes }, repeater.fetch)
 }

@@ -38,7 +38,7 @@ export class Repeater {
   readonly fetch: typeof fetch = async (url, init) => {
     const body = typeof init?.body === 'string' ? this.#toServer(init.body) : init?.body
     const response = await this.#fetch(this.#toServer(new Request(url).url), { ...init, body })
-    if (!['getBackups', 'getDeviceState', 'getLinks'].includes(methodOf(url) ?? '') || !response.ok) return response
+    if (!['getBackups', 'getUpdates', 'getLinks'].includes(methodOf(url) ?? '') || !response.ok) return response
     const text = [...this.replacements].reduce((result, [old, id]) => result.replaceAll(id, old), await response.text())
     return Response.json(JSON.parse(text))
   }
