@@ -44,22 +44,27 @@ type account struct {
 	device     *mlstest.Client
 	lastResort *mlstest.KeyPackage
 	app        atomic.Pointer[app] // only if most accounts are away; nil while it is closed
+	kept       session             // of the app
 	worker     worker
 	backup     *backup // nil if it keeps none
 	// deviceTokens is nil unless the device starts its sessions with its own key.
 	deviceTokens catbird.TokenSource
 
 	mu       sync.Mutex
-	received map[string]int64  // the newest seq, by conversation
-	cursors  map[string]string // of getMembers, by conversation
-	tags     map[string]string // the MembersTag that preceded each cursor
-	arrival  chan struct{}     // closed by the next entry; nil if nobody waits
+	received map[string]int64   // the newest seq, by conversation
+	cursors  map[string]string  // of getMembers, by conversation
+	tags     map[string]string  // the MembersTag that preceded each cursor
+	listings map[string]listing // by conversation
+	arrival  chan struct{}      // closed by the next entry; nil if nobody waits
 }
 
 func newChat(client *catbird.Client, dids []string) *chat {
 	c := &chat{accounts: make(map[string]*account, len(dids)), started: time.Now()}
 	for _, did := range dids {
-		c.accounts[did] = &account{as: client.As(did), received: map[string]int64{}, cursors: map[string]string{}, tags: map[string]string{}}
+		c.accounts[did] = &account{
+			as: client.As(did), received: map[string]int64{}, cursors: map[string]string{}, tags: map[string]string{},
+			listings: map[string]listing{},
+		}
 	}
 	return c
 }

@@ -45,6 +45,8 @@ func EverydayAccounts(conversations, members int) []string {
 // presence tracks which accounts have the app open. Each opening closes the app that has been open longest.
 type presence struct {
 	convos map[string]*convo // by id; never changes
+	// hasUpdates is false if the server is of release 0.6, and so lacks getUpdates.
+	hasUpdates bool
 
 	mu   sync.Mutex
 	open []*app // oldest first
@@ -64,10 +66,14 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 			e.chat.accounts[did].received[c.ID] = c.ledger.position().seq
 		}
 	}
+	if err := e.probeUpdates(ctx); err != nil {
+		return err
+	}
 	err := e.forEachAccount(ctx, func(ctx context.Context, did string) error {
 		a := e.chat.accounts[did]
 		listed, err := a.as.GetConvos(ctx, pageSize, "")
 		for _, view := range listed.Conversations {
+			a.noteListed(&view)
 			err = cmp.Or(err, a.updateMembers(ctx, a.as, view.ID, view.MembersTag))
 		}
 		if err != nil {
@@ -105,8 +111,8 @@ func (e *Engine) install(ctx context.Context, a *account) error {
 			return err
 		}
 	}
-	if e.cfg.PushService == "" {
-		return nil
+	if err := e.installApp(ctx, a); err != nil || e.cfg.PushService == "" {
+		return err
 	}
 	if err := e.subscribeToPush(ctx, a); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
 )
 
 // appConcurrency is how many requests the TypeScript client makes at once in the background.
@@ -28,9 +29,9 @@ type app struct {
 	work    sync.WaitGroup // what events have caused
 }
 
-// startApp opens the app of an account, with a new session and new connections.
+// startApp opens the app of an account, with new connections.
 func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app, error) {
-	s, err := e.newSession(a, rng.Int())
+	s, err := e.appSession(rng, a)
 	if err != nil {
 		return nil, err
 	}
@@ -44,11 +45,19 @@ func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app
 
 // requestOpening makes the requests with which the chat app starts, and fetches what the account has missed.
 func (e *Engine) requestOpening(ctx context.Context, p *app) error {
-	if _, err := p.as.GetDeviceDetails(ctx); err != nil {
-		return err
+	hasUpdates := e.chat.presence.hasUpdates
+	if !hasUpdates {
+		if _, err := p.as.GetDeviceDetails(ctx); err != nil {
+			return err
+		}
 	}
 	if err := e.connectApp(ctx, p); err != nil {
 		return err
+	}
+	if hasUpdates {
+		if err := e.fetchUpdates(ctx, p); catbird.NameOf(err) != conversation.MethodNotFound { // a cluster may be upgrading
+			return err
+		}
 	}
 	var requests errgroup.Group
 	requests.Go(func() error { return e.catchUp(ctx, p) })
@@ -90,6 +99,7 @@ func (e *Engine) receiveInApp(p *app, event *catbird.Event) {
 			_ = p.account.updateMembers(ctx, p.as, event.ConvoID, "") // refused if the event has removed the account
 		})
 	case event.Kind == catbird.EventMessage && m.Ciphertext != nil:
+		p.account.noteEntry(event.ConvoID, m.Seq, m.CreatedAt)
 		e.noteMessage(p.account, event)
 		if m.MessageType != commitRow {
 			e.markInApp(p, event.ConvoID, m.Seq)
@@ -97,7 +107,7 @@ func (e *Engine) receiveInApp(p *app, event *catbird.Event) {
 	}
 }
 
-// catchUp lists the conversations, and reads those that have new entries.
+// catchUp lists the conversations, and reads those that have new entries, as the app of release 0.6 does.
 func (e *Engine) catchUp(ctx context.Context, p *app) error {
 	listed, err := p.as.GetConvos(ctx, pageSize, "")
 	if err != nil {
@@ -107,35 +117,39 @@ func (e *Engine) catchUp(ctx context.Context, p *app) error {
 	requests.SetLimit(appConcurrency)
 	for _, view := range listed.Conversations {
 		if c, since := e.chat.presence.convos[view.ID], p.account.position(view.ID); c != nil && view.Accepted && view.LastSeq > since {
-			requests.Go(func() error { return e.fetchMissed(ctx, p, c, since, view.MembersTag) })
+			requests.Go(func() error { return e.fetchMissed(ctx, p, c, since, view.MembersTag, nil) })
 		}
 	}
 	return requests.Wait()
 }
 
-// fetchMissed reads a conversation's log to its end. The user then opens it, which marks it as read and checks its members.
-func (e *Engine) fetchMissed(ctx context.Context, p *app, c *convo, since int64, tag string) error {
+// fetchMissed reads a conversation's log to its end, starting with page unless that is nil. The user then opens the
+// conversation, which marks it as read and checks its members.
+func (e *Engine) fetchMissed(ctx context.Context, p *app, c *convo, since int64, tag string, page *receivedPage) (err error) {
 	m := c.acquireMember(p.as.DID())
 	if m == nil { // it is joining or leaving
 		return nil
 	}
 	defer c.release(m)
-	for {
-		before := c.ledger.position()
-		page, err := p.as.GetMessages(ctx, catbird.GetMessages{ConvoID: c.ID, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true})
-		if err != nil {
-			return err
+	for ; ; page = nil {
+		if page == nil {
+			page = &receivedPage{since: since, before: c.ledger.position()}
+			page.Messages, err = p.as.GetMessages(ctx, catbird.GetMessages{ConvoID: c.ID, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true})
+			if err != nil {
+				return err
+			}
 		}
-		c.ledger.checkRead(GetMessages, before, position{seq: page.LastSeq, epoch: before.epoch})
+		c.ledger.checkRead(GetMessages, page.before, position{seq: page.LastSeq, epoch: page.before.epoch})
 		if !m.returned {
-			c.ledger.checkPage(m.joined, &since, &page)
+			c.ledger.checkPage(m.joined, &page.since, &page.Messages)
 		}
 		if page.Cursor == "" {
 			p.account.advance(c.ID, page.LastSeq)
 			e.markInApp(p, c.ID, page.LastSeq)
 			return p.account.updateMembers(ctx, p.as, c.ID, tag)
 		}
-		since = page.Messages[len(page.Messages)-1].Seq
+		entries := page.Messages.Messages
+		since = entries[len(entries)-1].Seq
 	}
 }
 

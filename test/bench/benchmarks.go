@@ -37,6 +37,7 @@ var benchmarks = []benchmark{
 	{"fan-out", (*suite).fanOut},
 	{"event-latency", onCluster((*suite).eventLatency, "a")},
 	{"list-pages", (*suite).listingBuffers},
+	{"opening", (*suite).openingWithNews},
 	{"cluster-send", (*suite).threeNodes},
 	{"cluster-events", (*suite).threeNodesWithSubscribers},
 	{"cleanup", (*suite).cleanupUnderLoad},

@@ -1,4 +1,4 @@
-// Opens a store with one version of the client, waits until a conversation has enough unread messages, and reports its CPU time.
+// Opens a store with one version of the client, waits until it has enough unread messages, and reports what that has cost.
 import { once } from 'node:events'
 import type * as node from '@catbird/client/node'
 import { DevServer } from './support/dev.js'
@@ -10,8 +10,14 @@ export interface Job {
   service: string
   did: string
   directory: string
-  convoId: string
+  /** The sum of all conversations. */
   unread: number
+}
+
+/** In milliseconds. `elapsed` ends with the last message, and `cpu` includes closing. */
+export interface Cost {
+  elapsed: number
+  cpu: number
 }
 
 const [job] = (await once(process, 'message')) as [Job]
@@ -22,13 +28,18 @@ await token() // Loads Node's HTTP client.
 
 const store = fileStore(job.directory)
 const identity = { verify: () => Promise.resolve(true) }
-const before = process.cpuUsage()
+const [before, start] = [process.cpuUsage(), performance.now()]
 const client = await Catbird.open({ service: job.service, did: job.did, deviceId: 'laptop', token, store, identity })
 await new Promise<void>(resolve => {
+  const counts = new Map<string, number>()
+  let sum = 0
   client.on('change', ({ id, info }) => {
-    if (id === job.convoId && info.unread >= job.unread) resolve()
+    sum += info.unread - (counts.get(id) ?? 0)
+    counts.set(id, info.unread)
+    if (sum >= job.unread) resolve()
   })
 })
+const elapsed = performance.now() - start
 await client.close()
 const { user, system } = process.cpuUsage(before)
-process.send?.((user + system) / 1000, () => process.exit())
+process.send?.({ elapsed, cpu: (user + system) / 1000 } satisfies Cost, () => process.exit())

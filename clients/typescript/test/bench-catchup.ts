@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { Catbird, memoryStore, type Options } from '@catbird/client'
 import type * as node from '@catbird/client/node'
 import { randomId } from '../src/base/bytes.js'
-import type { Job } from './bench-catchup-child.js'
+import type { Cost, Job } from './bench-catchup-child.js'
 import { inTurns, moduleOf, reportVersions, setting, VERSIONS } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
 import { importClient } from './support/released.js'
@@ -18,13 +18,13 @@ const ROUNDS = setting('ROUNDS', 3, 1)
 const TIMEOUT_MS = 600_000
 const TEXT = 'Climbing on Thursday? The weather looks good, and I can bring the rope.'
 
-function optionsFor(cluster: Cluster, store: Options['store']): Options {
+export function optionsFor(cluster: Cluster, store: Options['store']): Options {
   const did = `did:plc:${randomId()}`
   const identity = { verify: () => Promise.resolve(true) }
   return { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), store, identity }
 }
 
-async function until(client: Catbird, condition: () => boolean): Promise<void> {
+export async function until(client: Catbird, condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise(resolve => client.on('change', resolve))
 }
 
@@ -48,18 +48,18 @@ async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
   await Promise.all(readers.map(({ client }) => client.close()))
   for (let i = 0; i < MESSAGES; i++) await chat.post(TEXT)
   await sender.close()
-  const shared = { service: cluster.url, convoId: chat.id, unread: MESSAGES }
+  const shared = { service: cluster.url, unread: MESSAGES }
   return readers.map(({ module, directory, client }) => ({ ...shared, module, directory, did: client.did }))
 }
 
-/** Runs a job in a new process, on a copy of its store. Returns its CPU time in milliseconds. */
-async function measure(job: Job): Promise<number> {
+/** Runs a job in a new process, on a copy of its store. */
+export async function measure(job: Job): Promise<Cost> {
   const directory = `${job.directory}-${randomId()}`
   cpSync(job.directory, directory, { recursive: true })
   const child = fork('build/test/bench-catchup-child.js')
   try {
     child.send({ ...job, directory })
-    const [cost] = (await once(child, 'message', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [number]
+    const [cost] = (await once(child, 'message', { signal: AbortSignal.timeout(TIMEOUT_MS) })) as [Cost]
     return cost
   } finally {
     child.kill()
@@ -69,7 +69,7 @@ async function measure(job: Job): Promise<number> {
 export async function catchup(cluster: Cluster): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'catbird-catchup-'))
   try {
-    const times = await inTurns(await prepare(cluster, root), ROUNDS, measure)
+    const times = await inTurns(await prepare(cluster, root), ROUNDS, async job => (await measure(job)).cpu)
     reportVersions(`catching up on ${String(MESSAGES)} messages with fileStore, CPU time in ms`, times)
   } finally {
     rmSync(root, { recursive: true, force: true })

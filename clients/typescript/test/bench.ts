@@ -6,6 +6,7 @@ import { commit } from './bench-commit.js'
 import { disk } from './bench-disk.js'
 import { large, largest } from './bench-large.js'
 import { memory } from './bench-memory.js'
+import { opening } from './bench-opening.js'
 import { page } from './bench-page.js'
 import { search } from './bench-search.js'
 import { largeShare, share } from './bench-share.js'
@@ -19,6 +20,7 @@ const figures: Record<string, (cluster: Cluster) => Promise<void>> = {
   upload,
   timeline,
   catchup,
+  opening,
   disk,
   page,
   search,

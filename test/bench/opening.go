@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	catbird "catbird/clients/go"
+	"catbird/test/harness"
+	"catbird/test/servers"
+)
+
+const (
+	// openingConvos is the number of conversations with news, and openingPage how many of them the app names at once.
+	openingConvos = 2000
+	openingPage   = 500
+	openingReader = "did:plc:returning"
+)
+
+// openingWithNews measures how long an account takes to fetch one new message in each of its conversations, with the
+// default rate limit. The baseline makes the requests of release 0.6, at the server of Base if that is set.
+func (s *suite) openingWithNews(ctx context.Context) ([]result, error) {
+	postgres, err := servers.StartPostgresWith("fsync=off")
+	if err != nil {
+		return nil, fmt.Errorf("start PostgreSQL: %w", err)
+	}
+	defer postgres.Close()
+	var known []catbird.KnownConvo
+	err = s.withClient(ctx, postgres.URL(), "", func(api *catbird.Client) (err error) {
+		known, err = fillWithNews(ctx, api.As(openingReader))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	ours, err := s.timeOpening(ctx, postgres.URL(), "", known, fetchWithUpdates)
+	if err != nil {
+		return nil, err
+	}
+	base, err := s.timeOpening(ctx, postgres.URL(), s.baseDir, known, fetchOneByOne)
+	ratio := ours.Seconds() / base.Seconds()
+	return []result{{
+		Name: "time to fetch the news of 2,000 conversations", Catbird: ours.Round(time.Millisecond).String(), Baseline: base.Round(time.Millisecond).String(),
+		Ratio: ratio, Target: "<= 0.1 x", Valid: true, Missed: ratio > .1, Notes: "baseline: the requests of release 0.6",
+	}}, err
+}
+
+// fillWithNews creates the conversations, and returns them as a device knew them before their message, ordered by id.
+func fillWithNews(ctx context.Context, as *catbird.Caller) ([]catbird.KnownConvo, error) {
+	known := make([]catbird.KnownConvo, reduced(openingConvos))
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(8)
+	for i := range known {
+		work.Go(func() error {
+			id := fmt.Sprintf("%032x", i)
+			_, err := as.CreateConvo(ctx, catbird.CreateConvo{GroupID: id, CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519", Commit: []byte("commit")})
+			if err != nil {
+				return err
+			}
+			view, _, err := as.GetConvo(ctx, id)
+			if err != nil {
+				return err
+			}
+			known[i] = catbird.KnownConvo{ConvoID: id, LastSeq: view.LastSeq, LastEntryAt: view.LastEntryAt, MembersTag: view.MembersTag}
+			_, err = as.SendMessage(ctx, catbird.SendMessage{ConvoID: id, Epoch: view.Epoch, Ciphertext: make([]byte, 523)})
+			return err
+		})
+	}
+	return known, work.Wait()
+}
+
+// fetchNews returns the number of entries that it has received.
+type fetchNews func(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (int, error)
+
+// timeOpening starts the server in dir on the database at url, and returns how long fetch takes there.
+func (s *suite) timeOpening(ctx context.Context, url, dir string, known []catbird.KnownConvo, fetch fetchNews) (_ time.Duration, err error) {
+	node, stop, err := s.startServer(ctx, url, dir, rateLimit())
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, stop()) }()
+	api, err := catbird.New(catbird.Config{BaseURLs: []string{"http://" + node.ClientAddr()}, Token: catbird.HS256([]byte(harness.Secret), "")})
+	if err != nil {
+		return 0, err
+	}
+	defer api.Close()
+	start := time.Now()
+	entries, err := fetch(ctx, api.As(openingReader), known)
+	if want := 2 * len(known); err == nil && entries != want { // each page repeats the last known entry
+		err = fmt.Errorf("received %d entries, want %d", entries, want)
+	}
+	return time.Since(start), err
+}
+
+func fetchWithUpdates(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (entries int, err error) {
+	for cursor := ""; ; {
+		in := catbird.GetUpdates{Cursor: cursor, Known: slices.DeleteFunc(slices.Clone(known), func(k catbird.KnownConvo) bool { return k.ConvoID <= cursor })}
+		if len(in.Known) > openingPage {
+			in.Known, in.Until = in.Known[:openingPage], in.Known[openingPage-1].ConvoID
+		}
+		page, err := as.GetUpdates(ctx, in)
+		for i := range page.Logs {
+			entries += len(page.Logs[i].Page.Messages)
+		}
+		if cursor = page.Cursor; err != nil || cursor == "" {
+			return entries, err
+		}
+	}
+}
+
+func fetchOneByOne(ctx context.Context, as *catbird.Caller, _ []catbird.KnownConvo) (int, error) {
+	var entries atomic.Int64
+	var work errgroup.Group
+	work.SetLimit(4)
+	for cursor := ""; ; {
+		listed, err := as.GetConvos(ctx, 100, cursor)
+		for i := range listed.Conversations {
+			in := catbird.GetMessages{ConvoID: listed.Conversations[i].ID, SinceSeq: new(int64(0)), KeepUnread: true, Deleted: true}
+			work.Go(func() error {
+				page, err := as.GetMessages(ctx, in)
+				entries.Add(int64(len(page.Messages)))
+				return err
+			})
+		}
+		if cursor = listed.Cursor; err != nil || cursor == "" {
+			err = errors.Join(err, work.Wait())
+			return int(entries.Load()), err
+		}
+	}
+}
