@@ -32,6 +32,14 @@ for (const kind of KINDS)
     }
   })
 
+test('commits that wait next to each other share a transaction, and none overtakes a read', async () => {
+  const { crashes, store } = crashing('transactions')
+  const records = new Records(await store.open(), new Lifetime())
+  const set = (...values: number[]) => Promise.all(values.map(value => records.set('key', value)))
+  const [, between, , after] = await Promise.all([set(1, 2, 3), records.get('key'), set(4, 5), records.get('key')])
+  assert.deepEqual([between, after, crashes.length], [3, 5, 2])
+})
+
 test('a post() makes at most four commits in SQLite', async t => {
   let commits = 0
   const counting: SqliteDriver = async name => {

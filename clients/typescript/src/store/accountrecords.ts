@@ -1,5 +1,6 @@
+import { sha256 } from '@noble/hashes/sha2.js'
 import { BoundedMap } from '../base/boundedmap.js'
-import { sha256, toUtf8 } from '../base/bytes.js'
+import { toHex, toUtf8 } from '../base/bytes.js'
 import type { Records } from './store.js'
 
 const MAX_CACHED = 20_000
@@ -14,17 +15,14 @@ export class AccountRecords<T> {
   ) {}
 
   get(did: string): Promise<T | undefined> {
-    const cached = this.#cache.get(did)
-    if (cached) return cached
-    const stored = this.#key(did).then(key => this.records.get<T>(key))
-    return this.#remember(did, stored)
+    return this.#cache.get(did) ?? this.#remember(did, this.records.get<T>(this.#key(did)))
   }
 
   /** Changes of one account run in order. Nothing is written if `change` returns its argument. */
   async update(did: string, change: (value: T | undefined) => T | undefined): Promise<void> {
     const updated = this.get(did).then(async before => {
       const after = change(before)
-      if (after !== before) await this.records.set(await this.#key(did), after)
+      if (after !== before) await this.records.set(this.#key(did), after)
       return after
     })
     await this.#remember(did, updated)
@@ -36,7 +34,8 @@ export class AccountRecords<T> {
     return value
   }
 
-  async #key(did: string): Promise<string> {
-    return `${this.prefix}/${(await sha256(toUtf8(did))).slice(0, 32)}`
+  /** It is synchronous, so that the reads and writes of several accounts are next to each other in the queue. */
+  #key(did: string): string {
+    return `${this.prefix}/${toHex(sha256(toUtf8(did))).slice(0, 32)}`
   }
 }

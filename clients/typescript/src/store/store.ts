@@ -3,7 +3,7 @@ import { within, type Lifetime } from '../base/async.js'
 import { seal, unseal, type Key } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
-import { commitTo, replayJournal, withCommit } from './journal.js'
+import { commitOf, commitTo, replayJournal, withCommit } from './journal.js'
 
 /** Holds the keys and messages of one device. */
 export interface Store {
@@ -130,6 +130,8 @@ export class Records {
   readonly #queue = new Serial()
   /** The last operation, if it is a read that has not started. */
   #read?: { keys: string[]; limit: number; values: Promise<unknown[]> }
+  /** The last operation, if it is a commit that has not started. */
+  #commit?: { writes: Write[]; done: Promise<void> }
   readonly #later = new Map<string, Uint8Array>()
 
   constructor(
@@ -188,13 +190,24 @@ export class Records {
     this.#later.set(key, pack(value))
   }
 
-  /** Applies all writes or none. Of two writes to a key, the later one counts. */
+  /**
+   * Applies all writes or none. Of two writes to a key, the later one counts. Commits that wait next to each other
+   * share a transaction, so that many small ones do not hold up the rest.
+   */
   commit(writes: Write[]): Promise<void> {
     const [key] = writes.at(-1) ?? []
     if (key === undefined) return Promise.resolve()
-    const all = [...new Map([...this.#later, ...writes])]
+    if (!this.#commit || this.#commit.writes.length >= MAX_SMALL_TOGETHER || !commitOf(this.store)) {
+      const all: Write[] = []
+      const done = this.#enqueue(`write ${key}`, () => {
+        if (this.#commit?.writes === all) this.#commit = undefined
+        return this.#write([...new Map(all)])
+      })
+      this.#commit = { writes: all, done }
+    }
+    for (const write of [...this.#later, ...writes]) this.#commit.writes.push(write)
     this.#later.clear()
-    return this.#enqueue(`write ${key}`, () => this.#write(all))
+    return this.#commit.done
   }
 
   delete(key: string): Promise<void> {
@@ -218,7 +231,7 @@ export class Records {
   }
 
   #enqueue<T>(action: string, operation: () => Promise<T>): Promise<T> {
-    this.#read = undefined
+    this.#read = this.#commit = undefined
     return this.#queue.run(async () => {
       this.lifetime.throwIfEnded()
       try {
