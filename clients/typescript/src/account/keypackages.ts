@@ -1,7 +1,7 @@
 import { Task } from '../base/async.js'
-import { equal, randomId, sha256, toBase64 } from '../base/bytes.js'
+import { equal, fromBase64, randomId, sha256, toBase64 } from '../base/bytes.js'
 import { Serial } from '../base/serial.js'
-import type { KeyPackage } from '../mls/engine.js'
+import type { Joined, KeyPackage } from '../mls/engine.js'
 import type { Context } from './context.js'
 import { nameOf } from './lookups.js'
 
@@ -33,6 +33,7 @@ export class KeyPackages {
   readonly #queue = new Serial()
   /** Whether the server lists the device with another name, or with none. */
   #isMisnamed = false
+  #opened?: { welcome: string; joined: Promise<Joined & { used: Stored }> }
 
   constructor(
     private readonly context: Context,
@@ -86,8 +87,16 @@ export class KeyPackages {
     })
   }
 
+  /** Opens a welcome in base64. That verifies every leaf, so the result is kept until the user accepts the invitation. */
+  open(welcome: string): Promise<Joined & { used: Stored }> {
+    const join = () => this.context.engine.join(fromBase64(welcome), this.stored)
+    this.#opened = { welcome, joined: this.#opened?.welcome === welcome ? this.#opened.joined.catch(join) : join() }
+    return this.#opened.joined
+  }
+
   /** Deletes the private keys of a package that was used to join, unless it is a last-resort package. */
   async consume(hash: string): Promise<void> {
+    this.#opened = undefined
     const used = this.stored.find(k => k.hash === hash)
     if (!used) return
     if (used.lastResort) return this.check()

@@ -9,7 +9,7 @@ export interface TaskContext extends Readonly<
 > {
   messages: Messages
   api: Caller & Pick<Api, 'interruptions'> & { session: Pick<Api['session'], 'features' | 'now'> }
-  keyPackages: Pick<WorkerContext['keyPackages'], 'consume' | 'stored' | 'topUp'>
+  keyPackages: Pick<WorkerContext['keyPackages'], 'consume' | 'open' | 'topUp'>
   lifetime: Pick<WorkerContext['lifetime'], 'reason'>
   lookups: Pick<WorkerContext['lookups'], 'isLimited' | 'isOpen' | 'retryIn'>
   registration: Pick<WorkerContext['registration'], 'since'>

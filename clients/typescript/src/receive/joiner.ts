@@ -110,7 +110,7 @@ export class Joiner {
   /** Reports whether there was a welcome, even an unusable one. */
   async #useNextWelcome(): Promise<boolean> {
     const { context, state } = this
-    const { api, engine, keyPackages, signer } = context
+    const { api, keyPackages, signer } = context
     await this.log.confirm()
     const { anchor, seq } = state.current
     const afterSeq = anchor && !anchor.loose ? anchor.seq : seq
@@ -125,13 +125,12 @@ export class Joiner {
     const isNewDevice = state.current.seq === 0 && isLate && found.accepted && (await this.#wasMemberBefore(found.seq))
     if ((state.current.seq > 0 || isNewDevice) && !(await this.log.skipTo(found.seq))) return true
 
-    const welcome = fromBase64(found.welcome)
-    const hash = (await sha256(welcome)).slice(0, 32)
+    const hash = (await sha256(fromBase64(found.welcome))).slice(0, 32)
     const { usedWelcomes, welcomeEpoch } = state.current
     // Using a welcome twice would reuse the keys of its epoch.
     const isNew = !usedWelcomes.includes(hash) && found.epoch > welcomeEpoch
     const join = () =>
-      engine.join(welcome, keyPackages.stored).catch((error: unknown) => {
+      keyPackages.open(found.welcome).catch((error: unknown) => {
         context.report(toError(error, 'InvalidMessage'), state.id)
         return undefined
       })

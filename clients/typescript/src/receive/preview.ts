@@ -2,7 +2,7 @@
 // so the conversation is read as usual once the user accepts. See docs/protocol.md.
 import type { WorkerContext } from '../account/context.js'
 import type { Entry } from '../api/api.js'
-import { equal, fromBase64 } from '../base/bytes.js'
+import { equal } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { inOrder } from '../content/fold.js'
@@ -90,13 +90,13 @@ async function openWelcome(
   context: WorkerContext,
   snapshot: Snapshot,
 ): Promise<{ group: Group; seq: number } | undefined> {
-  const { api, engine, keyPackages, signer } = context
+  const { api, keyPackages, signer } = context
   const { id: convoId, directWith } = snapshot.info
   const { by, seq } = snapshot.offer ?? {}
   if (!by || by.did !== directWith || seq === undefined) return undefined
   const input = { convoId, deviceId: signer.deviceId, afterSeq: seq - 1 }
   const found = await api.call('getWelcome', input, 1).catch(ignore(...NO_ACCESS))
-  const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
+  const joined = found && (await keyPackages.open(found.welcome).catch(() => undefined))
   if (joined?.group.id !== convoId || !joined.signer || !equal(joined.signer.signatureKey, by.signatureKey))
     return undefined
   return { group: joined.group, seq }

@@ -1,6 +1,5 @@
 import type { WorkerContext } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
-import { fromBase64 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import type { Vouched } from '../protection/bookmark.js'
 import type { Ahead } from '../receive/log.js'
@@ -114,12 +113,12 @@ export class Invitation {
 
 /** Reads the newest welcome or the first after a seq, which stays unused. The own account's is as good as its bookmark. */
 export async function previewWelcome(context: WorkerContext, convoId: string, afterSeq?: number): Promise<Preview> {
-  const { api, engine, keyPackages, lookups, signer } = context
+  const { api, keyPackages, lookups, signer } = context
   const found = await api
     .background(convoId)
     .call('getWelcome', { convoId, deviceId: signer.deviceId, afterSeq })
     .catch(ignore('WelcomeNotFound', 'NotMember', 'ConvoNotFound'))
-  const joined = found && (await engine.join(fromBase64(found.welcome), keyPackages.stored).catch(() => undefined))
+  const joined = found && (await keyPackages.open(found.welcome).catch(() => undefined))
   const welcomed = found && joined?.group.id === convoId ? readWelcome(joined, found.seq, signer.did) : undefined
   const isOwn = welcomed?.by?.did === signer.did && (await lookups.hasSigned(welcomed.by).catch(() => false))
   return { seq: found?.seq, welcomed, vouched: isOwn ? welcomed : undefined }
