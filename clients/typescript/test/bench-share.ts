@@ -1,6 +1,7 @@
 // Compares the time in Chromium until a newcomer has the pin and the first screen of shared history with the time to
-// open the same chat again. The first is counted from when the device has joined, and the second from the client's
-// start. The sharer has imported the messages, of up to 60 authors. MEMBERS, MESSAGES and ROUNDS set other numbers.
+// open the same chat again. The first is counted from when the user accepts the invitation, and the second from the
+// client's start. The sharer has imported the messages, of up to 60 authors. MEMBERS, MESSAGES and ROUNDS set other
+// numbers.
 import * as current from '@catbird/client'
 import { randomId } from '../src/base/bytes.js'
 import { composeMessage } from '../src/content/compose.js'
@@ -43,7 +44,7 @@ async function fillChat(sharer: current.Catbird, chat: current.Conversation, cou
   await chat.pin(pin!)
 }
 
-/** Runs in the page. Returns the times at which the device was in the group, and had the screen. */
+/** Runs in the page. Returns the times at which the device had the invitation, and the screen. */
 async function firstScreen({ last, screen }: { last: string; screen: number }) {
   const until = <T>(event: 'change' | 'timeline', find: () => T | Promise<T>) =>
     new Promise<NonNullable<T>>(resolve => {
@@ -57,8 +58,8 @@ async function firstScreen({ last, screen }: { last: string; screen: number }) {
       void check()
     })
   const chat = await until('change', () => me.conversations().find(({ info }) => info.status === 'active'))
+  const invitedAt = performance.now()
   if (!chat.info.accepted) await chat.accept()
-  const joinedAt = performance.now()
   const timeline = await chat.timeline()
   await new Promise<void>(resolve => {
     const check = () => {
@@ -69,7 +70,7 @@ async function firstScreen({ last, screen }: { last: string; screen: number }) {
     check()
   })
   await until('timeline', () => chat.entry(chat.info.pins?.[0] ?? ''))
-  return { joinedAt, shownAt: performance.now() }
+  return { invitedAt, shownAt: performance.now() }
 }
 
 async function measure(cluster: Cluster, size: number, count: number): Promise<void> {
@@ -85,10 +86,10 @@ async function measure(cluster: Cluster, size: number, count: number): Promise<v
       const startedAt = await tab.page.evaluate(() => performance.now())
       await open(tab.page, did, { online: true })
       const timeout = setTimeout(() => void tab.page.close(), PATIENCE_MS)
-      const { joinedAt, shownAt } = await tab.page.evaluate(firstScreen, wanted).finally(() => clearTimeout(timeout))
+      const { invitedAt, shownAt } = await tab.page.evaluate(firstScreen, wanted).finally(() => clearTimeout(timeout))
       await tab.measure(() => Promise.resolve()) // The rest of the share arrives.
       await tab.page.evaluate(() => me.close())
-      return { joining: joinedAt - startedAt, history: shownAt - joinedAt, all: shownAt - startedAt }
+      return { before: invitedAt - startedAt, history: shownAt - invitedAt, all: shownAt - startedAt }
     }
     type Visits = Awaited<ReturnType<typeof visit>>[]
     const [first, again]: [Visits, Visits] = [[], []]
@@ -105,7 +106,7 @@ async function measure(cluster: Cluster, size: number, count: number): Promise<v
     }
     const name = `the first screen of history, with ${size.toLocaleString('en')} members and ${count.toLocaleString('en')} messages, in ms`
     report(name, ['opening the chat', again.map(({ all }) => all)], ['a newcomer', first.map(one => one.history)], 2)
-    console.log(`  before that, starting and joining took ${median(first.map(({ joining }) => joining)).toFixed()} ms`)
+    console.log(`  the invitation showed ${median(first.map(({ before }) => before)).toFixed()} ms after the start`)
   } finally {
     await tab.close()
     await sharer.close()

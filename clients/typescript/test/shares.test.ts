@@ -449,6 +449,16 @@ test('release 0.6 shows nothing of the setting, the proofs or a share, and keeps
   await showsMessages(await joined(carol, chat.id), 'hello', 'end')
 })
 
+test('a newcomer verifies the leaves of its welcome only once', async t => {
+  const join = t.mock.fn(engine.join.bind(engine))
+  const [alice, carol] = await Promise.all([open(t), open(t, { engine: { ...engine, join } })])
+  const aliceChat = await alice.create({ name: 'Club', members: [carol.did] })
+  const carolChat = await joined(carol, aliceChat.id)
+  await aliceChat.post('Welcome')
+  await has(carolChat, 'Welcome')
+  assert.equal(join.mock.callCount(), 1)
+})
+
 test('a share has the pins and open polls of a long history, and no more than its limit', long, async t => {
   const { aliceChat, id } = await club(t)
   const pin = await aliceChat.post('pinned')
@@ -463,6 +473,7 @@ test('a share has the pins and open polls of a long history, and no more than it
   await has(carolChat, '999')
   await hasTotals(carolChat, poll, [0, 1])
   const timeline = await carolChat.timeline({ limit: 2000, max: 2000 })
+  await when(timeline, () => messagesIn(timeline).length >= MAX_ENTRIES - 1)
   const texts = messagesIn(timeline).map(({ text }) => text.split('\n')[0])
   assert.deepEqual(texts, ['pinned', 'Day?', ...Array.from({ length: 997 }, (_, i) => String(i + 3))])
 })

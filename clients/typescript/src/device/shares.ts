@@ -29,8 +29,8 @@ import type { Actors } from './actors.js'
 
 /** Additions that follow each other within this time get one share. */
 const QUIET_MS = 500
-/** The pins, the polls and a screen of the newest messages are checked and shown before the rest. */
-const FIRST_THREADS = 75
+/** The app can read between two portions of a share. The first has the pins, the polls and a screen of messages. */
+const PORTION = 75
 const CONCURRENT_LOOKUPS = 8
 /** How often a share is fetched while one of its keys cannot be looked up, and the longest pause in between. */
 const MAX_ATTEMPTS = 10
@@ -212,12 +212,13 @@ export class Shares {
       await this.follower.read(history, () => noteAllVotes(history, kept, Math.min(share.seq, item.seq)))
       return isDecided
     }
-    const texts = share.threads.slice(0, FIRST_THREADS).map(({ entries }) => ({
+    const texts = share.threads.slice(0, PORTION).map(({ entries }) => ({
       entries: entries.filter((entry, i) => i === 0 || isEdit(entry)),
       hasAllVotes: false,
     }))
     await keep(texts)
-    const isDecided = await keep(share.threads)
+    let isDecided = true
+    while (share.threads.length > 0) if (!(await keep(share.threads.splice(0, PORTION)))) isDecided = false
     // The notices remove what was deleted or withdrawn, whatever the share says.
     await actor.doubtImported()
     return isDecided
@@ -236,7 +237,7 @@ export class Shares {
       joinedAt: arrival?.at === undefined ? Math.max(rejoinedAt, registeredAt) : Date.parse(arrival.at),
       isInRoster: did => roster.has(did) || (info.members.includes(did) ? undefined : false),
       isGenuine: key => {
-        const answer = answers.get(fingerprint(key)) ?? this.#lookups.run(() => this.#lookUp(key))
+        const answer = answers.get(fingerprint(key)) ?? this.#lookUp(key)
         answers.set(fingerprint(key), answer)
         return answer
       },
@@ -246,12 +247,10 @@ export class Shares {
   /** A key that its account has deleted since is no attack, so it is not reported. */
   async #lookUp(key: DeviceKey): Promise<boolean | undefined> {
     const { lookups } = this.context
-    if (await lookups.recent(key)) return true
-    const answer = lookups.askAndRecord(key).then(
-      standing => standing !== 'rejected',
-      () => undefined,
-    )
-    return within(PATIENCE_MS, answer, () => undefined)
+    const ask = async () => (await lookups.recent(key)) ?? lookups.askAndRecord(key).catch(() => undefined)
+    await lookups.verdicts.of(key.did) // The store is read for all authors together, before they take turns.
+    const standing = await this.#lookups.run(() => within(PATIENCE_MS, ask(), () => undefined))
+    return standing && standing !== 'rejected'
   }
 
   /** Reports an error that another attempt would not mend. A share whose file is gone has expired. */
