@@ -32,6 +32,8 @@ const (
 	MaxEmbedURI         = 2048 // characters
 	MaxPushEndpoint     = 2048
 	MaxPushURL          = 256
+	MinPushSize         = 1024
+	MaxPushSize         = 4096
 	MaxPage             = 100
 	DefaultPage         = 50
 	MaxCommits          = 500

@@ -1165,6 +1165,11 @@ paths:
                   maxLength: 256
                   pattern: ^[!-~]+$
                   type: string
+                notify:
+                  description: The accounts that the messages had in `notify`, at most 20. Their notifications are replaced even in a conversation that they have muted except for mentions.
+                  items:
+                    type: string
+                  type: array
                 seqs:
                   description: The seqs of application messages.
                   items:
@@ -1850,7 +1855,7 @@ paths:
                   listKeyPackages:
                     $ref: '#/components/schemas/listKeyPackagesOutput'
                   pushDigest:
-                    description: 'If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey and url, joined by line feeds. The keys have no padding.'
+                    description: 'If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey, url and any maxSize, joined by line feeds. The keys have no padding.'
                     type: string
                 required:
                   - getDevices
@@ -4017,6 +4022,11 @@ paths:
                   description: The URL of the subscription at its push service. It must be public, and use https.
                   maxLength: 2048
                   type: string
+                maxSize:
+                  description: Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096.
+                  format: int64
+                  minimum: 0
+                  type: integer
                 p256dh:
                   description: The subscription's public key, in base64url.
                   type: string

@@ -21,6 +21,10 @@ type Store struct {
 	// OnInvited is like OnMessageStored, for each time at which a conversation has invited accounts, or got a
 	// request to join.
 	OnInvited func(convo string, at time.Time)
+	// NotifiedBefore returns the value for each [persistence.Deletion]. Unless that is zero, OnDeleted is called after the
+	// deletion. Both may be nil.
+	NotifiedBefore func() time.Time
+	OnDeleted      func(convo string)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -89,6 +93,18 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 		s.publish(c.Batch)
 	}
 	return response, repeated, err
+}
+
+// DeleteMessages implements [persistence.Deletions].
+func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) error {
+	if s.NotifiedBefore != nil {
+		d.NotifiedBefore = s.NotifiedBefore()
+	}
+	err := s.Store.DeleteMessages(ctx, d)
+	if !d.NotifiedBefore.IsZero() && (err == nil || errors.Is(err, persistence.ErrOutcomeUnknown)) {
+		s.OnDeleted(d.Convo)
+	}
+	return err
 }
 
 // Claim implements [persistence.Claims]. The former owner may have stored a write without

@@ -80,4 +80,42 @@ type Recipient struct{ DID, Convo string }
 type Badge struct {
 	DID   string
 	Total int64
+	// Convos are the conversations in which a notification may still be current. With Partial, the account has
+	// [BadgeDepth] memberships or more, so some may be missing.
+	Convos  []Waiting
+	Partial bool
+}
+
+// Waiting is an invitation, or a conversation with unread messages. Its member has not muted it, unless OnlyMentions is set.
+type Waiting struct {
+	Convo     string
+	Count     int64 // of unread messages, but 1 for an invitation
+	JoinedSeq int64
+	// Invited is set until the member has accepted this conversation itself.
+	Invited, OnlyMentions, Replaced bool
+}
+
+// BadgeRow is a membership that a store has read for a [Badge].
+type BadgeRow struct {
+	DID string
+	Waiting
+	IsLast bool // it is number BadgeDepth, and its Count may be 0
+}
+
+// NewBadges returns the badge of each of dids.
+func NewBadges(dids []string, rows []BadgeRow) []Badge {
+	badges, byDID := make([]Badge, len(dids)), make(map[string]*Badge, len(dids))
+	for i, did := range dids {
+		badges[i].DID, byDID[did] = did, &badges[i]
+	}
+	for _, row := range rows {
+		b := byDID[row.DID]
+		if b.Partial = b.Partial || row.IsLast; row.Count > 0 {
+			b.Convos = append(b.Convos, row.Waiting)
+		}
+		if !row.OnlyMentions && !row.Replaced {
+			b.Total += row.Count
+		}
+	}
+	return badges
 }

@@ -25,6 +25,9 @@ type Deletions interface {
 	// silent, deleted nor expired. If that is not seqs[i] itself, the newest such message by another
 	// sender follows it. It examines at most [RecentMessagesDepth] rows of each.
 	LatestMessages(ctx context.Context, convos []string, seqs []int64) ([][]RecentMessage, error)
+	// TakeRetractions forgets the retractions of a conversation whose last deletion is at least age old. It returns
+	// their members, apart from those who have left.
+	TakeRetractions(ctx context.Context, convo string, age time.Duration) (dids []string, err error)
 }
 
 // Deletion is a request to delete messages.
@@ -32,6 +35,12 @@ type Deletion struct {
 	Convo, Caller string
 	Seqs          []int64
 	Admin         bool // the caller may delete the messages of others
+	// NotifiedBefore, unless it is zero, records a retraction for the members who have not read all of the messages, if
+	// one of the messages is neither silent nor newer than this. A notification may still show its text.
+	// Invitees get none. Members who have muted the conversation get one only with [MutedExceptMentions], if they are in
+	// Mentioned.
+	NotifiedBefore time.Time
+	Mentioned      []string
 }
 
 // Check returns a refusal unless the caller may delete all rows.

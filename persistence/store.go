@@ -39,6 +39,7 @@ type Store interface {
 	PushMarks
 	PushSubscriptions
 	Alerts
+	Tails
 	Archiving
 	Summaries
 	Updates

@@ -43,6 +43,8 @@ type PushSubscription struct {
 	P256DH, Auth          []byte // the device's public key and authentication secret
 	ServerKey             []byte // the public key that the subscription was made for
 	URL                   string // what a click on a notification opens, or ""
+	// MaxSize is the size of a push in bytes, if the device has asked for entries and for pushes about deletions.
+	MaxSize int
 }
 
 // PushTarget is a subscription with the private half of its ServerKey.

@@ -10,8 +10,9 @@ import (
 )
 
 type deleteMessagesInput struct {
-	ConvoID string  `json:"convoId" xrpc:"required"`
-	Seqs    []int64 `json:"seqs" xrpc:"required"`
+	ConvoID string   `json:"convoId" xrpc:"required"`
+	Seqs    []int64  `json:"seqs" xrpc:"required"`
+	Notify  []string `json:"notify"`
 }
 
 type deleteMessagesOutput struct{}
@@ -27,9 +28,12 @@ func (rt *Router) deleteMessages(r *request, in *deleteMessagesInput) (deleteMes
 		return deleteMessagesOutput{}, conversation.NewError(conversation.InvalidRequest,
 			"seqs: must have 1 to %d positive numbers", conversation.MaxDeletions)
 	}
+	if err := checkNotify(in.Notify); err != nil {
+		return deleteMessagesOutput{}, err
+	}
 	defer rt.filesDeleted()
 	defer rt.config.Quotas.Deleted(r.caller)
-	d := persistence.Deletion{Convo: convo, Caller: r.caller, Seqs: slices.Compact(slices.Sorted(slices.Values(in.Seqs)))}
+	d := persistence.Deletion{Convo: convo, Caller: r.caller, Seqs: slices.Compact(slices.Sorted(slices.Values(in.Seqs))), Mentioned: in.Notify}
 	if err = rt.config.Store.DeleteMessages(r.ctx, d); !errors.Is(err, conversation.ErrNotAuthor) {
 		return deleteMessagesOutput{}, err
 	}

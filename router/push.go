@@ -44,6 +44,7 @@ type putPushSubscriptionInput struct {
 	Auth      string `json:"auth" xrpc:"required"`
 	ServerKey string `json:"serverKey" xrpc:"required"`
 	URL       string `json:"url"`
+	MaxSize   *int64 `json:"maxSize"`
 }
 
 type putPushSubscriptionOutput struct {
@@ -59,6 +60,12 @@ func (rt *Router) putPushSubscription(r *request, in *putPushSubscriptionInput) 
 		return out, err
 	}
 	s := persistence.PushSubscription{DID: r.caller, Device: in.DeviceID, Endpoint: in.Endpoint, URL: in.URL}
+	if size := in.MaxSize; size != nil {
+		if *size < conversation.MinPushSize || *size > conversation.MaxPushSize {
+			return out, conversation.NewError(conversation.InvalidRequest, "maxSize: must be between %d and %d", conversation.MinPushSize, conversation.MaxPushSize)
+		}
+		s.MaxSize = int(*size)
+	}
 	if s.P256DH, err = decodePushKey("p256dh", in.P256DH); err != nil {
 		return out, err
 	}

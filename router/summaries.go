@@ -85,7 +85,11 @@ func pushDigest(d *persistence.DeviceSummary) string {
 	if !bytes.Equal(p.ServerKey, d.PushKey) || bytes.Equal(d.EndedPush, persistence.EndpointHash(p.Endpoint)) {
 		return ""
 	}
-	sum := sha256.Sum256([]byte(strings.Join([]string{p.Endpoint, encode(p.P256DH), encode(p.Auth), encode(p.ServerKey), p.URL}, "\n")))
+	fields := []string{p.Endpoint, encode(p.P256DH), encode(p.Auth), encode(p.ServerKey), p.URL}
+	if p.MaxSize > 0 {
+		fields = append(fields, strconv.Itoa(p.MaxSize))
+	}
+	sum := sha256.Sum256([]byte(strings.Join(fields, "\n")))
 	return hex.EncodeToString(sum[:])
 }
 

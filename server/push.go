@@ -57,7 +57,10 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		cfg := base
 		cfg.Send, cfg.Wanted = s.toAdmitted(s.buildWebPush(base.Logger).Send), s.push.subscribed.Load
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
-		notifiers = append(notifiers, push.Start(cfg))
+		cfg.TakeRetractions = s.store.TakeRetractions
+		web := push.Start(cfg)
+		s.eventStore.NotifiedBefore, s.eventStore.OnDeleted = s.push.notifiedBefore, web.AddDeletion
+		notifiers = append(notifiers, web)
 	}
 	if len(notifiers) == 0 {
 		return nil
@@ -70,6 +73,14 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		return nil
 	})
 	return nil
+}
+
+// notifiedBefore returns the zero time while no device has a subscription.
+func (p *pushState) notifiedBefore() time.Time {
+	if !p.subscribed.Load() {
+		return time.Time{}
+	}
+	return push.NotifiedBefore()
 }
 
 func (p *pushState) addMentions(convo string, seq int64, dids []string) {

@@ -14,6 +14,9 @@ type PushSubscription struct {
 	ServerKey string `json:"serverKey"`
 	// URL is what a click on a notification opens. The server replaces {convoId} in it.
 	URL string `json:"url,omitempty"`
+	// MaxSize asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in
+	// bytes, from 1,024 to 4,096.
+	MaxSize int `json:"maxSize,omitempty"`
 }
 
 // GetPushKey returns the server's public key for Web Push, in base64url.

@@ -13,12 +13,12 @@ import (
 type BadgeReader func(ctx context.Context, dids []string) ([]persistence.Badge, error)
 
 // Totals are badges by DID.
-type Totals map[string]int64
+type Totals map[string]persistence.Badge
 
 // Of returns nil if the badge is unknown.
 func (t Totals) Of(did string) *int64 {
-	if total, ok := t[did]; ok {
-		return &total
+	if badge, ok := t[did]; ok {
+		return &badge.Total
 	}
 	return nil
 }
@@ -36,7 +36,7 @@ func (read BadgeReader) Totals(ctx context.Context, batch []Notification) Totals
 			break
 		}
 		for _, b := range badges {
-			totals[b.DID] = b.Total
+			totals[b.DID] = b
 		}
 	}
 	return totals

@@ -60,14 +60,20 @@ type Notification struct {
 
 	Invitation bool `json:"invitation,omitempty"`
 	Request    bool `json:"request,omitempty"`
+	// Deletion reports instead that an unread message was deleted. The webhook gets no such notification.
+	Deletion bool `json:"-"`
 }
 
 // Tag is the same for those notifications of an account that replace each other.
 func (n Notification) Tag() string {
-	if n.Request {
+	switch {
+	case n.Request:
 		return "request:" + n.ConvoID
+	case n.Deletion:
+		return "deletion:" + n.ConvoID
+	default:
+		return n.ConvoID
 	}
-	return n.ConvoID
 }
 
 // Store reads unread counts; see [persistence.Reads].
@@ -88,6 +94,8 @@ type Config struct {
 	Settled func(ctx context.Context, recipients []persistence.Recipient) ([]persistence.Recipient, error)
 	// Mentioned finds out which mentions pass a mute; see [persistence.Alerts].
 	Mentioned func(ctx context.Context, mentions []persistence.Mention) ([]persistence.Mention, error)
+	// TakeRetractions finds out whose notifications may show a deleted message; see [persistence.Deletions].
+	TakeRetractions func(ctx context.Context, convo string, age time.Duration) ([]string, error)
 	// Wanted reports whether anybody can receive a notification. If not, the Notifier reads nothing.
 	Wanted func() bool
 }
@@ -99,9 +107,10 @@ type Notifier struct {
 	cancel                context.CancelFunc
 	running               sync.WaitGroup
 
-	mu       sync.Mutex
-	convos   map[string]*convo
-	mentions []mention // oldest first
+	mu        sync.Mutex
+	convos    map[string]*convo
+	mentions  []mention // oldest first
+	deletions map[string]deletions
 	// waitingSince is the time of the oldest message behind a waiting notification, or earlier.
 	waitingSince time.Time
 	slowReading  bool // until the result has been taken from slowDone
@@ -111,6 +120,7 @@ type Notifier struct {
 	waiting     map[recipient]waitingNotification
 	throttled   map[string]time.Time // end of the throttling period, by DID
 	unconfirmed request              // the request that failed last; its notifications are still waiting
+	retractions []Notification       // they are no longer in the database
 }
 
 // request is one call of the webhook. Receivers drop a request whose id they have seen, so a retry
@@ -192,7 +202,7 @@ func Start(cfg Config) *Notifier {
 		cfg: cfg, cancel: cancel,
 		sent: outcomes.WithLabelValues("sent"), failed: outcomes.WithLabelValues("failed"), dropped: outcomes.WithLabelValues("dropped"),
 		convos: map[string]*convo{}, waiting: map[recipient]waitingNotification{}, throttled: map[string]time.Time{},
-		slowDone: make(chan slowRead, 1),
+		slowDone: make(chan slowRead, 1), deletions: map[string]deletions{},
 	}
 	n.running.Go(func() { n.run(ctx) })
 	return n
@@ -275,7 +285,7 @@ func (n *Notifier) report(ctx context.Context, now time.Time) error {
 	for strikes := 0; strikes < slowStrikes && err == nil; strikes++ {
 		err = n.readBatches(ctx, byStrikes[strikes], batchSizes[strikes], due, now)
 	}
-	err = errors.Join(err, n.readMentions(ctx, now), n.send(ctx, now))
+	err = errors.Join(err, n.readMentions(ctx, now), n.send(ctx, now), n.reportDeletions(ctx, now))
 	var since time.Time
 	for _, w := range n.waiting {
 		since = earliest(since, w.since)

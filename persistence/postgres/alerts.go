@@ -72,13 +72,14 @@ WHERE CASE WHEN fellow.seq IS NOT NULL OR m.joined_at BETWEEN u.since AND u.unti
 UNION ALL` + creatorsToNotifySQL
 
 	badgesSQL = `
-SELECT u.did, (
-	SELECT coalesce(sum(CASE WHEN c.catbird_replaced_by IS NOT NULL OR ` + memberMuted + ` THEN 0
-		WHEN ` + memberAsked + ` THEN ` + notHidden("c.id", "u.did") + `::int ELSE greatest(` + shownUnread + `, 0) END), 0)::bigint
-	FROM (SELECT * FROM members m WHERE m.member_did = u.did ORDER BY m.convo_id LIMIT @depth) m
+SELECT u.did, w.* FROM unnest(@dids::text[]) u (did) CROSS JOIN LATERAL (
+	SELECT c.id, x.count, coalesce(m.catbird_joined_seq, 0), m.catbird_invited IS TRUE, ` + memberMuted + `, c.catbird_replaced_by IS NOT NULL, m.n = @depth
+	FROM (SELECT *, row_number() OVER () AS n FROM (SELECT * FROM members m WHERE m.member_did = u.did ORDER BY m.convo_id LIMIT @depth) m) m
 	CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
-	WHERE m.left_at IS NULL
-) FROM unnest(@dids::text[]) u (did)`
+	CROSS JOIN LATERAL (SELECT (CASE WHEN m.left_at IS NOT NULL OR ` + memberMuted + ` AND NOT ` + exceptsMentions + ` THEN 0
+		WHEN ` + memberAsked + ` THEN ` + notHidden("c.id", "u.did") + `::int ELSE greatest(` + shownUnread + `, 0) END)::bigint AS count OFFSET 0) x
+	WHERE x.count > 0 OR m.n = @depth OFFSET 0
+) w`
 
 	settledSQL = `
 SELECT u.did, u.convo FROM unnest(@dids::text[], @convos::text[]) u (did, convo) WHERE (
@@ -123,7 +124,11 @@ func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit in
 
 // Badges returns the total of unread messages and invitations of each DID.
 func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
-	return selectAll[persistence.Badge](ctx, s, "read badges", reads, badgesSQL, pgx.NamedArgs{"dids": dids, "depth": persistence.BadgeDepth})
+	rows, err := selectAll[persistence.BadgeRow](ctx, s, "read badges", reads, badgesSQL, pgx.NamedArgs{"dids": dids, "depth": persistence.BadgeDepth})
+	if err != nil {
+		return nil, err
+	}
+	return persistence.NewBadges(dids, rows), nil
 }
 
 // Settled returns the recipients who need no notification any more.

@@ -64,7 +64,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		return err
 	}
 	return s.transaction(ctx, "delete messages", func(ctx context.Context, conn *pgx.Conn) error {
-		e := &erasure{conn: conn, convos: []string{d.Convo}, legacy: st.legacy}
+		e := &erasure{conn: conn, convos: []string{d.Convo}, legacy: st.legacy, deletion: d}
 		active := false
 		err := e.begin(ctx, func(b *pgx.Batch) {
 			b.Queue(isActiveSQL, pgx.NamedArgs{"convo": d.Convo, "caller": d.Caller}).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&active) }))
@@ -92,6 +92,8 @@ type erasure struct {
 	legacy bool
 	byForm map[bool][]string // those that exist, by whether they have counts by member
 	rows   []persistence.Erasable
+
+	deletion persistence.Deletion // zero if the rows have disappeared, or their sender is erased
 }
 
 // begin locks the conversations, and then runs the statements of find, which set e.rows.
@@ -133,6 +135,7 @@ func (e *erasure) commit(ctx context.Context) error {
 	}
 	return send(ctx, e.conn, func(b *pgx.Batch) {
 		e.queueDiscount(b, unread)
+		queueRetraction(b, e.deletion, ids, unread[e.deletion.Convo])
 		b.Queue(eraseSQL, pgx.NamedArgs{"ids": ids, "tags": tags})
 		b.Queue(detachSQL, pgx.NamedArgs{"convos": convos, "seqs": seqs})
 		b.Queue("COMMIT")

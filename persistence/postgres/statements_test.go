@@ -50,6 +50,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		checkBlocksSQL, checkSuccessorSQL, checkInvitationsSQL, insertInvitationsSQL, deleteInvitationsSQL, insertBlockSQL, listBlocksSQL, invitationsFromSQL,
 		expiredSQL, trimExpiredSQL, trimCommitsSQL, recordAbsencesSQL,
 		deleteUsedKeyPackagesSQL, savePushMarkSQL, deletePushMarkSQL, pageEndSQL, recentMessagesSQL,
+		tailsSQL, badgesSQL, retractSQL, takeRetractionsSQL,
 	} {
 		sql, args, err := pgx.NamedArgs{}.RewriteQuery(timeout(t), nil, named, nil)
 		if err != nil {

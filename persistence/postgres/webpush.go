@@ -28,6 +28,11 @@ WITH device AS MATERIALIZED (
 )
 SELECT EXISTS (SELECT FROM key), EXISTS (SELECT FROM device), EXISTS (SELECT FROM device WHERE ended_push = @hash)`
 
+	// sizePushesSQL is a statement of its own, because a trigger resets max_size when a subscription is replaced.
+	sizePushesSQL = `
+UPDATE catbird_push_subscriptions SET max_size = @max_size
+WHERE did = @did AND device = @device AND max_size <> @max_size AND EXISTS (SELECT FROM catbird_push_key WHERE public_key = @server_key)`
+
 	deletePushSubscriptionSQL = `
 DELETE FROM catbird_push_subscriptions WHERE account = @account AND did = @did AND device = @device AND @endpoint::text IN ('', endpoint)`
 
@@ -46,7 +51,7 @@ WHERE ctid = ANY(ARRAY(SELECT l.ctid FROM unnest(@dids::text[], @devices::text[]
 	LATERAL (SELECT ctid FROM catbird_push_subscriptions WHERE did = u.did AND device = u.device FOR UPDATE SKIP LOCKED) l))`
 
 	pushTargetsSQL = `
-SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, k.private_key, ` + unansweredSQL + ` FROM unnest(@dids::text[]) u (did)
+SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, s.max_size, k.private_key, ` + unansweredSQL + ` FROM unnest(@dids::text[]) u (did)
 CROSS JOIN LATERAL (SELECT * FROM catbird_push_subscriptions s WHERE s.did = u.did OFFSET 0) s
 JOIN catbird_push_key k ON k.public_key = s.server_key
 WHERE (SELECT true FROM catbird_bans b WHERE b.account = s.account) IS NULL`
@@ -65,19 +70,24 @@ func (s *Store) EnsurePushKey(ctx context.Context, fresh persistence.PushKey) (p
 
 // PutPushSubscription replaces the subscription of a device.
 func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubscription) (ended bool, err error) {
-	found, err := selectAll[struct{ Key, Device, Ended bool }](ctx, s, "store a push subscription", changes, putPushSubscriptionSQL, pgx.NamedArgs{
+	args := pgx.NamedArgs{
 		"did": p.DID, "device": p.Device, "endpoint": p.Endpoint, "p256dh": p.P256DH, "auth": p.Auth, "server_key": p.ServerKey, "url": p.URL,
-		"hash": persistence.EndpointHash(p.Endpoint),
+		"hash": persistence.EndpointHash(p.Endpoint), "max_size": p.MaxSize,
+	}
+	var key, device bool
+	err = s.pipeline(ctx, s.main, "store a push subscription", changes, func(b *pgx.Batch) {
+		b.Queue(putPushSubscriptionSQL, args).QueryRow(func(row pgx.Row) error { return row.Scan(&key, &device, &ended) })
+		b.Queue(sizePushesSQL, args)
 	})
 	switch {
 	case err != nil:
 		return false, err
-	case !found[0].Key:
+	case !key:
 		return false, persistence.ErrPushKeyChanged
-	case !found[0].Device:
+	case !device:
 		return false, persistence.ErrUnknownDevice
 	}
-	return found[0].Ended, nil
+	return ended, nil
 }
 
 // DeletePushSubscription deletes the subscription of a device.

@@ -53,12 +53,16 @@ var (
 		AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = l.told AND b.blocked = r.account)
 	GROUP BY +l.told HAVING max(r.created_at BETWEEN ?2 AND ?3)`
 
-	selectBadges = `
-	SELECT u.value, (
-		SELECT coalesce(sum(CASE WHEN c.catbird_replaced_by <> '' OR ` + memberMuted + ` THEN 0
-			WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE ` + shownUnread + ` END), 0)
-		FROM (SELECT * FROM members WHERE member_did = u.value AND left_at IS NULL LIMIT ?2) m CROSS JOIN conversations c ON c.id = m.convo_id
-	) FROM json_each(?1) u`
+	// The LIMIT of the subquery keeps SQLite from computing the count twice.
+	selectBadge = `
+	SELECT ?1, * FROM (
+		SELECT c.id, CASE WHEN ` + memberMuted + ` AND NOT ` + exceptsMentions + ` THEN 0
+			WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE max(` + shownUnread + `, 0) END AS count,
+			coalesce(m.catbird_joined_seq, 0), m.catbird_invited IS TRUE, ` + memberMuted + `, c.catbird_replaced_by <> '', false
+		FROM members m CROSS JOIN conversations c ON c.id = m.convo_id WHERE m.member_did = ?1 AND m.left_at IS NULL LIMIT ?2
+	) WHERE count > 0
+	UNION ALL
+	SELECT ?1, '', 0, 0, false, false, false, true FROM (SELECT 1 FROM members WHERE member_did = ?1 AND left_at IS NULL LIMIT 1 OFFSET ?2 - 1)`
 
 	selectSettled = `
 	SELECT ?1, ?2 WHERE NOT EXISTS (
@@ -109,8 +113,23 @@ func (s *Store) RecentInvitations(ctx context.Context, since time.Time, limit in
 
 // Badges returns the total of unread messages and invitations of each DID.
 func (s *Store) Badges(ctx context.Context, dids []string) ([]persistence.Badge, error) {
-	return queryAll(ctx, s, "read badges", func(b *persistence.Badge) []any { return []any{&b.DID, &b.Total} },
-		selectBadges, jsonList(dids), persistence.BadgeDepth)
+	var rows []persistence.BadgeRow
+	err := s.snapshot(ctx, "read badges", func(c *conn) error {
+		for _, did := range dids {
+			found, err := selectAll(c, func(r *persistence.BadgeRow) []any {
+				return []any{&r.DID, &r.Convo, &r.Count, &r.JoinedSeq, &r.Invited, &r.OnlyMentions, &r.Replaced, &r.IsLast}
+			}, selectBadge, did, persistence.BadgeDepth)
+			if err != nil {
+				return err
+			}
+			rows = append(rows, found...)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return persistence.NewBadges(dids, rows), nil
 }
 
 // Settled returns the recipients who need no notification any more.

@@ -65,15 +65,27 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		if err := d.Check(rows); err != nil || len(rows) == 0 {
 			return err
 		}
-		return erase(c, d.Convo, rows)
+		unread, err := discountUnread(c, d.Convo, rows)
+		if err != nil {
+			return err
+		}
+		if err := retract(c, d, rows, unread); err != nil {
+			return err
+		}
+		return entomb(c, d.Convo, rows)
 	})
 }
 
 // erase turns rows of one conversation into tombstones.
 func erase(c *conn, convo string, rows []persistence.Erasable) error {
-	if err := discountUnread(c, convo, rows); err != nil {
+	if _, err := discountUnread(c, convo, rows); err != nil {
 		return err
 	}
+	return entomb(c, convo, rows)
+}
+
+// entomb is the part of erase that follows discountUnread.
+func entomb(c *conn, convo string, rows []persistence.Erasable) error {
 	for _, row := range rows {
 		if err := detach(c, convo, row.Seq); err != nil {
 			return err
@@ -96,32 +108,32 @@ func erase(c *conn, convo string, rows []persistence.Erasable) error {
 	return nil
 }
 
-// discountUnread counts rows as read by the members who have not read them.
-func discountUnread(c *conn, convo string, rows []persistence.Erasable) error {
+// discountUnread counts rows as read by the members who have not read them, and returns how many each had.
+func discountUnread(c *conn, convo string, rows []persistence.Erasable) (map[string]int64, error) {
 	if err := updateUnread(c, convo); err != nil {
-		return err
+		return nil, err
 	}
 	if err := findPositions(c, convo); err != nil {
-		return err
+		return nil, err
 	}
 	readers, err := selectAll(c, readerFields, `
 		SELECT m.member_did, c.id, `+memberUnread+` AS unread, `+readSeq+` FROM conversations c JOIN members m ON m.convo_id = c.id
 		WHERE c.id = ?1 AND m.left_at IS NULL AND unread > 0`, convo)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	counts, err := countUnread(c, convo, rows, readers)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for did, n := range counts {
 		_, err := c.exec(`UPDATE members SET catbird_read = catbird_read + ?3, catbird_read_count = catbird_read_count + ?3
 			WHERE convo_id = ?1 AND member_did = ?2`, convo, did, n)
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return counts, nil
 }
 
 // countUnread returns how many of rows each reader has not read.

@@ -16,7 +16,7 @@ const (
 		EXISTS (SELECT 1 FROM catbird_backups WHERE account = ?1),
 		EXISTS (SELECT 1 FROM catbird_links WHERE creator = ?1) OR EXISTS (SELECT 1 FROM catbird_join_requests WHERE account = ?1)
 		OR EXISTS (SELECT 1 FROM catbird_link_admins WHERE account = ?1),
-		(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''),
+		(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''), coalesce(s.max_size, 0),
 		(SELECT ended_push FROM catbird_devices WHERE did = ?2 AND id = ?3)
 		FROM (SELECT 1) LEFT JOIN catbird_push_subscriptions s ON s.did = ?2 AND s.device = ?3`
 
@@ -28,7 +28,7 @@ const (
 func (s *Store) DeviceSummary(ctx context.Context, did, device string) (d persistence.DeviceSummary, err error) {
 	err = s.query(ctx, "read a device's summary", func(c *conn) error {
 		return c.row(deviceSummary, conversation.Account(did), did, device).scan(&d.HistoryRequests, &d.Welcomes, &d.Blocks, &d.Backups, &d.Links,
-			&d.PushKey, &d.Push.Endpoint, &d.Push.P256DH, &d.Push.Auth, &d.Push.ServerKey, &d.Push.URL, &d.EndedPush)
+			&d.PushKey, &d.Push.Endpoint, &d.Push.P256DH, &d.Push.Auth, &d.Push.ServerKey, &d.Push.URL, &d.Push.MaxSize, &d.EndedPush)
 	})
 	return d, err
 }

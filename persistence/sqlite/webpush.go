@@ -13,11 +13,11 @@ const (
 	checkPushSubscription = `SELECT EXISTS (SELECT 1 FROM catbird_push_key WHERE public_key = @server_key),
 		EXISTS (SELECT 1 FROM catbird_devices WHERE did = @did AND id = @device AND id <> ''),
 		EXISTS (SELECT 1 FROM catbird_push_subscriptions WHERE did = @did AND device = @device
-			AND (endpoint, p256dh, auth, server_key, url) = (@endpoint, @p256dh, @auth, @server_key, @url)),
+			AND (endpoint, p256dh, auth, server_key, url, max_size) = (@endpoint, @p256dh, @auth, @server_key, @url, @max_size)),
 		EXISTS (SELECT 1 FROM catbird_devices WHERE did = @did AND id = @device AND ended_push = @hash)`
 
-	putPushSubscription = `REPLACE INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url)
-		SELECT account, did, id, @endpoint, @p256dh, @auth, @server_key, @url FROM catbird_devices WHERE did = @did AND id = @device`
+	putPushSubscription = `REPLACE INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url, max_size)
+		SELECT account, did, id, @endpoint, @p256dh, @auth, @server_key, @url, @max_size FROM catbird_devices WHERE did = @did AND id = @device`
 
 	deletePushSubscription = `DELETE FROM catbird_push_subscriptions WHERE did = ?1 AND device = ?2 AND ?3 IN ('', endpoint)`
 
@@ -27,7 +27,7 @@ const (
 	countPushes = `UPDATE catbird_push_subscriptions AS s SET seen_at = ` + deviceSeenAt + `, unanswered = ` + unansweredPushes + ` + ?3
 		WHERE did = ?1 AND device = ?2`
 
-	pushTargets = `SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, k.private_key, ` + unansweredPushes + `
+	pushTargets = `SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, s.max_size, k.private_key, ` + unansweredPushes + `
 		FROM catbird_push_subscriptions s CROSS JOIN catbird_push_key k ON k.public_key = s.server_key
 		WHERE s.did IN (SELECT value FROM json_each(?1)) AND NOT EXISTS (SELECT 1 FROM catbird_bans b WHERE b.account = s.account)`
 )
@@ -48,6 +48,7 @@ func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubsc
 	args := []any{
 		sql.Named("did", p.DID), sql.Named("device", p.Device), sql.Named("endpoint", p.Endpoint), sql.Named("p256dh", p.P256DH),
 		sql.Named("auth", p.Auth), sql.Named("server_key", p.ServerKey), sql.Named("url", p.URL), sql.Named("hash", persistence.EndpointHash(p.Endpoint)),
+		sql.Named("max_size", p.MaxSize),
 	}
 	err = s.write(ctx, "store a push subscription", func(c *conn) error {
 		var key, device, unchanged bool
@@ -104,7 +105,7 @@ func (s *Store) CountPushes(ctx context.Context, counts []persistence.PushCount)
 // PushTargets returns the usable subscriptions of dids.
 func (s *Store) PushTargets(ctx context.Context, dids []string) ([]persistence.PushTarget, error) {
 	return queryAll(ctx, s, "read push subscriptions", func(t *persistence.PushTarget) []any {
-		return []any{&t.DID, &t.Device, &t.Endpoint, &t.P256DH, &t.Auth, &t.ServerKey, &t.URL, &t.PrivateKey, &t.Unanswered}
+		return []any{&t.DID, &t.Device, &t.Endpoint, &t.P256DH, &t.Auth, &t.ServerKey, &t.URL, &t.MaxSize, &t.PrivateKey, &t.Unanswered}
 	}, pushTargets, jsonList(dids))
 }
 

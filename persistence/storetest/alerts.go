@@ -227,6 +227,7 @@ func badges(_ *testing.T, f *fixture) {
 		f.t.Helper()
 		found, err := f.Store.Badges(f.ctx, []string{bob, f.did("nobody")})
 		f.ok(err, "read badges")
+		found[0].Convos = nil
 		equal(f, fmt.Sprint(found), fmt.Sprint([]persistence.Badge{{DID: bob, Total: want}, {DID: f.did("nobody")}}), "badges "+when)
 	}
 	first, second, spam := f.convo(alice, bob), f.convo(alice, bob), f.convo(spammer, bob)

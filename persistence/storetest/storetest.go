@@ -98,7 +98,7 @@ func tests() []test {
 		historyRequestTests, backupTests, banTests, usageTests, contactTests, exportTests, erasureTests, revocationTests, deviceKeyTests,
 		appendTests, deletionTests, lookupTests, memberTests, claimTests, directTests, createTests, unreadTests, messagesTests,
 		convosTests, keyPackagesTests, deviceTests, welcomeTests, groupInfoTests, replaceTests, consentTests, orderTests,
-		alertTests, archivingTests, summaryTests, updateTests, webPushTests, decisionTests, bookmarkTests, signingKeyTests, noticeTests, rosterTests,
+		alertTests, archivingTests, summaryTests, updateTests, webPushTests, tailTests, decisionTests, bookmarkTests, signingKeyTests, noticeTests, rosterTests,
 		blockTests, invitationTests, linkTests, refusalTests, groupTests, pastGroupTests,
 		uploadTests, attachmentTests, fileStoreTests, reportTests,
 		accessTokensTests, sessionsTests, operationsTests, cleanupTests, integrityTests,

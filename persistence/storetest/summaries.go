@@ -46,6 +46,7 @@ func aSummaryShowsEachList(_ *testing.T, f *fixture) {
 	want.Welcomes = len(past) > 0
 	expect(alice, "a removal")
 	want.Push = f.subscription(alice, "phone", "endpoint")
+	want.Push.MaxSize = 2048
 	f.ok(f.subscribe(want.Push), "subscribe")
 	want.PushKey, want.Push.DID, want.Push.Device = want.Push.ServerKey, "", ""
 	expect(alice, "a subscription")

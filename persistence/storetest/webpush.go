@@ -65,7 +65,9 @@ func pushSubscriptions(_ *testing.T, f *fixture) {
 	f.failsWith(f.subscribe(f.subscription(alice, "tablet", "x")), conversation.NotAuthorized, "subscribe an unknown device")
 	expectAny(false)
 
-	for _, s := range []persistence.PushSubscription{first, first, second} {
+	sized, moved := first, second
+	sized.MaxSize, moved.MaxSize = 4096, 4096
+	for _, s := range []persistence.PushSubscription{first, first, sized, first, sized, moved, sized, second} {
 		f.ok(f.subscribe(s), "subscribe")
 		f.expectTargets(alice, s)
 	}

@@ -44,6 +44,12 @@ var pushSteps = []step{
 			errorOf(w.store.Mentioned(ctx, []persistence.Mention{{DID: alice, Convo: live, Seq: 1}})),
 			w.store.Mute(ctx, live, alice, persistence.Unmuted))
 	}),
+	call("push: entries", 0, func(ctx context.Context, w *world) error {
+		return errorOf(w.store.Tails(ctx, []persistence.Shown{{Convo: idle, Seq: int64(w.log)}}))
+	}),
+	call("push: retractions", members, func(ctx context.Context, w *world) error {
+		return errorOf(w.store.TakeRetractions(ctx, live, 0))
+	}),
 	call("push: badges", convos, func(ctx context.Context, w *world) error {
 		return errorOf(w.store.Badges(ctx, []string{alice, "did:plc:member3"}))
 	}),

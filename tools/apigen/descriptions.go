@@ -264,7 +264,7 @@ var fields = map[string]field{
 	"getDeviceState.getKeyPackages": {text: "For your own DID, if you have several devices."},
 	"getDeviceState.getWelcomes":    {text: "As with former=true."},
 	"getDeviceState.getPushKey":     {text: "Missing while the server has no key, or Web Push is off."},
-	"getDeviceState.pushDigest":     {text: "If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey and url, joined by line feeds. The keys have no padding."},
+	"getDeviceState.pushDigest":     {text: "If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey, url and any maxSize, joined by line feeds. The keys have no padding."},
 	"getUpdates.known":              {text: "The conversations that the device has, with the fields of getConvos as it has stored them.", max: router.MaxKnown},
 	"getUpdates.cursor":             {text: "The id after which the next page starts."},
 	"getUpdates.until":              {text: "The last id that this page may cover. Set it if the device knows further conversations."},
@@ -320,6 +320,8 @@ var fields = map[string]field{
 	".endpoint":                   {text: "The URL of the subscription at its push service. It must be public, and use https.", max: conversation.MaxPushEndpoint},
 	".p256dh":                     {text: "The subscription's public key, in base64url."},
 	".auth":                       {text: "The subscription's authentication secret, in base64url."},
+	"putPushSubscription.maxSize": {text: "Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096."},
+	"deleteMessages.notify":       {text: "The accounts that the messages had in `notify`, at most 20. Their notifications are replaced even in a conversation that they have muted except for mentions."},
 	"putPushSubscription.url":     {text: "The page that a click opens if the browser shows the notification by itself. {convoId} is replaced.", max: conversation.MaxPushURL},
 
 	".requestId":                   {text: "The requester's commitment to its key: a SHA-256 hash in lower-case hexadecimal.", pattern: "^[0-9a-f]{64}$"},

@@ -26,9 +26,11 @@ const (
 	bodyStep = 1024
 )
 
-// seal returns the padded and encrypted body of a request.
-func seal(text, deviceKey, auth []byte) ([]byte, error) {
-	size := (len(text) + overhead + bodyStep - 1) / bodyStep * bodyStep
+// seal returns the padded and encrypted body of a request. It has size bytes, or a multiple of bodyStep if text needs more.
+func seal(text []byte, size int, deviceKey, auth []byte) ([]byte, error) {
+	if len(text)+overhead > size {
+		size = (len(text) + overhead + bodyStep - 1) / bodyStep * bodyStep
+	}
 	if size > maxBody {
 		return nil, errors.New("the payload is too large")
 	}

@@ -51,11 +51,11 @@ func TestBodiesHaveOneSizeAndAlwaysFit(t *testing.T) {
 		{push.Notification{DID: did, ConvoID: strings.Repeat("a", conversation.MaxGroupID), Seq: 1e9, Unread: 1e6, Invitation: true}, link, bodyStep},
 		{longest, "{convoId}" + strings.Repeat(`"`, conversation.MaxPushURL), maxBody},
 	} {
-		text, err := (&message{Notification: c.n, badge: new(int64(1e6)), target: &persistence.PushTarget{PushSubscription: persistence.PushSubscription{URL: c.link}}}).payload()
+		text, err := (&message{Notification: c.n, badge: new(int64(1e6)), target: &persistence.PushTarget{PushSubscription: persistence.PushSubscription{URL: c.link}}}).payload(0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if body, err := seal(text, deviceKey, deviceAuth); err != nil || len(body) != c.want {
+		if body, err := seal(text, 0, deviceKey, deviceAuth); err != nil || len(body) != c.want {
 			t.Errorf("a text of %d bytes became %d, %v; want %d", len(text), len(body), err, c.want)
 		}
 	}

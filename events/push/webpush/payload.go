@@ -28,6 +28,7 @@ type notification struct {
 	Title    string `json:"title"`
 	Navigate string `json:"navigate,omitempty"`
 	Tag      string `json:"tag"`
+	Silent   bool   `json:"silent,omitempty"`
 	options
 	Data data `json:"data"`
 }
@@ -39,10 +40,32 @@ type data struct {
 	Seq     int64  `json:"seq"`
 	Unread  int64  `json:"unread"`
 	Badge   *int64 `json:"badge,omitempty"`
+	contents
 }
 
-// payload returns the text of the push.
-func (m *message) payload() ([]byte, error) {
+// payload returns the text of the push, with as much of its contents as fits into room bytes.
+func (m *message) payload(room int) ([]byte, error) {
+	c := m.contents
+	if m.tail != nil {
+		c.Log = new(m.tail.view)
+		c.Log.ExceptMentions, c.Log.Entries = m.member.OnlyMentions, []json.RawMessage{}
+	}
+	text, err := m.encode(c)
+	switch {
+	case err != nil || c.At == 0:
+		return text, err
+	case len(text) > room:
+		return m.encode(contents{At: c.At, NewSession: c.NewSession})
+	case c.Log == nil:
+		return text, nil
+	}
+	if c.Log.Entries = m.tail.within(room-len(text), m.member); c.Log.Entries == nil {
+		c.Log = nil
+	}
+	return m.encode(c)
+}
+
+func (m *message) encode(c contents) ([]byte, error) {
 	n, badge, link := m.Notification, m.badge, m.target.URL
 	kind, title, o := "message", "New message", options{Mutable: true, AppBadge: badge}
 	switch {
@@ -52,10 +75,15 @@ func (m *message) payload() ([]byte, error) {
 		kind, title = "invitation", "New invitation"
 	case n.Request:
 		kind, title = "request", "New request to join"
+	case n.Deletion:
+		kind, title = "deletion", "Message deleted"
 	}
 	p := payload{options: o, Notification: notification{
-		Title: title, Tag: n.Tag(), options: o, Data: data{kind, n.DID, n.ConvoID, n.Seq, n.Unread, badge},
+		Title: title, Tag: n.Tag(), options: o, Data: data{kind, n.DID, n.ConvoID, n.Seq, n.Unread, badge, c},
 	}}
+	if n.Deletion { // it replaces the message on the screen, but not at the push service
+		p.Notification.Tag, p.Notification.Silent = n.ConvoID, true
+	}
 	if link != "" { // the format requires it
 		p.WebPush, p.Notification.Navigate = 8030, strings.Replace(link, "{convoId}", url.QueryEscape(n.ConvoID), 1)
 	}

@@ -123,6 +123,7 @@ func (s *Sender) retry(q *queue, retryAfter time.Duration) {
 		s.giveUp(q)
 		return
 	}
+	q.current.tail = nil // by the next attempt, the message may be deleted or the device removed
 	wait := firstPause << (2 * (q.failures - 1))
 	pause, cancel := context.WithTimeout(s.stopping, max(wait+rand.N(wait/4), retryAfter))
 	context.AfterFunc(pause, func() {

@@ -71,11 +71,12 @@ func (s *Sender) post(ctx context.Context, m *message) result {
 
 func (s *Sender) newRequest(ctx context.Context, m *message, endpoint *url.URL) (*http.Request, error) {
 	t := m.target
-	text, err := m.payload()
+	size := sizeFor(t)
+	text, err := m.payload(size - overhead)
 	if err != nil {
 		return nil, err
 	}
-	body, err := seal(text, t.P256DH, t.Auth)
+	body, err := seal(text, size, t.P256DH, t.Auth)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestRequestToJoinReplacesNoMessage(t *testing.T) {
 	request := push.Notification{DID: endpoint, ConvoID: "aa", Unread: 2, Request: true}
-	text, err := (&message{Notification: request, target: &persistence.PushTarget{}}).payload()
+	text, err := (&message{Notification: request, target: &persistence.PushTarget{}}).payload(0)
 	for _, want := range []string{`"title":"New request to join"`, `"tag":"request:aa"`, `"kind":"request"`, `"convoId":"aa","seq":0,"unread":2`} {
 		if err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("got %s, %v; want %s", text, err, want)

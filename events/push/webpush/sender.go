@@ -19,6 +19,7 @@ import (
 // Store is the part of [persistence.Store] that a Sender uses.
 type Store interface {
 	persistence.PushSubscriptions
+	persistence.Tails
 	Badges(ctx context.Context, dids []string) ([]persistence.Badge, error)
 }
 
@@ -62,6 +63,10 @@ type message struct {
 	badge                *int64 // nil if it is unknown
 	target               *persistence.PushTarget
 	withoutTopic, isTest bool
+
+	contents contents             // without Log, which payload cuts from tail
+	tail     *tail                // nil if the push carries no entries
+	member   *persistence.Waiting // set with tail
 }
 
 // NewSender returns a Sender. The caller must call Stop.
@@ -106,13 +111,17 @@ func (s *Sender) Send(ctx context.Context, _ string, batch []push.Notification) 
 		targets[t.DID] = append(targets[t.DID], &t)
 	}
 	batch = slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return targets[n.DID] == nil })
+	at := time.Now()
 	totals := push.BadgeReader(s.cfg.Store.Badges).Totals(ctx, batch)
 	var messages []*message
 	for _, n := range batch {
 		for _, t := range targets[n.DID] {
-			messages = append(messages, &message{Notification: n, badge: totals.Of(n.DID), target: t})
+			if !n.Deletion || t.MaxSize > 0 {
+				messages = append(messages, &message{Notification: n, badge: totals.Of(n.DID), target: t})
+			}
 		}
 	}
+	s.addContents(ctx, messages, totals, at)
 	s.dropTopics(ctx, messages)
 	for _, m := range messages {
 		s.enqueue(m)

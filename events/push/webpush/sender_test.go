@@ -41,6 +41,9 @@ type world struct {
 	// unanswered is used only by the goroutine of the test.
 	unanswered map[string]int
 	countErr   error
+	// maxSize is that of all subscriptions, and entries are the tail of every message.
+	maxSize, tailReads int
+	entries            []persistence.Message
 
 	mu       sync.Mutex
 	requests []*http.Request
@@ -81,7 +84,7 @@ func (w *world) stopWithin(d time.Duration) {
 
 func (w *world) PushTargets(_ context.Context, dids []string) (out []persistence.PushTarget, _ error) {
 	for _, did := range dids {
-		s := persistence.PushSubscription{DID: did, Endpoint: did, P256DH: deviceKey, Auth: deviceAuth, ServerKey: w.key.Public}
+		s := persistence.PushSubscription{DID: did, Endpoint: did, P256DH: deviceKey, Auth: deviceAuth, ServerKey: w.key.Public, MaxSize: w.maxSize}
 		out = append(out, persistence.PushTarget{PushSubscription: s, PrivateKey: w.key.Private, Unanswered: w.unanswered[did]})
 	}
 	return out, nil
@@ -94,7 +97,12 @@ func (w *world) CountPushes(_ context.Context, counts []persistence.PushCount) e
 	return w.countErr
 }
 
-func (*world) Badges(context.Context, []string) ([]persistence.Badge, error) { return nil, nil }
+func (*world) Badges(_ context.Context, dids []string) (out []persistence.Badge, _ error) {
+	for _, did := range dids {
+		out = append(out, persistence.Badge{DID: did, Total: 2, Convos: []persistence.Waiting{{Convo: "a", Count: 1}, {Convo: "b", Count: 1}}})
+	}
+	return out, nil
+}
 
 func (w *world) EndPushSubscription(_ context.Context, _, _, endpoint string) error {
 	w.mu.Lock()

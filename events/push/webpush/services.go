@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"catbird/internal/printable"
+	"catbird/persistence"
 )
 
 // service is the vendor of a push service, as in the metric.
@@ -35,6 +36,18 @@ func serviceOf(host string) service {
 	default:
 		return other
 	}
+}
+
+// maxMozillaBody is what Mozilla can forward to Firefox on Android. It refuses larger pushes.
+const maxMozillaBody = 2800
+
+// sizeFor returns the size of the pushes to a subscription, or 0 if it has no MaxSize. One size for all of them hides
+// from the push service what each contains.
+func sizeFor(t *persistence.PushTarget) int {
+	if t.MaxSize > maxMozillaBody && serviceOf(hostOf(t.Endpoint)) == mozilla {
+		return maxMozillaBody
+	}
+	return t.MaxSize
 }
 
 const (

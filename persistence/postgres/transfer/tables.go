@@ -49,7 +49,8 @@ var tables = []table{
 		// An empty catbird_added_by stays empty: in PostgreSQL, NULL would imply the device "".
 		name: "members", order: "convo_id, member_did",
 		same: `convo_id member_did joined_at left_at catbird_joined_seq catbird_left_seq catbird_own catbird_read
-			catbird_read_seq catbird_read_count catbird_added_by catbird_invited catbird_muted catbird_archived_at catbird_except_mentions`,
+			catbird_read_seq catbird_read_count catbird_added_by catbird_invited catbird_muted catbird_archived_at catbird_except_mentions
+			catbird_retracted_at`,
 		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}, {"catbird_declined", "nullif(catbird_declined, false)"}},
 		// They follow from member_did and the conversation's creator_did.
 		omitted: "user_did is_admin",
@@ -85,7 +86,7 @@ var tables = []table{
 	},
 	{name: "catbird_devices", order: "did, id", same: "account did id registered_at last_seen_at absent_since replaced_at name signature_key ended_push"},
 	{name: "catbird_push_key", order: "id", same: "id public_key private_key"},
-	{name: "catbird_push_subscriptions", order: "account, did, device", same: "account did device endpoint p256dh auth server_key url unanswered seen_at"},
+	{name: "catbird_push_subscriptions", order: "account, did, device", same: "account did device endpoint p256dh auth server_key url unanswered seen_at max_size"},
 	{
 		name: "catbird_history_requests", order: "account, did, requester",
 		same: "account did requester id created_at expires_at responder responder_key requester_key archive",

@@ -658,6 +658,8 @@ export interface Methods {
       convoId: string
       /** The seqs of application messages. */
       seqs: number[]
+      /** The accounts that the messages had in `notify`, at most 20. Their notifications are replaced even in a conversation that they have muted except for mentions. */
+      notify?: string[]
     }
     output: Record<string, never>
   }
@@ -893,7 +895,7 @@ export interface Methods {
       getBackups: GetBackupsOutput
       /** Missing while the server has no key, or Web Push is off. */
       getPushKey?: GetPushKeyOutput
-      /** If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey and url, joined by line feeds. The keys have no padding. */
+      /** If the device has a valid push subscription: the SHA-256, in hex, of its endpoint, p256dh, auth, serverKey, url and any maxSize, joined by line feeds. The keys have no padding. */
       pushDigest?: string
     }
   }
@@ -1309,6 +1311,8 @@ export interface Methods {
       serverKey: string
       /** The page that a click opens if the browser shows the notification by itself. {convoId} is replaced. */
       url?: string
+      /** Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096. */
+      maxSize?: number
     }
     output: {
       /** True if the push service has ended this endpoint. Unsubscribe there, and register a new one. */

@@ -1,0 +1,50 @@
+package postgres
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"catbird/persistence"
+)
+
+const (
+	retractSQL = `
+UPDATE members m SET catbird_retracted_at = now() FROM conversations c
+WHERE c.id = @convo AND m.convo_id = @convo AND m.member_did = ANY(@dids::text[]) AND NOT ` + memberAsked + `
+	AND (NOT ` + memberMuted + ` OR m.member_did = ANY(@mentioned::text[]) AND ` + exceptsMentions + `)
+	AND (m.catbird_retracted_at IS NOT NULL OR (SELECT true FROM messages g
+		WHERE g.id = ANY(@ids::text[]) AND g.catbird_silent IS NULL AND g.created_at <= @before LIMIT 1))`
+
+	takeRetractionsSQL = `
+WITH taken AS (
+	UPDATE members SET catbird_retracted_at = NULL WHERE convo_id = @convo AND catbird_retracted_at <= now() - @age::interval
+	RETURNING member_did, left_at
+)
+SELECT member_did FROM taken WHERE left_at IS NULL`
+)
+
+// queueRetraction must come before the statement that turns the rows with ids into tombstones, which are silent.
+func queueRetraction(b *pgx.Batch, d persistence.Deletion, ids []string, unread *persistence.UnreadErasures) {
+	if d.NotifiedBefore.IsZero() || unread == nil || len(unread.Counts) == 0 {
+		return
+	}
+	b.Queue(retractSQL, pgx.NamedArgs{
+		"convo": d.Convo, "dids": slices.Collect(maps.Keys(unread.Counts)), "mentioned": d.Mentioned, "ids": ids, "before": d.NotifiedBefore,
+	})
+}
+
+// TakeRetractions returns and forgets the members whose notification may show a deleted message.
+func (s *Store) TakeRetractions(ctx context.Context, convo string, age time.Duration) (dids []string, err error) {
+	err = s.pipeline(ctx, s.main, "take retractions", changes, func(b *pgx.Batch) {
+		b.Queue(lockSQL, []string{convo}) // A deletion also locks the conversation before its members.
+		b.Queue(takeRetractionsSQL, pgx.NamedArgs{"convo": convo, "age": age}).Query(func(rows pgx.Rows) (err error) {
+			dids, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			return err
+		})
+	})
+	return dids, err
+}
