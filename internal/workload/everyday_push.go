@@ -15,12 +15,28 @@ import (
 	"fmt"
 
 	catbird "catbird/clients/go"
+	"catbird/conversation"
 )
 
 // pushKeys are the secrets of a Web Push subscription.
 type pushKeys struct {
 	private *ecdh.PrivateKey
 	auth    [16]byte
+}
+
+// pushed is the data of a push. From release 0.6, it has only the Notification.
+type pushed struct {
+	catbird.Notification
+	At         int64    `json:"at"`
+	NewSession bool     `json:"newSession"`
+	UnreadIn   []string `json:"unreadIn"`
+	Log        struct {
+		Entries []struct {
+			Seq    int64 `json:"seq"`
+			Epoch  int64 `json:"epoch"`
+			Commit bool  `json:"commit"`
+		} `json:"entries"`
+	} `json:"log"`
 }
 
 // subscribeToPush gives the device of an account a subscription at Config.PushService.
@@ -38,6 +54,7 @@ func (e *Engine) subscribeToPush(ctx context.Context, a *account) (err error) {
 	return a.as.PutPushSubscription(ctx, catbird.PushSubscription{
 		Endpoint: e.cfg.PushService + "/" + a.as.DID(), P256DH: encode(k.private.PublicKey().Bytes()), Auth: encode(k.auth[:]),
 		ServerKey: serverKey, URL: "https://chat.example.org/#/c/{convoId}",
+		MaxSize: conversation.MaxPushSize, // release 0.6 ignores it
 	})
 }
 
@@ -57,7 +74,7 @@ func (e *Engine) Push(did string, body []byte) error {
 	}
 	var payload struct {
 		Notification struct {
-			Data catbird.Notification `json:"data"`
+			Data pushed `json:"data"`
 		} `json:"notification"`
 	}
 	if err := json.Unmarshal(text, &payload); err != nil {

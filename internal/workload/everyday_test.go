@@ -59,7 +59,7 @@ func testEverydayLoad(t *testing.T, awaitPushes bool) {
 	cfg.DeviceKeys, cfg.PushService, cfg.Rate, cfg.Duration = true, service.URL, 100, harness.DefaultTimeout
 	lacking := map[string]bool{"commit": true, "putBackup": true}
 	if awaitPushes {
-		cfg.Mix[workload.OpenApp], lacking["getOutdated"] = 10, true // with more openings, all would read before the pushes
+		cfg.Mix[workload.OpenApp] = 10 // with more openings, all would read before the pushes
 	}
 	var connections atomic.Int64
 	transport := catbird.NewTransport()
@@ -71,16 +71,19 @@ func testEverydayLoad(t *testing.T, awaitPushes bool) {
 	}
 	cfg.HTTP = &http.Client{Transport: transport}
 	var mu sync.Mutex
-	operations := 0
+	operations, pushes := 0, 0
 	cfg.ObserveAttempt = func(o catbird.Observation) {
 		mu.Lock()
 		defer mu.Unlock()
 		delete(lacking, o.Endpoint)
 	}
-	cfg.Observe = func(workload.Operation) {
+	cfg.Observe = func(o workload.Operation) {
 		mu.Lock()
 		defer mu.Unlock()
-		if operations++; operations >= 200 && len(lacking) == 0 {
+		if o.Op == workload.AnswerPush {
+			pushes++
+		}
+		if operations++; operations >= 200 && len(lacking) == 0 && (!awaitPushes || pushes >= 50) {
 			engine.Stop()
 		}
 	}
@@ -116,9 +119,12 @@ func testEverydayLoad(t *testing.T, awaitPushes bool) {
 	}
 	for method := range strings.FieldsSeq(string(methods)) {
 		op := strings.ToLower(regexp.MustCompile(`[A-Z]`).ReplaceAllString(method, "_$0"))
-		if count(`http_requests_total\{op="`+op+`",status="(?:101|200)"\}`) == 0 && (awaitPushes || method != "getOutdated") {
+		if count(`http_requests_total\{op="`+op+`",status="(?:101|200)"\}`) == 0 {
 			t.Errorf("the load never calls %s", method)
 		}
+	}
+	if n := count(`http_requests_total\{op="get_outdated",status="200"\}`); n > 0 {
+		t.Errorf("the workers have asked %v times for what their pushes list", n)
 	}
 	for _, op := range []string{"update_read", "send_ephemeral"} {
 		if count(`http_subscription_calls_total\{op="`+op+`"\}`) == 0 {

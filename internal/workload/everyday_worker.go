@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,21 +13,28 @@ import (
 	"catbird/conversation"
 )
 
-// pushesPerSession is how many pushes the TypeScript client answers with one session.
-const pushesPerSession = 10
+const (
+	// pushesPerSession is how many pushes of release 0.6 the TypeScript client answers with one session.
+	pushesPerSession = 10
+	// pushesPerHour is how many pushes the daily user gets at the peak while a session is valid. A run is shorter than that.
+	pushesPerHour = 80
+	// pushFreshness is how long the TypeScript client uses the contents of a push.
+	pushFreshness = time.Minute
+)
 
 // worker is the service worker of an account's app. It answers one push at a time.
 type worker struct {
 	keys pushKeys
 
 	mu      sync.Mutex
-	waiting []catbird.Notification // at most one for each conversation, as at a push service
+	waiting []pushed // at most one for each conversation, as at a push service
 	running bool
 
 	// Only the running worker uses these.
 	session
-	pushes int
-	shown  []catbird.Notification
+	pushes      int // since the session has started
+	shown       []catbird.Notification
+	checkpoints map[string]int64 // the seq of the last message that it has read, by conversation
 }
 
 // installWorker gives a worker the session that it would have if the load had run for a long time.
@@ -36,13 +44,13 @@ func (e *Engine) installWorker(ctx context.Context, a *account) (err error) {
 		return err
 	}
 	defer w.hangUp()
-	w.pushes = 1 + rand.IntN(pushesPerSession)
+	w.pushes, w.checkpoints = 1+rand.IntN(pushesPerHour+pushesPerHour/4), map[string]int64{}
 	_, err = w.as.AccessToken(ctx)
 	return err
 }
 
 // wakeWorker lets an account answer a push in the background, unless the load has ended.
-func (e *Engine) wakeWorker(a *account, n catbird.Notification) {
+func (e *Engine) wakeWorker(a *account, n pushed) {
 	e.pushes.mu.Lock()
 	defer e.pushes.mu.Unlock()
 	if !e.pushes.open.Load() {
@@ -51,7 +59,7 @@ func (e *Engine) wakeWorker(a *account, n catbird.Notification) {
 	w := &a.worker
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.waiting = append(withoutConvo(w.waiting, n.ConvoID), n)
+	w.waiting = append(slices.DeleteFunc(w.waiting, func(p pushed) bool { return p.ConvoID == n.ConvoID }), n)
 	if !w.running {
 		w.running = true
 		e.pushes.workers.Go(func() { e.runWorker(e.chat.lasting, a) })
@@ -74,13 +82,9 @@ func (g *pushGate) set(open bool) {
 	}
 }
 
-func withoutConvo(all []catbird.Notification, id string) []catbird.Notification {
-	return slices.DeleteFunc(all, func(n catbird.Notification) bool { return n.ConvoID == id })
-}
-
 // next takes the oldest waiting push. If there is none, or the load has ended, the worker must stop, and
 // loses its connections.
-func (w *worker) next(load *pushGate) (n catbird.Notification, ok bool) {
+func (w *worker) next(load *pushGate) (n pushed, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !load.open.Load() {
@@ -98,38 +102,100 @@ func (e *Engine) runWorker(ctx context.Context, a *account) {
 	w := &a.worker
 	for n, ok := w.next(&e.pushes); ok; n, ok = w.next(&e.pushes) {
 		// The app closes the notifications of what it has read.
-		w.shown = slices.DeleteFunc(withoutConvo(w.shown, n.ConvoID), func(s catbird.Notification) bool { return s.Seq <= a.position(s.ConvoID) })
+		w.shown = slices.DeleteFunc(w.shown, func(s catbird.Notification) bool { return s.ConvoID == n.ConvoID || s.Seq <= a.position(s.ConvoID) })
 		now := time.Now()
 		o := Operation{Op: AnswerPush, Convo: n.ConvoID, DID: a.as.DID(), Seq: n.Seq, Due: now, Sent: now}
 		limited, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
-		o.Err = e.answerPush(limited, a, n)
+		o.Err = e.answerPush(limited, a, &n)
 		cancel()
-		w.shown = append(w.shown, n)
+		w.shown = append(w.shown, n.Notification)
 		e.finish(&o)
 	}
 }
 
-// answerPush reads what the conversation has received since the app last ran, and checks the other notifications.
-func (e *Engine) answerPush(ctx context.Context, a *account, n catbird.Notification) (err error) {
+// answerPush shows a message and checks the other notifications. It makes a request for what the push does not tell.
+func (e *Engine) answerPush(ctx context.Context, a *account, p *pushed) error {
+	if p.At == 0 {
+		return e.answerBarePush(ctx, a, p.ConvoID)
+	}
+	w := &a.worker
+	w.pushes++
+	position := max(a.position(p.ConvoID), w.checkpoints[p.ConvoID])
+	w.checkpoints[p.ConvoID] = max(position, p.Seq)
+	isFresh := time.Since(time.UnixMilli(p.At)) < pushFreshness
+	needsLog := !isFresh || p.Seq <= a.position(p.ConvoID) || !e.continuesFrom(position, p)
+	needsCheck := len(w.shown) > 0 && (!isFresh || p.UnreadIn == nil)
+	if !needsCheck {
+		w.shown = slices.DeleteFunc(w.shown, func(s catbird.Notification) bool {
+			return !slices.ContainsFunc(p.UnreadIn, func(end string) bool { return strings.HasSuffix(s.ConvoID, end) })
+		})
+	}
+	if p.NewSession || (needsLog || needsCheck) && w.pushes > pushesPerHour {
+		if err := e.renewWorker(ctx, a); err != nil {
+			return err
+		}
+	}
+	if needsLog {
+		if err := peek(ctx, w.as, p.ConvoID, position); err != nil {
+			return err
+		}
+	}
+	if needsCheck {
+		return w.closeOutdated(ctx)
+	}
+	return nil
+}
+
+// continuesFrom reports whether a push has its message, and every commit that a device lacks at a position of the log.
+func (e *Engine) continuesFrom(position int64, p *pushed) bool {
+	c := e.chat.presence.convos[p.ConvoID]
+	if c == nil || len(p.Log.Entries) == 0 {
+		return false
+	}
+	first := p.Log.Entries[0]
+	if first.Commit {
+		first.Epoch--
+	}
+	return c.ledger.epochStart(first.Epoch) <= position
+}
+
+// answerBarePush does what the worker of release 0.6 did: it reads what the conversation has received since the app
+// last ran, and asks about the other notifications.
+func (e *Engine) answerBarePush(ctx context.Context, a *account, convo string) error {
 	w := &a.worker
 	if w.pushes%pushesPerSession == 0 {
-		w.hangUp()
-		if w.session, err = e.newSession(a, rand.Int()); err != nil {
+		if err := e.renewWorker(ctx, a); err != nil {
 			return err
 		}
 	}
 	w.pushes++
-	if err := a.peek(ctx, w.as, n.ConvoID); err != nil || len(w.shown) == 0 {
+	if err := peek(ctx, w.as, convo, a.position(convo)); err != nil || len(w.shown) == 0 {
 		return err
 	}
+	return w.closeOutdated(ctx)
+}
+
+// renewWorker gives a worker a new session.
+func (e *Engine) renewWorker(ctx context.Context, a *account) (err error) {
+	w := &a.worker
+	w.hangUp()
+	if w.session, err = e.newSession(a, rand.Int()); err != nil {
+		return err
+	}
+	w.pushes = 0
+	_, err = w.as.AccessToken(ctx)
+	return err
+}
+
+func (w *worker) closeOutdated(ctx context.Context) error {
 	outdated, err := w.as.GetOutdated(ctx, w.shown[:min(len(w.shown), pageSize)])
 	w.shown = slices.DeleteFunc(w.shown, func(s catbird.Notification) bool { return slices.Contains(outdated, s) })
 	return err
 }
 
-// peek reads the log from the last entry that the app has.
-func (a *account) peek(ctx context.Context, as *catbird.Caller, convo string) error {
-	since := max(1, a.position(convo)-1) // real conversations are older than a run, so few devices are at their start
+// peek reads the log from the last entry that the device has.
+func peek(ctx context.Context, as *catbird.Caller, convo string, position int64) error {
+	since := max(1, position-1) // real conversations are older than a run, so few devices are at their start
 	_, err := as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true})
 	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted { // it has left, or has yet to accept
 		return nil

@@ -75,7 +75,7 @@ func (l *Ledger) convo(id, reader string) *convoLedger {
 	if c == nil {
 		c = &convoLedger{
 			ledger: l, id: id, reader: reader, index: uint32(len(l.convos)), open: map[uint32]*entry{},
-			emptyAcks: map[int64]uint32{}, emptyRows: map[int64]catbird.Message{},
+			epochStarts: map[int64]int64{}, emptyAcks: map[int64]uint32{}, emptyRows: map[int64]catbird.Message{},
 		}
 		l.convos[id] = c
 	}
@@ -124,10 +124,11 @@ type convoLedger struct {
 	silent string // an initial member who never reads, so that the unread count is known; "": none
 	index  uint32
 
-	mu       sync.Mutex
-	outcomes []outcome // by serial number of the change
-	open     map[uint32]*entry
-	latest   position // the latest that any response returned
+	mu          sync.Mutex
+	outcomes    []outcome // by serial number of the change
+	open        map[uint32]*entry
+	latest      position        // the latest that any response returned
+	epochStarts map[int64]int64 // the seq of each commit, unless a message has overtaken it
 	// unverified counts acknowledged changes that have not been read back yet. resolved counts
 	// changes with an unknown outcome that were found in the log.
 	unverified int
@@ -143,6 +144,13 @@ type convoLedger struct {
 
 	reading sync.Mutex // held while the log is read
 	scan    scan       // what was read so far
+}
+
+// epochStart returns the seq of the commit that has started an epoch, or 0 if that is unknown.
+func (c *convoLedger) epochStart(epoch int64) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.epochStarts[epoch]
 }
 
 // tracksUnread reports whether the ledger checks the unread count of a member, who must therefore
@@ -224,6 +232,9 @@ func (c *convoLedger) recordResponse(serial uint32, before position, a ack, err 
 
 func (c *convoLedger) acknowledge(serial uint32, e *entry, before position, a ack, rowless bool) {
 	c.checkAck(e, before, a, rowless)
+	if e.op != SendMessage && !rowless {
+		c.epochStarts[a.epoch] = max(before.seq, c.epochStarts[a.epoch-1]) + 1
+	}
 	c.latest = position{seq: max(c.latest.seq, a.seq), epoch: max(c.latest.epoch, a.epoch)}
 	if e.sum == 0 && !rowless {
 		if m, found := c.emptyRows[a.epoch]; found {
