@@ -4,10 +4,13 @@ import { showsMention } from './content/mentions.js'
 import { checkOptions, trim } from './model/input.js'
 import type { UnverifiedMessage } from './model/preview.js'
 import type { Custom, MessageSummary, Options } from './model/types.js'
+import { noteDeletion } from './push/carried.js'
 import { findHandle, findName } from './push/handle.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
-import { Reader, type Wanted } from './push/reader.js'
+import { PushStore } from './push/pushstore.js'
+import { Reader, type Pushed, type Wanted } from './push/reader.js'
+import { startSession } from './push/upkeep.js'
 import { DEFAULT_TIMEOUT_MS, visit } from './push/visit.js'
 
 export { decryptPush, newPushReceiver, type PushReceiver } from './push/encryption.js'
@@ -16,6 +19,8 @@ export { readGroupName, readPerson } from './push/names.js'
 export { parsePush, type Push } from './push/payload.js'
 
 const HANDLE_MS = 3000
+/** How long a notification waits for a session that the server has asked for. */
+const SESSION_MS = 3000
 
 /** The fields of the server's webhook that name a message. Push services often turn `seq` into a string. */
 export interface PushFields {
@@ -62,7 +67,7 @@ export interface PushContent extends NotifiedMessage {
 
 /**
  * Like readNotification, for the result of parsePush. It also describes invitations, for which it contacts only the
- * server. It resolves to undefined for a push to another account, and for a test.
+ * server. It resolves to undefined for a push to another account, for a test, and for a deletion, which it records.
  */
 export async function readPush(
   options: Options,
@@ -73,14 +78,27 @@ export async function readPush(
   const checked = parsePush(push)
   if (!checked) throw new CatbirdError('InvalidRequest', 'push must be a result of parsePush')
   if (checked.did !== options.did || checked.kind === 'test') return undefined
+  const [content] = await Promise.all([
+    describe(options, checked, timeoutMs),
+    // After a failure, the next push asks again.
+    checked.newSession && startSession(options, checked, Math.min(SESSION_MS, timeoutMs)).catch(() => undefined),
+  ])
+  return content
+}
+
+async function describe(options: Options, push: Push, timeoutMs: number): Promise<PushContent | undefined> {
+  if (push.kind === 'deletion') {
+    await noteDeletion(push, PushStore.of(options))
+    return undefined
+  }
   const deadline = performance.now() + timeoutMs
   const content = await readContent(
     options,
-    checked,
-    checked.kind === 'request' ? 'name' : checked.kind === 'invitation' ? 'invitation' : 'messageOrInvitation',
+    push,
+    push.kind === 'request' ? 'name' : push.kind === 'invitation' ? 'invitation' : 'messageOrInvitation',
     timeoutMs,
   )
-  if (checked.kind === 'request') return content && { ...content, requests: checked.unread }
+  if (push.kind === 'request') return content && { ...content, requests: push.unread }
   // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
   if (!content || content.joined || (content.invitation && content.sharedGroup === undefined)) return content
   const left = Math.min(HANDLE_MS, deadline - performance.now())
@@ -118,29 +136,36 @@ export async function readNotification(
 
 async function readContent(
   options: Options,
-  { convoId, seq }: { convoId: string; seq: number },
+  push: Pushed,
   wanted: Wanted,
   timeoutMs: number,
 ): Promise<PushContent | undefined> {
-  return visit(options, { timeoutMs, pushes: 1 }, async ({ api, lifetime, store, pushStore }) => {
-    const found = await new Reader(options, api, lifetime, convoId, seq, wanted, pushStore).find(store)
-    if (!found) return undefined
-    const about = { convoId, name: found.info.name, direct: found.info.direct }
-    if ('inviter' in found) {
-      const { inviter: sender, first: unverified, sharedGroup } = found
-      const known = { ...(unverified && { unverified }), ...(sharedGroup !== undefined && { sharedGroup }) }
-      return { ...about, invitation: true, sender, text: '', files: 0, ...known }
-    }
-    if (!('item' in found))
-      return { ...about, invitation: false, sender: '', text: '', files: 0, ...(found.joined && { joined: true }) }
-    const preview = previewOf(found, convoId, api.session.now())
-    const settled = found.settled && { settled: true as const }
-    // readPush() still has to find the account's handle in the text.
-    const listed = found.awaitsMention && preview?.mentions?.includes(options.did) && { passesMute: true as const }
-    const { item, unread } = found
-    const latest = item.seq > seq && { latest: { seq: item.seq, unread } }
-    return preview && { ...about, invitation: false, sender: item.sender, ...preview, ...settled, ...listed, ...latest }
-  })
+  const { convoId, seq } = push
+  return visit(
+    options,
+    { timeoutMs, pushes: push.at === undefined ? 1 : 0 },
+    async ({ api, lifetime, store, pushStore }) => {
+      const found = await new Reader(options, api, lifetime, push, wanted, pushStore).find(store)
+      if (!found) return undefined
+      const about = { convoId, name: found.info.name, direct: found.info.direct }
+      if ('inviter' in found) {
+        const { inviter: sender, first: unverified, sharedGroup } = found
+        const known = { ...(unverified && { unverified }), ...(sharedGroup !== undefined && { sharedGroup }) }
+        return { ...about, invitation: true, sender, text: '', files: 0, ...known }
+      }
+      if (!('item' in found))
+        return { ...about, invitation: false, sender: '', text: '', files: 0, ...(found.joined && { joined: true }) }
+      const preview = previewOf(found, convoId, api.session.now())
+      const settled = found.settled && { settled: true as const }
+      // readPush() still has to find the account's handle in the text.
+      const listed = found.awaitsMention && preview?.mentions?.includes(options.did) && { passesMute: true as const }
+      const { item, unread } = found
+      const latest = item.seq > seq && { latest: { seq: item.seq, unread } }
+      return (
+        preview && { ...about, invitation: false, sender: item.sender, ...preview, ...settled, ...listed, ...latest }
+      )
+    },
+  )
 }
 
 function checkFields(fields: unknown): { convoId: string; seq: number } {

@@ -1,4 +1,4 @@
-// The service worker keeps its place in a conversation's log, also when the browser stops it between two pushes.
+// The service worker shows what a push carries, and keeps its place in the log also when the browser stops it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
@@ -64,35 +64,45 @@ test('the progress of the service worker', async t => {
   await press(bob, 'Turn on')
   await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
 
-  const starts: number[] = []
+  const requests: string[] = []
   context.on('request', request => {
-    const since = new URL(request.url()).searchParams.get('sinceSeq')
-    if (since !== null && request.serviceWorker()) starts.push(Number(since))
+    if (request.serviceWorker() && request.url().includes('/xrpc/')) requests.push(request.url())
   })
-  async function notify(text: string) {
-    await chat.updateKeys()
+  async function pushOf(text: string, keyUpdates: number) {
+    for (let n = 0; n < keyUpdates; n++) await chat.updateKeys()
     const id = await chat.post(text)
-    const seq = (await chat.entry(id))?.seq ?? assert.fail()
-    const payload = await pushes.textFor(seq)
-    starts.length = 0
+    return { id, payload: await pushes.textFor((await chat.entry(id))?.seq ?? assert.fail()) }
+  }
+  async function deliver(payload: string, shown: string) {
     await worker.stop()
     await worker.deliver(payload)
-    await worker.showsText(`alice in Climbing: ${text}`)
-    return { id, seq }
+    await worker.showsText(shown)
   }
+  await bob.evaluate(id => me.conversation(id).updateKeys(), chat.id) // A new member would do that a little later.
   const thaw = await freeze(bob)
-  const first = await notify('The code is swordfish')
+  const first = await pushOf('Tuesday at six?', 2)
+  await deliver(first.payload, 'alice in Climbing: Tuesday at six?')
+  const lost = await pushOf('Or Thursday?', 1)
+  const last = await pushOf('The code is swordfish', 1)
 
-  await t.test('is kept while a frozen tab holds the store', async () => {
-    await notify('Tuesday at six?')
-    assert.deepEqual(starts, [first.seq - 2])
+  await t.test('is kept while a frozen tab holds the store, so that a lost push causes no request', async () => {
+    await deliver(last.payload, 'alice in Climbing: The code is swordfish')
+    assert.deepEqual(requests, [])
   })
 
-  await t.test('has no text that would outlast a deletion', async () => {
-    await chat.delete(first.id)
+  await t.test('does not go back for a push that was overtaken', async () => {
+    await deliver(lost.payload, 'alice in Climbing: The code is swordfish (silent)')
+  })
+
+  await t.test('has no text that outlasts a deletion, and neither has the screen', async () => {
+    await chat.delete(last.id)
     const stored = await storedIn(worker.page)
     assert.ok(stored.includes('checkpoint/') && !/swordfish|Tuesday/.test(stored))
-    await notify('Or Thursday?')
+    await worker.handle(await pushes.textFor(0), { focused: false })
+    await worker.shows('Climbing: 2 new messages (silent)')
+    await worker.click()
+    await worker.handle(last.payload, { focused: false })
+    await worker.shows('Climbing: 3 new messages (silent)')
   })
 
   await t.test('takes nothing away from the app', async () => {

@@ -7,14 +7,14 @@ import { startPushService } from '../../typescript/test/support/pushservice.js'
 import { list, turnOnNotifications } from './actions.js'
 import { message, say, show } from './chat-support.js'
 import { Demo, watchedContext } from './support.js'
-import { becomes, observeWorker, usePushService, WITH_WORKER } from './worker-support.js'
+import { becomes, usePushService, WITH_WORKER } from './worker-support.js'
 
 const CONVERSATIONS = 10
 const OPENINGS = 4
 /** For each opening: three messages are missed in each of seven conversations, five arrive live, and the user sends three. */
 const [UNREAD, MISSED, LIVE, SENT] = [7, 3, 5, 3]
 const MAX_OMITTED_SHARE = 0.05
-const MAX_REQUESTS = { opening: 6, news: 2, push: 3 }
+const MAX_REQUESTS = { opening: 6, news: 2 }
 const QUIET_MS = 1500
 const BOB = 'did:example:bob'
 
@@ -68,7 +68,6 @@ test('an hour with the app takes few requests, and the benchmark has every kind 
   }
   await turnOnNotifications(first)
   await becomes(() => first.evaluate(() => me.pushSubscribed()), true)
-  const worker = await observeWorker(profile, `${url}/`)
   await first.close()
 
   const methods = recordRequests(profile)
@@ -92,15 +91,8 @@ test('an hour with the app takes few requests, and the benchmark has every kind 
   for (let opening = 0; opening < OPENINGS; opening++) {
     const unread = [...ids, ...ids].slice(opening * 2, opening * 2 + UNREAD)
     const text = (kind: string, n: number) => `${kind} ${String(opening)}.${String(n)}`
-    for (const convoId of unread) {
-      let seq: number | undefined
-      for (let n = 1; n <= MISSED; n++) seq = await post(convoId, text('missed', n))
-      const push = JSON.stringify({ kind: 'message', did: BOB, convoId, seq, unread: 1 })
-      await atMost(MAX_REQUESTS.push, () => worker.handle(push, { focused: false }))
-    }
-    await worker.shows(
-      ...unread.map(id => `alice in Group ${String(ids.indexOf(id))}: ${text('missed', MISSED)}`).sort(),
-    )
+    // Their pushes need no request, as pushcount.test.ts shows.
+    for (const convoId of unread) for (let n = 1; n <= MISSED; n++) await post(convoId, text('missed', n))
     const bob = await atMost(MAX_REQUESTS.opening + MAX_REQUESTS.news * UNREAD, openUntilQuiet)
     for (const [n, id] of unread.entries()) {
       const read = async (text: string) => {
@@ -124,7 +116,7 @@ test('an hour with the app takes few requests, and the benchmark has every kind 
   const counts = new Map<string, number>()
   for (const method of methods) counts.set(method, (counts.get(method) ?? 0) + 1)
   t.diagnostic(JSON.stringify(Object.fromEntries(counts)))
-  for (const method of ['subscribeEvents', 'getMessages', 'getOutdated', 'updateRead', 'sendEphemeral', 'sendMessage'])
+  for (const method of ['subscribeEvents', 'getMessages', 'updateRead', 'sendEphemeral', 'sendMessage'])
     assert((counts.get(method) ?? 0) >= OPENINGS, `${method} was not counted`)
   const omitted = [...counts].filter(
     ([method, n]) => !benchmarked.includes(method) && n > MAX_OMITTED_SHARE * methods.length,

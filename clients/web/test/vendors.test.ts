@@ -94,10 +94,11 @@ test('notifications on phones', async t => {
     const id = await chat.post(text)
     return { id, convoId: chat.id, seq: (await chat.entry(id))?.seq }
   }
-  /** A push like the server's, which sends only one in ten seconds. */
+  /** A push like the server's, which sends only one in ten seconds. It carries nothing, as if from a node of 0.6. */
   let model = ''
   const pushOf = ({ convoId, seq }: { convoId: string; seq?: number }, unread = 1) =>
     model
+      .replace(/,"at":.*(?=\}{3}$)/, '')
       .replaceAll(climbing.id, convoId)
       .replace(/"seq":\d+,"unread":\d+/, `"seq":${String(seq)},"unread":${String(unread)}`)
 

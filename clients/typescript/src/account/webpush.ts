@@ -81,7 +81,7 @@ export class WebPush {
     if (!renew) return stored
     const serverKey = await this.key(api)
     try {
-      return await renewSubscription(this.context, renew, { serverKey, url: stored.url })
+      return await renewSubscription(this.context, renew, { ...stored, serverKey })
     } catch (error) {
       // The user may have withdrawn the permission, so trying again before the next connect would not help.
       this.context.report(error)

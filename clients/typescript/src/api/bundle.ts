@@ -74,9 +74,19 @@ export class Bundle {
   }
 
   /** Reports whether the server is known to have this push subscription. */
-  async hasPush({ endpoint, p256dh, auth, serverKey, url = '' }: Omit<Input<'putPushSubscription'>, 'deviceId'>) {
+  async hasPush({
+    endpoint,
+    p256dh,
+    auth,
+    serverKey,
+    url = '',
+    maxSize,
+  }: Omit<Input<'putPushSubscription'>, 'deviceId'>) {
     const keys = [p256dh, auth, serverKey].map(key => key.replaceAll('=', ''))
-    return (await sha256(toUtf8([endpoint, ...keys, url].join('\n')))) === (await this.#state())?.pushDigest
+    return (
+      (await sha256(toUtf8([endpoint, ...keys, url, ...(maxSize ? [maxSize] : [])].join('\n')))) ===
+      (await this.#state())?.pushDigest
+    )
   }
 
   #end(): void {

@@ -412,6 +412,15 @@ export class Actor {
     return this.#state.mailbox.step(() => this.#sync.readOnly(sender))
   }
 
+  /** Like readOnly, for the entries that a push carries. It returns false if the device lacks a commit. */
+  async readPushed(sender: string, entries: Entry[]): Promise<boolean> {
+    let isRead = false
+    await this.#state.mailbox.step(async () => {
+      isRead = await this.#sync.readPushed(sender, entries)
+    })
+    return isRead
+  }
+
   /** Waits until a step has applied the inputs so far, but not for long. */
   settle(): Promise<void> {
     return this.#awaitStep()

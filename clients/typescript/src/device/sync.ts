@@ -1,3 +1,4 @@
+import type { Entry } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { hasCode, ignore, toError } from '../base/errors.js'
 import { awaitedKeys } from '../protection/rosterlog.js'
@@ -91,9 +92,21 @@ export class Sync {
 
   /** Reads the log once and verifies the messages of `sender`. It sends nothing. */
   async readOnly(sender: string): Promise<void> {
-    const { context, guard, holds, joiner, log, state } = this.parts
+    const { joiner, log, state } = this.parts
     if (state.current.group) await log.fetch()
     await joiner.readWithWelcomes()
+    await this.#verify(sender)
+  }
+
+  /** Like readOnly, for the entries that a push carries. It returns false if the device lacks a commit. */
+  async readPushed(sender: string, entries: Entry[]): Promise<boolean> {
+    if (!(await this.parts.log.applyPushed(entries))) return false
+    await this.#verify(sender)
+    return true
+  }
+
+  async #verify(sender: string): Promise<void> {
+    const { context, guard, holds, state } = this.parts
     await guard.settle()
     await holds.awaken(true)
     await holds.review()

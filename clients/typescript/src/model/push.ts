@@ -11,6 +11,11 @@ export interface PushOptions {
   serverKey: string
   /** The page that a click opens if the browser shows the notification by itself. `{convoId}` in it is replaced. */
   url?: string
+  /**
+   * Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes,
+   * from 1,024 to 4,096. Browsers take 4,096.
+   */
+  maxSize?: number
 }
 
 /** `sent` if the push service has accepted a push, and `gone` if the device has no working subscription. */
@@ -33,12 +38,15 @@ const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>
 /** Checks the form of a subscription. The server checks its values. */
 export function checkSubscription(subscription: unknown, options: unknown): PushRegistration {
   const { endpoint, keys } = fieldsOf(subscription)
-  const { serverKey, url } = fieldsOf(options)
+  const { serverKey, url, maxSize } = fieldsOf(options)
+  if (maxSize !== undefined && typeof maxSize !== 'number')
+    throw new CatbirdError('InvalidRequest', 'maxSize must be a number')
   return {
     endpoint: checkText("the subscription's endpoint", endpoint),
     p256dh: checkText("the subscription's keys.p256dh (call toJSON() on a PushSubscription)", fieldsOf(keys).p256dh),
     auth: checkText("the subscription's keys.auth", fieldsOf(keys).auth),
     serverKey: checkText('serverKey', serverKey),
     url: url === undefined ? undefined : checkText('url', url),
+    ...(maxSize !== undefined && { maxSize }),
   }
 }

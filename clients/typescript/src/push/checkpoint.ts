@@ -29,7 +29,7 @@ interface Stores {
 
 /**
  * How far the notifications have read a conversation beyond the app. It has keys, but no content of any message,
- * because no push announces a deletion.
+ * because the push about a deletion may never arrive.
  *
  * It is encrypted with a hash of the app's secrets that it was derived from. So it reveals nothing that they do not,
  * and nobody can open it once the app has moved on.
@@ -74,11 +74,20 @@ export class Checkpoint {
       return
     }
     const isDue = seq === this.pushedSeq || (seq < this.pushedSeq && performance.now() >= this.#savedAt + SAVE_EVERY_MS)
-    // A restored server uses a seq again, so only the time shows which checkpoint is further.
-    if (!isDue || createdAt < (this.record.saved?.next.createdAt ?? '')) return
+    if (!isDue || !this.#isFurther(createdAt)) return
     await flush()
     await this.#save({ seq, createdAt })
     this.#savedAt = performance.now()
+  }
+
+  /** Call it when the view has the conversation's state after the pushed message. */
+  async saveBehind({ seq, createdAt }: Mark): Promise<void> {
+    if (this.#isFurther(createdAt)) await this.#save({ seq: seq + 1, createdAt })
+  }
+
+  /** A restored server uses a seq again, so only the time shows which checkpoint is further. */
+  #isFurther(createdAt: string): boolean {
+    return createdAt >= (this.record.saved?.next.createdAt ?? '')
   }
 
   async #save(next: Mark): Promise<void> {

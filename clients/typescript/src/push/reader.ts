@@ -18,7 +18,9 @@ import { Records, type OpenStore } from '../store/store.js'
 import type { Groups } from '../trust/expected.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { StoppedActors } from './actors.js'
+import { entriesOf, isCurrentFor, isOvertaken, timeIfFresh } from './carried.js'
 import { Checkpoint } from './checkpoint.js'
+import type { Push, PushLog } from './payload.js'
 import type { PushStore } from './pushstore.js'
 import type { ReadOnlyApi } from './readonlyapi.js'
 import { openContext } from './visit.js'
@@ -53,6 +55,8 @@ export interface Requested {
 
 /** `invitation` is like `messageOrInvitation`, for a push that need not name a message. */
 export type Wanted = 'message' | 'messageOrInvitation' | 'invitation' | 'name'
+/** A webhook has only the first two fields. */
+export type Pushed = Pick<Push, 'convoId' | 'seq'> & Partial<Pick<Push, 'unread' | 'at' | 'log'>>
 type Result = Found | Invited | Requested | undefined
 
 /** Reading these records together saves a transaction for each. */
@@ -84,16 +88,23 @@ export class Reader {
   #checkpoint?: Checkpoint
   /** Cleared if the checkpoint has not led to the message, as after a restore of the server. */
   #resumes = true
+  /** Cleared if the push's own entries have not led to the message. */
+  #carried?: PushLog
+  private readonly convoId: string
+  private readonly seq: number
 
   constructor(
     private readonly options: Options,
     private readonly api: ReadOnlyApi,
     private readonly lifetime: Lifetime,
-    private readonly convoId: string,
-    private readonly seq: number,
+    private readonly push: Pushed,
     private readonly wanted: Wanted,
     private readonly pushStore?: PushStore,
-  ) {}
+  ) {
+    this.convoId = push.convoId
+    this.seq = push.seq
+    this.#carried = push.log
+  }
 
   async find(store: Pick<OpenStore, 'get'>): Promise<Result> {
     const { storeKey } = this.options
@@ -124,6 +135,11 @@ export class Reader {
     this.#checkpoint =
       pushStore && (await Checkpoint.open({ pushStore, view, records, storeKey }, this.convoId, this.seq))
     if (this.#resumes) await this.#checkpoint?.restore()
+    if (this.#carried) {
+      const found = await this.#readCarried(this.#carried, context, actors, view)
+      if (!found) this.#carried = undefined
+      return found ?? RETRY
+    }
     const onServer = (this.#onServer ??= await this.#askServer(actors))
     if (!onServer) return undefined
 
@@ -153,7 +169,44 @@ export class Reader {
     return { ...found, unread, settled: muted || unread === 0, awaitsMention: exceptMentions && unread > 0 }
   }
 
+  /** Makes no request. Only the right keys decrypt the message, so a restored server cannot mislead it. */
+  async #readCarried(
+    log: PushLog,
+    context: WorkerContext,
+    actors: StoppedActors,
+    view: StoreView,
+  ): Promise<Found | typeof RETRY | undefined> {
+    const { push, pushStore, seq } = this
+    const { records } = context
+    const [now, isLate] = await Promise.all([
+      timeIfFresh(push, records, pushStore),
+      isOvertaken(push, records, pushStore),
+    ])
+    const entries = entriesOf(log)
+    const at = entries.findIndex(entry => entry.seq === seq)
+    const entry = entries[at]
+    if (now === undefined || isLate || !entry) return undefined
+    this.api.session.clock.set(now)
+    const actor = await actors.load(this.convoId)
+    if (await view.isStale()) return RETRY
+    if (!isCurrentFor(log, actor.state.current, this.options.did)) return undefined
+
+    const isNew = actor.state.current.seq < seq
+    const isRead = await actor.readPushed(entry.sender, entries.slice(0, at + 1))
+    if (!isRead || !(await findItem(actor, entry))) return undefined
+    if (isNew) await this.#checkpoint?.saveBehind(entry)
+    const edits = entries.slice(at + 1)
+    if (edits.length > 0 && !(await actor.readPushed(entry.sender, edits))) return undefined
+    const found = await findItem(actor, entry)
+    const isMuted = log.exceptMentions === true
+    return found && { ...found, unread: push.unread ?? 0, settled: isMuted, awaitsMention: isMuted }
+  }
+
   async #deservesRetry(view: StoreView): Promise<boolean> {
+    if (this.#carried) {
+      this.#carried = undefined
+      return true
+    }
     if (!this.#resumes || !this.#checkpoint?.isRestored) return view.isStale()
     this.#resumes = false
     return true

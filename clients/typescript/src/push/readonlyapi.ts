@@ -32,6 +32,12 @@ export class ReadOnlyApi extends Api {
     return page
   }
 
+  /** Resumes or starts a session, and makes no other request. */
+  async startSession(): Promise<void> {
+    await (this.#begun ??= this.kept?.begin())
+    await this.session.accessToken()
+  }
+
   /** An account has a limited number of sessions, so one that is not kept must not displace those of its devices. */
   async finish(): Promise<void> {
     if (this.session.latest && !(await this.kept?.save())) await super.call('deleteSession', {}, 1)

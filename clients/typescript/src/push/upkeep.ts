@@ -5,46 +5,72 @@ import type { Api } from '../api/api.js'
 import { importKey } from '../base/bytes.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import { checkOptions } from '../model/input.js'
+import type { PushOptions } from '../model/push.js'
 import type { Options } from '../model/types.js'
 import { replayJournal } from '../store/journal.js'
 import { Records } from '../store/store.js'
-import type { Push } from './payload.js'
+import { timeIfFresh } from './carried.js'
+import type { SessionNeeds } from './keptsession.js'
+import { parsePush, type Push } from './payload.js'
+import type { PushStore } from './pushstore.js'
+import type { ReadOnlyApi } from './readonlyapi.js'
 import { StoreView } from './view.js'
 import { DEFAULT_TIMEOUT_MS, openContext, visit } from './visit.js'
 
 /** Proxies limit the length of a URL. */
 const MAX_PER_REQUEST = 50
 
-type Shown = Pick<Push, 'convoId' | 'seq'> & { kind?: Push['kind'] | 'mention' }
+type Shown = Pick<Push, 'convoId' | 'seq' | 'at'> & { kind?: Push['kind'] | 'mention' }
 
-function asDevice<T>(options: Options, timeoutMs: number, work: (device: WorkerContext) => Promise<T>): Promise<T> {
-  return visit(options, { timeoutMs }, async ({ api, lifetime, store }) => {
+function asDevice<T>(
+  options: Options,
+  limits: SessionNeeds & { timeoutMs: number },
+  work: (device: WorkerContext, visit: { api: ReadOnlyApi; pushStore?: PushStore }) => Promise<T>,
+): Promise<T> {
+  return visit(options, limits, async ({ api, lifetime, store, pushStore }) => {
     const { storeKey } = options
     const key = storeKey instanceof Uint8Array ? await importKey(storeKey) : storeKey
     const view = new StoreView(store)
     await replayJournal(view)
-    return work(await openContext(options, lifetime, new Records(view, lifetime, key), api))
+    return work(await openContext(options, lifetime, new Records(view, lifetime, key), api), { api, pushStore })
   })
 }
+
+/** Starts a session, unless one has started since the push was sent. It shows the server that pushes arrive. */
+export const startSession = (options: Options, { at }: Push, timeoutMs: number): Promise<void> =>
+  asDevice(options, { timeoutMs, startedAfter: at }, (_, { api }) => api.startSession())
 
 /**
  * Returns those of the notifications whose conversation was read, muted or left, or whose message was deleted or has
  * expired. An invitation has the seq 0. One of the kind `request` is outdated once nobody waits, and one of the kind
  * `mention` outlasts a mute with `exceptMentions`. It decrypts nothing, and writes nothing to the store.
+ *
+ * A fresh `push` usually saves the request, for the notifications that have the `at` of their own push.
  */
 export async function findOutdated<T extends Shown>(
   options: Options,
   shown: readonly T[],
-  { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
+  { push, timeoutMs = DEFAULT_TIMEOUT_MS }: { push?: Push; timeoutMs?: number } = {},
 ): Promise<T[]> {
-  return asDevice(checkOptions(options), timeoutMs, async ({ api }) => {
-    const [requests, others] = [
-      shown.filter(one => one.kind === 'request'),
-      shown.filter(one => one.kind !== 'request'),
-    ]
+  return asDevice(checkOptions(options), { timeoutMs }, async ({ records, signer }, { api, pushStore }) => {
+    const checked = parsePush(push)
+    const isFresh = checked?.did === signer.did && (await timeIfFresh(checked, records, pushStore)) !== undefined
+    const verdicts = shown.map(one => (isFresh ? isOutdatedBy(checked, one) : undefined))
+    const open = shown.filter((_, i) => verdicts[i] === undefined)
+    const [requests, others] = [open.filter(one => one.kind === 'request'), open.filter(one => one.kind !== 'request')]
     const outdated = (await Promise.all([findAnswered(api, requests), findSettled(api, others)])).flat()
-    return shown.filter(one => outdated.includes(one))
+    return shown.filter((one, i) => verdicts[i] ?? outdated.includes(one))
   })
+}
+
+/** Returns undefined if only the server can tell. */
+function isOutdatedBy(push: Push, { at, convoId, kind }: Shown): boolean | undefined {
+  const { unreadIn, mentionsIn = [] } = push
+  if (!unreadIn || at === undefined || kind === 'request') return undefined
+  if (at >= (push.at ?? 0)) return false
+  const listed = kind === 'mention' ? [...unreadIn, ...mentionsIn] : unreadIn
+  if (!listed.some(end => convoId.endsWith(end))) return true
+  return push.kind === 'deletion' && push.convoId === convoId ? undefined : false
 }
 
 async function findAnswered(api: Api, shown: Shown[]): Promise<Shown[]> {
@@ -81,13 +107,18 @@ async function isSettled(api: Api, { convoId, seq }: Shown): Promise<boolean> {
 /** Registers the result of `options.renewPush`, whether or not the app is running. Call it on `pushsubscriptionchange`. */
 export async function resubscribePush(
   options: Options,
-  { url, timeoutMs = DEFAULT_TIMEOUT_MS }: { url?: string; timeoutMs?: number } = {},
+  { url, maxSize, timeoutMs = DEFAULT_TIMEOUT_MS }: Omit<PushOptions, 'serverKey'> & { timeoutMs?: number } = {},
 ): Promise<void> {
   const checked = checkOptions(options)
   const { renewPush } = checked
   if (!renewPush) throw new CatbirdError('InvalidRequest', 'resubscribePush needs the option renewPush')
-  await asDevice(checked, timeoutMs, async device => {
+  await asDevice(checked, { timeoutMs }, async device => {
     const { serverKey } = await device.api.call('getPushKey', {})
-    await putSubscription(device, device.api, await renewSubscription(device, renewPush, { serverKey, url }), renewPush)
+    await putSubscription(
+      device,
+      device.api,
+      await renewSubscription(device, renewPush, { serverKey, url, maxSize }),
+      renewPush,
+    )
   })
 }

@@ -6,7 +6,7 @@ import { CatbirdError, toError } from '../base/errors.js'
 import { createContext } from '../device/open.js'
 import type { Options } from '../model/types.js'
 import type { OpenStore, Records } from '../store/store.js'
-import { KeptSession } from './keptsession.js'
+import { KeptSession, type SessionNeeds } from './keptsession.js'
 import { PushStore } from './pushstore.js'
 import { ReadOnlyApi } from './readonlyapi.js'
 
@@ -24,7 +24,7 @@ interface Visit {
 /** Runs `work` for at most `timeoutMs`, and then closes the store and keeps or ends the session. */
 export async function visit<T>(
   options: Options,
-  { timeoutMs, pushes = 0 }: { timeoutMs: number; pushes?: number },
+  { timeoutMs, ...needs }: SessionNeeds & { timeoutMs: number },
   work: (visit: Visit) => Promise<T>,
 ): Promise<T> {
   if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS))
@@ -34,7 +34,7 @@ export async function visit<T>(
   const api = new ReadOnlyApi(options, lifetime)
   const pushStore = PushStore.of(options)
   const release = pushStore?.hold()
-  api.kept = pushStore && new KeptSession(pushStore, api.session, pushes)
+  api.kept = pushStore && new KeptSession(pushStore, api.session, needs)
   const opening = openForReading(options)
   try {
     const working = opening.then(store => work({ api, lifetime, store, pushStore }))

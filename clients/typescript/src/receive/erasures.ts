@@ -1,5 +1,6 @@
 import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
+import { meaningOf } from '../content/meaning.js'
 import { addRepetition, duplicateKey, marksOf } from '../messages/duplicates.js'
 import type { Header } from '../mls/header.js'
 import type { LogEntry } from '../model/types.js'
@@ -11,14 +12,15 @@ import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 
 const MAX_DELETED_AT_ONCE = 100
+const MAX_NOTIFIED = 20
 /** More than the user can queue, so that a full outbox still takes a retraction. */
 const MAX_QUEUED_WITH_RETRACTIONS = 500
 
-/** Deletes entries of the log. */
-async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1): Promise<void> {
+/** Deletes entries of the log. `notify` are the accounts that they mention. */
+async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1, notify?: string[]): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await compareAndDelete(api, convoId, marks)
+      await compareAndDelete(api, convoId, marks, notify)
       return
     } catch (cause) {
       const error = toError(cause)
@@ -38,7 +40,7 @@ export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
  * After a restore, a seq can belong to another message. So it compares each entry with the log first, and fails with a
  * temporary error if contact with the server was interrupted since then.
  */
-async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promise<void> {
+async function compareAndDelete(api: Api, convoId: string, marks: Mark[], notify: string[] = []): Promise<void> {
   const { interruptions } = api
   const seqs: number[] = []
   // A shared message has no seq.
@@ -50,7 +52,11 @@ async function compareAndDelete(api: Api, convoId: string, marks: Mark[]): Promi
   while (seqs.length > 0) {
     if (interruptions !== api.interruptions)
       throw new CatbirdError('Unavailable', 'the connection was interrupted during a deletion', { temporary: true })
-    await api.call('deleteMessages', { convoId, seqs: seqs.splice(0, MAX_DELETED_AT_ONCE) }, 1)
+    await api.call(
+      'deleteMessages',
+      { convoId, seqs: seqs.splice(0, MAX_DELETED_AT_ONCE), ...(notify.length > 0 && { notify }) },
+      1,
+    )
   }
 }
 
@@ -74,10 +80,16 @@ export class Erasures {
   /** Makes one attempt to delete the messages at these positions, and their repetitions. */
   async erase(positions: number[]): Promise<void> {
     const marks: Mark[] = []
+    const mentioned: string[] = []
     for (const position of new Set(positions)) {
-      marks.push(...(await marksOf(this.context.records, this.state.id, await this.context.messages.read(position))))
+      const item = await this.context.messages.read(position)
+      marks.push(...(await marksOf(this.context.records, this.state.id, item)))
+      const { kind, mentions = [] } = meaningOf(item, 0)
+      // The server has not learned the mentions of an edit.
+      if (kind === 'message') mentioned.push(...mentions)
     }
-    await this.context.wait(({ api }) => deleteEntries(api, this.state.id, marks))
+    const notify = [...new Set(mentioned)].slice(0, MAX_NOTIFIED)
+    await this.context.wait(({ api }) => deleteEntries(api, this.state.id, marks, 1, notify))
   }
 
   /** Makes eraseQueued() delete a message if the server still has it, and queues its retraction if it needs one. */

@@ -6,9 +6,10 @@ import { parseHeader } from '../mls/header.js'
 import { coversUnread, forgetCoverage } from '../messages/coverage.js'
 import { epochStarted, keysMayBeUsed, keysSkipped } from '../state/epochs.js'
 import { noteGaps, noteEarlier, whileMember } from '../messages/gaps.js'
-import { reviewHoles } from '../messages/heard.js'
+import { forgetSenders, reviewHoles } from '../messages/heard.js'
 import { patchPosition } from '../state/patch.js'
 import * as queue from '../state/queue.js'
+import { reviewed } from '../state/review.js'
 import type { Mark, Snapshot } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -147,6 +148,26 @@ export class Log {
   /** Fetches and applies new entries for as long as the device has their keys. */
   fetch(ahead?: Ahead): Promise<void> {
     return this.#read(() => this.state.current.group !== undefined, Infinity, ahead)
+  }
+
+  /**
+   * Applies the entries of a push, and skips the messages between them without recording gaps. So only a notification
+   * may call it, on its view of the store. It returns false if the device lacks a commit.
+   */
+  applyPushed(entries: Entry[]): Promise<boolean> {
+    const { state } = this
+    return state.batch(async () => {
+      for (const entry of entries) {
+        const before = state.current
+        if (entry.seq <= before.seq) continue
+        if (before.group?.epoch !== entry.epoch - (entry.messageType === 'commit' ? 1 : 0)) return false
+        const skipped = entry.seq - before.seq - 1
+        // A review would only request the timers, and the caller has checked that the device has them.
+        await state.updateSoon(reviewed(), skipped > 0 ? [keysSkipped(before, skipped), forgetSenders()] : [])
+        await this.entries.apply(entry)
+      }
+      return true
+    })
   }
 
   /** Asks whether the part of the log that the account may read goes beyond the device's position. */

@@ -28,7 +28,11 @@ export interface Alert {
 
 /** The `data` of a notification. */
 export type AlertData = Pick<Recipient, 'url' | 'storeName'> &
-  Pick<Alerted, 'convoId' | 'seq'> & { kind?: 'request' | 'mention' }
+  Pick<Alerted, 'convoId' | 'seq'> & {
+    kind?: 'request' | 'mention'
+    /** The server's time in the push, if there was one. */
+    at?: number
+  }
 
 interface Content extends MessageSummary {
   /** The name of the conversation. */
@@ -98,7 +102,7 @@ export function showAlert(
   registration: ServiceWorkerRegistration,
   { storeName }: Pick<Recipient, 'storeName'>,
   alert: Alert,
-  { convoId, seq, navigate }: Pick<Alerted, 'convoId' | 'seq'> & { navigate?: string },
+  { convoId, seq, at, navigate }: Pick<AlertData, 'convoId' | 'seq' | 'at'> & { navigate?: string },
   source: 'page' | 'push',
 ): Promise<void> {
   return changeRecipients(async all => {
@@ -117,8 +121,8 @@ export function showAlert(
     if (!isNew && source === 'page' && !isOutdated) return
     const { title, body } = source === 'page' ? alert : (shown ?? alert)
     const data = shown
-      ? dataOf(shown)
-      : { url: recipient.url, storeName, convoId, seq, ...(alert.passesMute && { kind: 'mention' }) }
+      ? { ...dataOf(shown), ...(dataOf(shown).seq === seq && at && { at }) }
+      : { url: recipient.url, storeName, convoId, seq, at, ...(alert.passesMute && { kind: 'mention' }) }
     const sound = isNew && !alert.settled ? { renotify: true } : { silent: true }
     await display(registration, title, { body, data, tag: convoId, navigate, ...sound })
     if (!isNew) return

@@ -8,8 +8,8 @@ const TIMEOUT_MS = 60_000
 
 export const canNotify = (): boolean => 'serviceWorker' in navigator && 'Notification' in window
 
-/** What a click opens if the browser shows a push by itself. */
-export const clickUrl = (url: string): string => url + routeOf('{convoId}')
+/** Asks for pushes that carry their message. `url` is what a click opens if the browser shows one by itself. */
+export const pushOptions = (url: string) => ({ url: url + routeOf('{convoId}'), maxSize: 4096 })
 
 /**
  * Returns the browser's subscription. Tabs take turns, or one could end what another has just made. A browser that
@@ -43,7 +43,7 @@ export function addRecipient(recipient: Recipient): Promise<void> {
 export async function subscribe(me: Catbird, url: string, signal: AbortSignal): Promise<void> {
   const serverKey = await me.pushKey()
   const subscription = await renewPush(serverKey)
-  if (!signal.aborted) await me.subscribePush(subscription, { serverKey, url: clickUrl(url) })
+  if (!signal.aborted) await me.subscribePush(subscription, { serverKey, ...pushOptions(url) })
 }
 
 /** Also ends the subscription in the browser, which stops the pushes even if the server cannot be reached. */

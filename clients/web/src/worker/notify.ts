@@ -9,9 +9,10 @@ import { LIST, routeOf } from '../platform/route.js'
 import { askToJoin } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
+import { afterDeletions, showDeletion } from './deletion.js'
 import { loadCachedLanguage } from './offline.js'
 import { worker } from './scope.js'
-import { resubscribe, tidy, type OptionsOf } from './upkeep.js'
+import { resubscribe, tagOf, tidy, type OptionsOf } from './upkeep.js'
 
 /**
  * How long a push waits for its text. WebKit may end the worker after 10 seconds, and iOS guarantees not even those.
@@ -51,9 +52,6 @@ async function decrypt(
   return { ...alert, settled: content.settled, passesMute: content.passesMute, seq: content.latest?.seq }
 }
 
-/** The requests to join a group have one notification, beside that of its messages. */
-const tagOf = ({ kind, convoId }: Push) => (kind === 'request' ? `requests/${convoId}` : convoId)
-
 async function groupName(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<string> {
   return plain((await readPush(await optionsOf(recipient), push, readLimit()))?.name ?? '')
 }
@@ -74,9 +72,12 @@ async function appPages() {
   return windows.filter(page => page.url.replace(/(index\.html)?([?#].*)?$/, '') === worker.registration.scope)
 }
 
+const isInUse = async () => (await appPages()).some(page => page.focused)
+
 function generalText({ kind = 'message', unread = 1 }: Partial<Push> = {}): string {
   if (kind === 'test') return t('Notifications work on this device.')
   if (kind === 'message') return countNew(unread)
+  if (kind === 'deletion') return t('This message was deleted.')
   return kind === 'invitation' ? t('New invitation') : t('New request')
 }
 
@@ -84,10 +85,16 @@ const routeTo = (convoId?: string) => (convoId ? routeOf(convoId) : LIST)
 
 async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, navigate?: string): Promise<void> {
   // It ends before anything is shown, because Safari may stop the worker then.
-  const tidying = tidy(optionsOf, tagOf(push))
+  const tidying = tidy(optionsOf, push)
   if (push.kind === 'request') {
     const [name] = await Promise.all([groupName(push, recipient, optionsOf).catch(() => ''), tidying])
     return showRequests(push, recipient, name, navigate)
+  }
+  if (push.kind === 'deletion') {
+    await showDeletion(push, recipient, await optionsOf(recipient), { tidying, navigate })
+    if (await isInUse()) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
+    else if (push.badge !== undefined) setBadge(push.badge)
+    return
   }
   const inTime = <T>(work: Promise<T>) => Promise.race([work.catch(console.warn), after(patienceMs())])
   const [alert, name = ''] = await Promise.all([
@@ -96,18 +103,18 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
   ])
   await tidying
   // A push can be hours old, and an app that is in use counts for itself.
-  const isInUse = (await appPages()).some(page => page.focused)
-  if (push.badge !== undefined && !alert?.settled && !isInUse) setBadge(push.badge)
+  const isUsed = await isInUse()
+  if (push.badge !== undefined && !alert?.settled && !isUsed) setBadge(push.badge)
   const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : (alert?.seq ?? push.seq)
   const shown = alert ?? { title: name || 'Catbird', body: generalText(push) }
-  await showAlert(worker.registration, recipient, shown, { convoId: push.convoId, seq, navigate }, 'push')
-  if (alert?.settled && isInUse) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
+  await showAlert(worker.registration, recipient, shown, { convoId: push.convoId, seq, at: push.at, navigate }, 'push')
+  if (alert?.settled && isUsed) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
 }
 
 /** It shows something in time whatever goes wrong: Safari cancels a subscription whose pushes show nothing. */
 async function onPush(push: Push | undefined, optionsOf: OptionsOf, navigate: Navigate): Promise<void> {
   const route = routeTo(push?.convoId)
-  const options = { tag: 'general', renotify: true }
+  const options = push?.kind === 'deletion' ? { tag: push.convoId, silent: true } : { tag: 'general', renotify: true }
   const showGeneral = () =>
     display(worker.registration, 'Catbird', {
       ...options,
@@ -123,7 +130,7 @@ async function onPush(push: Push | undefined, optionsOf: OptionsOf, navigate: Na
     await tidy(optionsOf)
     await inTurn(showGeneral)
   }
-  const shown = show().catch((error: unknown) => {
+  const shown = afterDeletions(push, show).catch((error: unknown) => {
     console.warn(error)
     return inTurn(showGeneral)
   })
@@ -143,7 +150,7 @@ async function onUnsent(report: Unsent): Promise<void> {
   if (!alert) return closeAlerts(worker.registration, storeName, tag)
   await after(SENDING_MS)
   const recipient = (await recipients()).find(one => one.storeName === storeName)
-  if (!recipient || (await appPages()).some(page => page.focused)) return
+  if (!recipient || (await isInUse())) return
   const data: Partial<AlertData> = { url: recipient.url, storeName, convoId: alert.convoId }
   await inTurn(async () => {
     if (reports.get(storeName) === report)

@@ -80,8 +80,12 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
       ? ['Disappearing message']
       : truth.versionsOf(said).map(text => withNames(text, truth))
     ).includes(body.replace(/^\(\d+ new\) /, ''))
+  /** The push about a deletion has taken the text away. */
+  const isReplaced = ({ route, body }: Notice) =>
+    truth.all('deleted').some(({ chat }) => chat.route === route) &&
+    /^(This message was deleted\.|New message|\d+ new messages)$/.test(body)
 
-  for (const notice of notices) {
+  for (const notice of notices.filter(notice => !isReplaced(notice))) {
     const [chat, detail] = [truth.chatAt(notice.route.replace('requests/', '')), `${notice.title}: ${notice.body}`]
     const said =
       chat && truth.in(chat, 'said').find(said => truth.witnessed(device, chat, said) && isAbout(notice, said))
@@ -106,7 +110,7 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
   for (const chat of truth.chatsOf(device.person)) {
     const last = newest(unseen(chat, viewer, lastOpen).filter(({ start }) => start > since))
     const shown = notices.filter(({ route }) => route === chat.route)
-    if (!last[0] || shown.some(notice => last.some(said => isAbout(notice, said)))) continue
+    if (!last[0] || shown.some(notice => isReplaced(notice) || last.some(said => isAbout(notice, said)))) continue
     const isInvitation = truth.isInvited(chat, device.person)
     const detail = `${last[0].text} (shown: ${shown.map(({ body }) => body).join(', ') || 'nothing'})`
     findings.push({ kind: isInvitation ? 'no text for an invitee' : 'missing notification', detail })
