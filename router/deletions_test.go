@@ -12,6 +12,7 @@ func TestInvalidDeletionsAndExpiries(t *testing.T) {
 	for _, seqs := range []any{nil, []int{}, []int{1, 0}, []string{"one"}, make([]int, conversation.MaxDeletions+1)} {
 		e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": seqs}).want(t, conversation.InvalidRequest)
 	}
+	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{1}, "notify": []string{"bob"}}).want(t, conversation.InvalidRequest)
 	for _, seconds := range []int{0, -1} {
 		e.post(alice, "sendMessage", obj{"convoId": group, "ciphertext": []byte("a"), "epoch": 0, "expiresIn": seconds}).want(t, conversation.InvalidRequest)
 	}
