@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { repositoryIdentity, summarize, type Conversation } from '@catbird/client'
 import { joined, methodOf, newDid, open, pair, until } from './support/clients.js'
+import { Network } from './support/network.js'
+import { when } from './support/timeline.js'
 
 const hasNone = async (chat: Conversation, did: string) => (await chat.messagesOf(did)).length === 0
 
@@ -37,6 +39,40 @@ test('a removal deletes what was posted while it was on its way, and is told fro
   assert.ok(await hasNone(aliceChat, carol.did))
   await aliceChat.add(bob.did)
   assert.deepEqual(await aliceChat.departures(), [{ did: carol.did, by: carol.did }])
+})
+
+test('the deletions of a removal go on after a restart, and spare what is written after a return', async t => {
+  const network = new Network()
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: network.fetch })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await aliceChat.appoint(carol.did)
+  const spam = await Promise.all(Array.from({ length: 41 }, (_, i) => bobChat.post(`Spam ${String(i)}`)))
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.id === spam.at(-1))
+
+  // The app closes when the removal is done, and no deletion is.
+  network.refuses = method => method === 'sendMessage'
+  const refused = network.refused.promise
+  const removal = assert.rejects(aliceChat.remove(bob.did, { deleteMessages: true }), { code: 'Closed' })
+  await refused
+  await alice.close()
+  await removal
+  await until(carol, 'change', () => !carolChat.info.members.includes(bob.did))
+  await until(bob, 'change', () => bobChat.info.status === 'removed')
+  await carolChat.add(bob.did)
+  const sorry = await (await joined(bob, id)).post('Sorry')
+
+  const again = await open(t, { ...alice.options, fetch })
+  const timeline = await carolChat.timeline({ limit: 100 })
+  t.after(() => {
+    timeline.close()
+  })
+  const deleted = () => timeline.entries.filter(entry => entry.kind === 'message' && entry.deleted).length
+  await when(timeline, () => deleted() >= spam.length)
+  const last = await again.conversation(id).post('All gone')
+  await until(carol, 'change', () => carolChat.info.lastMessage?.id === last)
+  assert.deepEqual(await carolChat.messagesOf(bob.did), [sorry])
 })
 
 test('letIn() without the right to add returns an error', async t => {

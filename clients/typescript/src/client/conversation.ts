@@ -2,7 +2,7 @@ import { CallOrder } from '../atproto/callorder.js'
 import { checkAppUrl } from '../atproto/chatlink.js'
 import type { Handles } from '../atproto/handles.js'
 import { formatJoinLink } from '../atproto/joinlink.js'
-import { Deferred, within } from '../base/async.js'
+import { Deferred } from '../base/async.js'
 import { hasBinaryBlobs } from '../base/binary.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
@@ -69,10 +69,6 @@ import type { UnknownFields } from './unknownfields.js'
 
 const TYPING_INTERVAL_MS = 2000
 const MAX_ADDED = 50
-/** The outbox holds 100 changes. */
-const DELETED_TOGETHER = 40
-/** How long the deletion of an account's messages waits for held ones. */
-const HELD_MS = 30_000
 
 export interface WriteOptions {
   /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
@@ -213,25 +209,14 @@ export class Conversation {
     return this.#owner.call('messagesOf', this.id, await this.#owner.handles.toDid(did))
   }
 
-  /** Like delete(), for all messages of an account that this device has, including those that arrive meanwhile. */
+  /** Like delete(), for all messages of an account that this device has. It goes on after a restart. */
   deleteMessagesOf(did: string): Promise<void> {
-    return this.#deleteAll(did)
+    return this.#purge(did, false)
   }
 
-  /** It starts at once, so that the outbox keeps the first deletions. After `removal`, the account cannot write. */
-  async #deleteAll(did: string, removal?: Promise<unknown>): Promise<void> {
-    const done = new Set<string>()
-    const deleteStored = async () => {
-      const ids = (await this.messagesOf(did)).filter(id => !done.has(id))
-      for (let at = 0; at < ids.length; at += DELETED_TOGETHER) {
-        const batch = ids.slice(at, at + DELETED_TOGETHER)
-        await Promise.all(batch.map(id => this.delete(id).catch(ignore('MessageNotFound'))))
-        for (const id of batch) done.add(id)
-      }
-    }
-    await Promise.all([deleteStored(), removal])
-    await this.#awaitHeld()
-    await deleteStored()
+  #purge(account: string, removes: boolean): Promise<void> {
+    const dids = this.#owner.handles.toDids([account], 1)
+    return this.#order.run(dids, ([did = '']) => this.#owner.call('purge', this.id, did, removes))
   }
 
   /** Returns the former members whose departure is in the timeline, the latest first. */
@@ -582,7 +567,7 @@ export class Conversation {
     const removal = this.#changeFor([did], ([found = '']) =>
       found === this.#owner.did ? { kind: 'leave' } : { kind: 'remove', did: found },
     )
-    await (deletes ? this.#deleteAll(did, removal.catch(ignore('TargetNotMember'))) : removal)
+    await (deletes ? Promise.all([removal.catch(ignore('TargetNotMember')), this.#purge(did, true)]) : removal)
   }
 
   /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
@@ -713,16 +698,6 @@ export class Conversation {
   /** @internal */
   entriesChanged(): void {
     for (const wake of this.#timelines) wake()
-  }
-
-  async #awaitHeld(): Promise<void> {
-    const released = new Deferred()
-    const check = () => {
-      if (this.#info.held === 0 || this.#closed) released.resolve()
-    }
-    this.#readers.add(check)
-    check()
-    await within(HELD_MS, released.promise, () => undefined).finally(() => this.#readers.delete(check))
   }
 
   #timed<D extends Pick<Draft, 'expiresIn'>>(draft: D): D {

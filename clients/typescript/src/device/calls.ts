@@ -23,6 +23,7 @@ import type { Keeper } from './keeper.js'
 import type { Listing } from './listing.js'
 import type { Operations } from './operations.js'
 import type { People } from './people.js'
+import type { Purges } from './purges.js'
 import type { Shares } from './shares.js'
 import { sendTyping } from './typing.js'
 
@@ -34,6 +35,7 @@ export interface Components {
   links: JoinLinks
   listing: Listing
   people: People
+  purges: Purges
   push: WebPush
   shares: Shares
   subscription: Subscription
@@ -96,7 +98,7 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
       value === undefined ? context.records.delete(`notes/${name}`) : context.records.set(`notes/${name}`, value),
   }) satisfies Partial<Handlers<Operations>>
 
-function ofConversations({ context, actors, directs, listing, people, shares, timelines }: Components) {
+function ofConversations({ context, actors, directs, listing, people, purges, shares, timelines }: Components) {
   // Concurrent requests could overtake each other.
   const preferences = new Serial()
   async function setPreference(
@@ -127,6 +129,7 @@ function ofConversations({ context, actors, directs, listing, people, shares, ti
     },
     approve: (convoId, shown) => actors.get(convoId).approve(shown),
     skipSendAgain: (convoId, ids) => actors.get(convoId).skipSendAgain(ids),
+    purge: (convoId, did, removes) => purges.start(convoId, did, removes),
     shareHistory: (convoId, dids) => shares.shareWith(convoId, dids),
     skipShareHistory: convoId => actors.get(convoId).update(skipNewDevices),
     unsharedPins: convoId => shares.unsharedPins(convoId),

@@ -19,6 +19,7 @@ import { Listing } from './listing.js'
 import { createContext, openStore } from './open.js'
 import type { Backend, Operations, Result } from './operations.js'
 import { People } from './people.js'
+import { Purges } from './purges.js'
 import { Shares } from './shares.js'
 import { receiveTyping } from './typing.js'
 
@@ -36,6 +37,7 @@ export class Device implements Backend {
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
   readonly #links: JoinLinks
+  readonly #purges: Purges
   readonly #push: WebPush
   readonly #shares: Shares
   readonly #subscription: Subscription
@@ -51,6 +53,7 @@ export class Device implements Backend {
     this.#keeper = new Keeper(context, this.#timelines.follower, fetchFilesTotal)
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#links = new JoinLinks(context, this.#actors, id => this.#listing.fetch(id))
+    this.#purges = new Purges(context, this.#actors, this.#timelines)
     this.#push = new WebPush(context, renewPush)
     this.#shares = new Shares(context, this.#actors, this.#timelines.follower)
     this.#subscription = new Subscription(context)
@@ -62,6 +65,7 @@ export class Device implements Backend {
       links: this.#links,
       listing: this.#listing,
       people: new People(context, identity, this.#actors),
+      purges: this.#purges,
       push: this.#push,
       shares: this.#shares,
       subscription: this.#subscription,
@@ -154,6 +158,7 @@ export class Device implements Backend {
     // An unlisted conversation waits for the listing, which shows whether its invitation needs an answer.
     for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wakeSoon()
     this.#keeper.start()
+    this.#purges.resume()
     this.#shares.start()
 
     const ended = new Deferred()

@@ -29,6 +29,8 @@ export interface Operations extends TimelineOperations, FileOperations {
   strangerName(did: string): Promise<string | undefined>
   approve(convoId: string, shown: Unconfirmed): Promise<void>
   skipSendAgain(convoId: string, ids?: string[]): Promise<void>
+  /** Deletes the messages of an account. With `removes`, its removal has just been queued. */
+  purge(convoId: string, did: string, removes: boolean): Promise<void>
   shareHistory(convoId: string, dids: string[]): Promise<void>
   skipShareHistory(convoId: string): Promise<void>
   unsharedPins(convoId: string): Promise<string[]>

@@ -2,7 +2,7 @@
 import type { Loss } from '../mls/header.js'
 import type { Setting } from '../model/types.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
-import type { Mark, KnownLoss, Pending, Queued, Snapshot } from './snapshot.js'
+import type { Mark, KnownLoss, Pending, Purge, Queued, Snapshot } from './snapshot.js'
 
 /** Makes a request the pending one. */
 export const stage = (pending: Pending) => patchQueue({ pending })
@@ -56,6 +56,15 @@ export function copying({ outbox }: Snapshot, key: string | undefined, position?
 export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | 'last'): Patch {
   const others = redo.filter(old => !changes.some(({ key }) => key === old.key))
   return patchQueue({ redo: place === 'first' ? [...changes, ...others] : [...others, ...changes] })
+}
+
+/** A later purge of an account includes the earlier one. */
+export const owePurge = ({ purges = [] }: Snapshot, purge: Purge) =>
+  patchQueue({ purges: [...purges.filter(({ did }) => did !== purge.did), purge] })
+
+export function settlePurge({ purges = [] }: Snapshot, done: Purge): Patch {
+  const rest = purges.filter(purge => purge !== done)
+  return patchQueue({ purges: rest.length > 0 ? rest : undefined })
 }
 
 /** The device has detected that the server has lost entries. */

@@ -44,6 +44,14 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
 /** A message that the server does not have. `error` is set once it has failed, and `editOf` if it was an edit. */
 export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData; editOf?: string }
 
+/** The user has asked to delete the messages of `did` when the timeline had this number of `rows`. */
+export interface Purge {
+  did: string
+  rows: number
+  /** Whether the user has also removed the account, which can write until that is done. */
+  removes: boolean
+}
+
 /** A request that the server may or may not have stored. */
 export interface Pending {
   /** The request, unless it is sendMessage, which is built from `message` to store the ciphertext only once. */
@@ -234,6 +242,8 @@ export interface Queue {
   renames?: readonly Rename[]
   /** The latest loss that this device has detected, and whether it must still tell the others. */
   loss?: KnownLoss
+  /** The requests to delete all messages of an account. The outbox is too small for their deletions. */
+  purges?: readonly Purge[]
   /** The accounts that this device has added, until it has shared the history with them. */
   owedShare?: string[]
   /** On an admin's device, the members who have got a device since the last share for them. */

@@ -1,5 +1,7 @@
 // What a timeline has of the people who leave it: their messages, and who has removed them.
 import type { History } from '../messages/history.js'
+import { MAIN } from '../messages/rows.js'
+import type { Purge } from '../state/snapshot.js'
 import type { Departure } from './types.js'
 import { newestRows } from './view.js'
 
@@ -8,6 +10,19 @@ export async function messagesOf(history: History, did: string): Promise<string[
   const ids: string[] = []
   for await (const { row } of newestRows(history))
     if (row.kind === 'message' && row.sender === did && !row.erased) ids.push(row.id)
+  return ids
+}
+
+/** Like messagesOf, but of the messages since the request, it returns only those from before the account's removal. */
+export async function toPurge(history: History, { did, rows, removes }: Purge): Promise<string[]> {
+  let ids: string[] = []
+  let hasGone = !history.state.current.info.members.includes(did)
+  for await (const { owner, place, row } of newestRows(history)) {
+    const isLater = owner === history && place.list === MAIN && place.index >= rows
+    if (isLater && row.kind === 'joined' && row.did === did) [ids, hasGone] = [[], true]
+    if (row.kind === 'message' && row.sender === did && !row.erased && (!isLater || (removes && hasGone)))
+      ids.push(row.id)
+  }
   return ids
 }
 

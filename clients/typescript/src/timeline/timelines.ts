@@ -11,16 +11,17 @@ import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
 import { nextSetting } from '../state/queue.js'
 import { currentName, hasUnsentFiles } from '../state/renames.js'
-import type { Item } from '../state/snapshot.js'
+import type { Item, Purge } from '../state/snapshot.js'
 import { MAX_LEAD_MS } from '../messages/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
 import { hideDisproved } from './disproved.js'
-import { departuresIn, messagesOf } from './former.js'
+import { departuresIn, messagesOf, toPurge } from './former.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
+import { MAIN } from '../messages/rows.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
 import { hasIrreplaceable, offerAgain, summarizeOffer } from '../catchup/resend.js'
 import { isShared } from '../catchup/share/choose.js'
@@ -152,6 +153,16 @@ export class Timelines {
   messagesOf(convoId: string, did: string): Promise<string[]> {
     const history = this.#history(convoId)
     return this.follower.read(history, () => messagesOf(history, did))
+  }
+
+  countRows(convoId: string): Promise<number> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => history.rows.count(MAIN))
+  }
+
+  toPurge(convoId: string, purge: Purge): Promise<string[]> {
+    const history = this.#history(convoId)
+    return this.follower.read(history, () => toPurge(history, purge))
   }
 
   departures(convoId: string) {
