@@ -83,9 +83,12 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   useEvents(me, 'conversation', 'change')
   const isOwn = link.creator === me.did
   const joined = isOwn ? undefined : me.conversations().find(({ id, info }) => id === status?.convoId && isOpen(info))
+  // The user may have been removed while the app was closed.
+  const inbox = useLoaded(() => me.loadInbox(), [me])
+  const isCurrent = !!(inbox.value ?? inbox.error)
   useEffect(() => {
-    if (joined) navigate(routeOf(joined.id))
-  }, [joined])
+    if (joined && isCurrent) navigate(routeOf(joined.id))
+  }, [joined, isCurrent])
   async function ask(signal: AbortSignal) {
     agreed = undefined
     const convoId = await me.askToJoin(location.hash)
