@@ -27,7 +27,7 @@ export async function openSettings(page: Page): Promise<void> {
   await page.getByText('This device', { exact: true }).waitFor()
 }
 
-/** Uses the settings, because the warning about a lost device may stand before the offer. */
+/** Uses the settings, because the list offers notifications only once it has a conversation. */
 export async function turnOnNotifications(page: Page): Promise<void> {
   const { hash } = new URL(page.url())
   await openSettings(page)

@@ -9,7 +9,7 @@ import { Demo, screenshots, watchedContext } from './support.js'
 import { setWindow, usePushService, WITH_WORKER } from './worker-support.js'
 
 const banner = (page: Page, text: string) => page.locator('.app-notice:visible', { hasText: text })
-const RISK = 'If you lose this device, you lose the history of 1 chat.'
+const RISK = 'If you lose your device and have no backup, you can lose the history of 1 chat.'
 const backups = (page: Page) => page.getByRole('list', { name: 'Backups' }).locator('strong')
 
 async function enter(page: Page, code: string): Promise<void> {
@@ -50,7 +50,7 @@ test('the automatic backup', async t => {
   })
 
   await t.test('starts when the code is entered', async () => {
-    await banner(alice, 'you lose the history of 2 chats').waitFor()
+    await banner(alice, 'lose the history of 2 chats').waitFor()
     await press(alice, 'Set up')
     assert.doesNotMatch(
       await dialog(alice, 'Set up your backup').getByText('can lose your messages').innerText(),
@@ -139,7 +139,7 @@ test('the automatic backup', async t => {
 
   await t.test('brings the name and the messages to a new phone', async () => {
     const phone = await demo.open('alice', { size: 'phone', device: 'phone' })
-    await banner(phone, 'You have a backup').waitFor()
+    for (const way of ['Enter code', 'Get history']) await banner(phone, 'earlier messages').getByText(way).waitFor()
     await screenshots(phone, 'backup-found')
     await press(phone, 'Enter code')
     await backups(phone).getByText('An earlier device').waitFor()
@@ -147,8 +147,11 @@ test('the automatic backup', async t => {
     await screenshots(phone, 'backup-enter')
     await enter(phone, code.toLowerCase())
     await phone.getByText(/^Your messages are back\. The backup reaches up to .+ at \d+:\d\d/).waitFor()
-    await banner(phone, 'If it is lost, remove it').waitFor()
+    await banner(phone, 'do you still have it?').getByText('tablet').waitFor()
     await screenshots(phone, 'backup-old-device')
+    await press(phone, 'No')
+    assert.ok(await phone.getByRole('radio', { name: 'Lost or broken' }).isChecked())
+    await press(phone, 'Cancel')
     await row(phone, 'Climbing').click()
     for (const text of ['First', 'Last']) await log(phone).getByText(text).waitFor()
     assert.equal(await log(phone).getByText('are not on this device').count(), 0)
@@ -226,7 +229,7 @@ test('after a theft', async t => {
   })
 })
 
-test('the warning about a lost device comes before the offer of notifications', async t => {
+test('the warning about a lost device does not hide the offer of notifications', async t => {
   const [demo, service] = await Promise.all([Demo.start({ HISTORY_QUOTA_BYTES: '1000000' }), startPushService()])
   t.after(() => {
     service.close()
@@ -240,8 +243,9 @@ test('the warning about a lost device comes before the offer of notifications', 
   await list(bob).waitFor()
   await bob.evaluate(async () => (await me.create({ name: 'Notes' })).post('Only here'))
   await banner(bob, RISK).waitFor()
+  await list(bob).getByRole('button', { name: 'Turn on notifications' }).waitFor()
   await press(bob, 'Dismiss')
-  await banner(bob, 'Get a notification').waitFor()
+  await banner(bob, RISK).waitFor({ state: 'detached' })
   await bob.reload() // Dismissing is no decision.
   await banner(bob, RISK).waitFor()
 })

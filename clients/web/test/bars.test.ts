@@ -54,7 +54,7 @@ test('the bars of a club of 13', async t => {
 
   await t.test('a bar that blocks comes first and stays, and the others follow when they are dismissed', async () => {
     await demo.open('bob', { device: 'phone' })
-    await showsOnly(bob, 'Is it yours?')
+    await showsOnly(bob, 'do you still have it?')
     await bob.evaluate(() => {
       Object.defineProperty(navigator, 'onLine', { value: false, configurable: true })
       dispatchEvent(new Event('offline'))
@@ -62,11 +62,11 @@ test('the bars of a club of 13', async t => {
     await showsOnly(bob, 'You are offline')
     assert.equal(await bars(bob).getByRole('button').count(), 0)
     await bob.evaluate(() => Reflect.deleteProperty(navigator, 'onLine') && dispatchEvent(new Event('online')))
-    await showsOnly(bob, 'Is it yours?')
+    await showsOnly(bob, 'do you still have it?')
     await bob.setViewportSize(SIZES.phone) // A banner that has no room there does not displace the bar.
     await showsOnly(bob, 'added you to this group')
     await bob.setViewportSize(SIZES.desktop)
-    await showsOnly(bob, 'Is it yours?')
+    await showsOnly(bob, 'do you still have it?')
     await dismiss(bob)
     await showsOnly(bob, 'added you to this group')
     await dismiss(bob)

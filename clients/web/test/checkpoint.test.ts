@@ -61,7 +61,7 @@ test('the progress of the service worker', async t => {
   const chat = await alice.create({ name: 'Climbing', members: ['did:example:bob'] })
   await show(bob, chat.id)
   await button(bob, 'Accept').click()
-  await press(bob, 'Turn on')
+  await press(bob, 'Turn on notifications')
   await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
 
   const requests: string[] = []

@@ -142,7 +142,7 @@ test('everyday use', async t => {
   })
 
   await t.test('nobody is asked about a device that was removed', async () => {
-    const question = alice.getByText('Is it yours?')
+    const question = alice.getByText('do you still have it?')
     await question.waitFor()
     await openSettings(alice)
     await press(alice, /^Remove phone/)

@@ -59,9 +59,9 @@ test('notifications', async t => {
   let payload = ''
 
   await t.test('are offered once there is a conversation', async () => {
-    await bob.getByText('Get a notification when somebody writes.').waitFor()
+    await button(bob, 'Turn on notifications').waitFor()
     await screenshots(bob, 'notifications-offer')
-    await press(bob, 'Turn on')
+    await press(bob, 'Turn on notifications')
     await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
   })
 

@@ -146,7 +146,7 @@ test('people', async t => {
     await carol.getByRole('list', { name: 'Devices' }).getByText('Chrome on Linux', { exact: true }).waitFor()
     await list(carol).getByText('Carol Okafor @carol').waitFor()
     const phone = await demo.open('carol', { tour: true, device: 'phone' })
-    await carol.getByText(/New on your account: Chrome on Linux \(added /).waitFor()
+    await carol.getByText(/Chrome on Linux \(added .+ signed in \(/).waitFor()
     await phone.context().close()
     await screenshots(carol, 'settings-names')
   })

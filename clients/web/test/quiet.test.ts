@@ -100,7 +100,7 @@ test('a quiet app', async t => {
   })
 
   const phone = await demo.open('alice', { device: 'phone', size: 'phone' })
-  const question = alice.getByText('Is it yours?')
+  const question = alice.getByText('do you still have it?')
 
   await t.test('one banner shows at a time, and none inside a conversation on a phone', async () => {
     await show(alice, group)
@@ -126,9 +126,14 @@ test('a quiet app', async t => {
     await screenshots(bob, 'offline-chat')
   })
 
-  await t.test('"Is it yours?" ends when the user has compared codes with that device', async () => {
+  await t.test('the question about a new device also answers its request for the history', async () => {
     await screenshots(phone, 'history-offer')
-    await press(phone, 'Get history')
+    await press(alice, 'Dismiss')
+    await press(phone, 'Get history') // The request brings the question back.
+    await press(alice, 'Yes')
+    await dialog(alice, 'Send your history').waitFor()
+    assert.equal(await alice.getByText('asks for your message history').count(), 0)
+    await alice.keyboard.press('Escape')
     await press(alice, 'Answer')
     await Promise.all([press(phone, 'The codes match'), press(alice, 'The codes match')])
     await phone.getByText(/Received \d+ messages/).waitFor()
@@ -136,7 +141,7 @@ test('a quiet app', async t => {
     assert.equal(await question.count(), 0)
   })
 
-  await t.test('"Is it yours?" takes a yes, and a no leads to the removal', async () => {
+  await t.test('the question takes a yes, and a no leads to the removal', async () => {
     const tablet = await demo.open('alice', { device: 'tablet' })
     await demo.open('alice', { device: 'stolen' })
     await question.filter({ hasText: 'tablet' }).waitFor()

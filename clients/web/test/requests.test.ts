@@ -20,6 +20,7 @@ test('requests and devices that are gone', async t => {
   const asking = 'asks for your message history'
 
   await t.test('a browser does not show the request of the device that it has lost', async () => {
+    await press(laptop, 'Yes')
     await press(phone, 'Get history')
     await laptop.getByText(asking).waitFor()
     await phone.goto('about:blank')
@@ -30,6 +31,8 @@ test('requests and devices that are gone', async t => {
     const tablet = await demo.open('bob', { device: 'tablet' })
     await tablet.getByText(asking).waitFor()
     await press(tablet, 'Dismiss')
+    await phone.getByText('do you still have it?').filter({ hasText: 'tablet' }).waitFor()
+    await press(phone, 'Yes')
     await press(tablet, 'Get history')
     await phone.getByText(asking).filter({ hasText: 'tablet' }).waitFor()
     const shown = await phone.getByText(asking).count()

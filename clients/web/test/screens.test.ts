@@ -160,7 +160,7 @@ test('no screen has a text from outside the catalog, or a clipped button', async
   await button(phone, 'Get history').waitFor()
   await check(phone, 'new-device')
   await phone.close()
-  await bob.getByText('Is it yours?').waitFor()
+  await bob.getByText('do you still have it?').waitFor()
   await check(bob, 'list')
   await press(bob, 'Yes')
   await openSettings(bob)

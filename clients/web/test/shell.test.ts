@@ -139,8 +139,9 @@ test('blocking hides an invitation, and unblocking shows it again', async () => 
 
 test('a new device is announced, and gets the history after both compare a code', async () => {
   phone = await demo.open('alice', { device: 'phone', size: 'phone' })
-  await alice.getByText('New on your account').waitFor()
+  await alice.getByText('do you still have it?').waitFor()
   await alice.reload()
+  await press(alice, 'Yes')
   await press(phone, 'Get history')
   await phone.getByText('answer the request there').waitFor()
   await alice.getByText('asks for your message history').waitFor()
@@ -305,7 +306,11 @@ test('a transfer names the group that the other device has yet to continue', asy
   await row(waiting, 'Check the members to continue').first().waitFor()
   laptop = await demo.open('bob', { device: 'second' })
   await press(laptop, 'Get history')
-  await press(waiting, 'Answer')
+  await press(waiting, 'Yes')
+  // If the request arrives after that answer, it gets its own banner.
+  const answer = waiting.getByRole('button', { name: 'Answer', exact: true })
+  await answer.or(waiting.getByRole('dialog')).waitFor()
+  if (await answer.isVisible()) await answer.click()
   for (const page of [waiting, laptop]) await press(page, 'The codes match')
   await laptop
     .getByRole('dialog')

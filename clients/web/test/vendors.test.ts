@@ -80,7 +80,7 @@ test('notifications on phones', async t => {
     return chat
   }
   const [climbing, books, choir] = [await join('Climbing'), await join('Books'), await join('Choir')]
-  await press(bob, 'Turn on')
+  await press(bob, 'Turn on notifications')
   await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
 
   /** Waits for the push of a kind, in a conversation. */

@@ -2,6 +2,7 @@
 import { newRecoveryCode, type HistoryProgress } from '@catbird/client/archive'
 import { listBackups, replaceBackup, restoreBackups, startBackup } from '@catbird/client/backup'
 import { useState } from 'preact/hooks'
+import { askAbout, loadDevices } from '../session/devices.js'
 import { setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -134,12 +135,18 @@ export function EnterCode() {
   const [code, setCode] = useState('')
   const [progress, onProgress] = useState<HistoryProgress | undefined>(undefined)
   async function restore(signal: AbortSignal) {
+    const { older } = await loadDevices(me, account)
     const { backups, missing, earlier, createdAt, partial } = await restoreBackups(me, code, { signal, onProgress })
     setPreference(account, 'backupOffered', 'done')
     if (earlier && (await askToDeleteEarlier())) await replaceBackup(me, earlier)
     if (missing > 0)
       throw new Error(t('Some of your messages are back, but a part of the backup is missing. Try again.'))
-    setPreference(account, 'historyOffered', 'restored')
+    setPreference(account, 'historyOffered', 'dismissed')
+    // Whoever restores a backup has often lost a device, which stays signed in until it is removed.
+    askAbout(
+      account,
+      older.map(({ deviceId }) => deviceId),
+    )
     // After a change of codes, the other backups usually have the code that this device has just used.
     const hasOthers = !earlier && backups < (list?.backups.length ?? 0)
     const date = formatMoment(createdAt)

@@ -1,7 +1,9 @@
 import type { DeviceInfo } from '@catbird/client'
+import { ownHistoryRequest } from '@catbird/client/archive'
 import { listBackups, type BackupStatus } from '@catbird/client/backup'
-import type { ComponentChildren } from 'preact'
+import type { ComponentChildren, VNode } from 'preact'
 import { useMemo } from 'preact/hooks'
+import type { OwnDevices } from '../session/devices.js'
 import { setPreference, usePreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
@@ -11,7 +13,9 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 import { EnterCode, NewCode } from './Code.js'
 import { useBackupOnLeaving } from './leaving.js'
 import { Manage } from './Manage.js'
+import { OtherDevices } from './OtherDevices.js'
 import { describeLeftOut, describeProblem, useStatus } from './status.js'
+import { ReceiveHistory } from './Transfer.js'
 
 /** Returns the account's backups, as long as this device has none and its user has not decided against one. */
 function useUndecided(status?: BackupStatus | 'off') {
@@ -37,32 +41,53 @@ function useAtRisk(): number {
   return chats.length - others.length
 }
 
-/** Offers the account's backups to a device without one, and reports that the device's own has stopped. */
-export function Urgent() {
-  const session = useSession()
-  const { account, show } = useShell()
+/** Asks about other devices, offers the earlier messages, and reports that the device's backup has stopped. */
+export function Notices({ devices }: { devices?: OwnDevices }) {
   const status = useStatus()
-  const list = useUndecided(status)
-  const offered = usePreference(account, 'backupOffered')
   useBackupOnLeaving(typeof status === 'object')
-  if (list?.backups.length && !offered)
-    return (
-      <Banner
-        kind="restore"
-        icon="download"
-        action={[
-          t('Enter code'),
-          () => {
-            show(<EnterCode />)
-          },
-        ]}
-        onDismiss={() => {
-          setPreference(account, 'backupOffered', 'dismissed')
-        }}
-      >
-        {t('You have a backup of your messages.')}
-      </Banner>
-    )
+  return (
+    <>
+      <OtherDevices devices={devices} />
+      <EarlierMessages hasBackup={!!useUndecided(status)?.backups.length} hasOlderDevice={!!devices?.older.length} />
+      <Stopped status={status} />
+    </>
+  )
+}
+
+/** Offers both ways to get the earlier messages: a backup, and a transfer, which may have been interrupted. */
+function EarlierMessages({ hasBackup, hasOlderDevice }: { hasBackup: boolean; hasOlderDevice: boolean }) {
+  const { me } = useSession()
+  const { account, show } = useShell()
+  const [backup, history] = [usePreference(account, 'backupOffered'), usePreference(account, 'historyOffered')]
+  const { value: unfinished } = useLoaded(async () => (await ownHistoryRequest(me))?.confirmed, [me, history])
+  const mayRestore = hasBackup && !backup
+  const mayTransfer = history !== 'dismissed' && (!!unfinished || (!history && hasOlderDevice))
+  const way = (label: string, dialog: VNode): [string, () => void] => [
+    label,
+    () => {
+      show(dialog)
+    },
+  ]
+  const [action, instead] = [
+    ...(mayRestore ? [way(t('Enter code'), <EnterCode />)] : []),
+    ...(mayTransfer ? [way(t('Get history'), <ReceiveHistory />)] : []),
+  ]
+  if (!action) return null
+  const dismiss = () => {
+    if (mayRestore) setPreference(account, 'backupOffered', 'dismissed')
+    if (mayTransfer) setPreference(account, 'historyOffered', 'dismissed')
+  }
+  const kind = mayRestore ? 'restore' : 'history'
+  return (
+    <Banner kind={kind} icon="download" action={action} instead={instead} onDismiss={dismiss}>
+      {t('You can bring your earlier messages to this device.')}
+    </Banner>
+  )
+}
+
+function Stopped({ status }: { status?: BackupStatus | 'off' }) {
+  const session = useSession()
+  const { show } = useShell()
   if (status === 'off' || !status?.error) return null
   return (
     <Banner
@@ -85,11 +110,11 @@ export function Offer({ devices, children }: { devices?: DeviceInfo[]; children:
   const list = useUndecided(useStatus())
   if (!list || !devices) return null
   if (list.backups.some(backup => devices.some(({ deviceId }) => deviceId === backup.deviceId))) return null
-  return list.quota === 0 ? <>{children}</> : <Risk hasOtherDevices={devices.length > 0} />
+  return list.quota === 0 ? <>{children}</> : <Risk />
 }
 
 /** Dismissing it is no decision, so it returns with the next start. */
-function Risk({ hasOtherDevices }: { hasOtherDevices: boolean }) {
+function Risk() {
   const { account, show } = useShell()
   const count = useAtRisk()
   if (count === 0) return null
@@ -101,15 +126,9 @@ function Risk({ hasOtherDevices }: { hasOtherDevices: boolean }) {
   }
   return (
     <Banner kind="backup" icon="warning" action={[t('Set up'), setUp]} instead={[t('No backup'), decline]}>
-      {sentences(
-        hasOtherDevices
-          ? t('If you lose your devices, you lose the history of {count, plural, one {# chat} other {# chats}}.', {
-              count,
-            })
-          : t('If you lose this device, you lose the history of {count, plural, one {# chat} other {# chats}}.', {
-              count,
-            }),
-        t('A backup prevents that.'),
+      {t(
+        'If you lose your device and have no backup, you can lose the history of {count, plural, one {# chat} other {# chats}}.',
+        { count },
       )}
     </Banner>
   )

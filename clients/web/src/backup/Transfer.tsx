@@ -7,11 +7,10 @@ import {
   type HistoryRequest,
 } from '@catbird/client/archive'
 import type { VNode } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import { recognizeDevice } from '../devices/NewDevice.js'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { IncludeFiles } from '../media/FileSpace.js'
-import { devicesChanged, loadDevices, useDevices } from '../session/devices.js'
-import { setPreference } from '../session/preferences.js'
+import { devicesChanged, loadDevices, recognizeDevice, useDevices } from '../session/devices.js'
+import { preference, setPreference } from '../session/preferences.js'
 import { useSession, type Session } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { shortTitleOf } from '../session/titles.js'
@@ -164,6 +163,7 @@ export function ReceiveHistory() {
         setPreference(account, 'historyOffered', 'started')
         const { messages, incomplete } = await request.confirm(options)
         setPreference(account, 'historyOffered', 'dismissed')
+        if (!preference(account, 'backupOffered')) setPreference(account, 'backupOffered', 'dismissed')
         const received = t('Received {count, plural, one {# message} other {# messages}}.', { count: messages })
         return [received, ...describeMissing(incomplete, session)]
       }}
@@ -175,11 +175,18 @@ export function ReceiveHistory() {
   )
 }
 
-/** The side of the device that has the messages. */
-export function SendHistory({ request }: { request: HistoryRequest }) {
+/** The side of the device that has the messages. It calls `onUnfinished` if it is closed before they are sent. */
+export function SendHistory({ request, onUnfinished }: { request: HistoryRequest; onUnfinished: () => void }) {
   const session = useSession()
   const { deviceId, status } = request
   const [files, setFiles] = useState(true)
+  const isSent = useRef(false)
+  useEffect(
+    () => () => {
+      if (!isSent.current) onUnfinished()
+    },
+    [],
+  )
   return (
     <Transfer
       title={t('Send your history')}
@@ -188,6 +195,7 @@ export function SendHistory({ request }: { request: HistoryRequest }) {
       transfer={async options => {
         const waiting = session.me.inbox().flatMap(({ info }) => (info.acceptedElsewhere ? [info] : []))
         await request.approve({ ...options, files })
+        isSent.current = true
         const sent = t('Your history was sent.')
         if (waiting.length === 0) return [sent]
         return [

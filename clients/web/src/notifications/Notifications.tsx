@@ -8,7 +8,7 @@ import { useShell } from '../session/shell.js'
 import { currentLanguage, t } from '../text/translate.js'
 import { Banner } from '../ui/Banner.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
-import { toast } from '../ui/index.js'
+import { Icon, toast } from '../ui/index.js'
 import { check, pushProblems } from './check.js'
 import { addRecipient, canNotify, removeRecipient } from './subscription.js'
 import { TestItem } from './TestItem.js'
@@ -69,13 +69,12 @@ function useNotifications(): void {
   )
 }
 
-/** Runs the notifications, and offers them once there is a conversation. */
-export function NotificationOffer() {
+/** Runs the notifications, and says what keeps the device from getting them. */
+export function NotificationBanner() {
   const { me } = useSession()
   const { account, show } = useShell()
   const choice = usePreference(account, 'notifications')
   const problem = usePreference(account, 'pushProblem')
-  const { value: worker } = useLoaded(async () => canNotify() && navigator.serviceWorker.ready, [])
   useNotifications()
   useEvents(me, 'conversation')
   const dismiss = () => {
@@ -99,33 +98,34 @@ export function NotificationOffer() {
       </Banner>
     )
   }
-  if (choice || me.conversations().length === 0) return null
-  if (needsHomeScreen())
-    return (
-      <Banner
-        kind="notifications"
-        icon="bell"
-        action={[
-          t('Show how'),
-          () => {
-            show(<HomeScreen />)
-          },
-        ]}
-        onDismiss={dismiss}
-      >
-        {t('To get notifications, add Catbird to your Home Screen.')}
-      </Banner>
-    )
-  if (!worker || Notification.permission === 'denied') return null
+  if (choice || me.conversations().length === 0 || !needsHomeScreen()) return null
   return (
     <Banner
-      kind="notifications"
+      kind="homeScreen"
       icon="bell"
-      action={[t('Turn on'), () => void turnOn(account).catch(toast)]}
+      action={[
+        t('Show how'),
+        () => {
+          show(<HomeScreen />)
+        },
+      ]}
       onDismiss={dismiss}
     >
-      {t('Get a notification when somebody writes.')}
+      {t('To get notifications, add Catbird to your Home Screen.')}
     </Banner>
+  )
+}
+
+/** This button stands below the chats until the user has decided, and takes no room from them. */
+export function NotificationOffer() {
+  const { account } = useShell()
+  const choice = usePreference(account, 'notifications')
+  const { value: worker } = useLoaded(async () => canNotify() && navigator.serviceWorker.ready, [])
+  if (choice || !worker || Notification.permission === 'denied') return null
+  return (
+    <button class="inbox-offer" onClick={() => void turnOn(account).catch(toast)}>
+      <Icon name="bell" /> {t('Turn on notifications')}
+    </button>
   )
 }
 

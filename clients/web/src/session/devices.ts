@@ -4,10 +4,12 @@ import { useEffect } from 'preact/hooks'
 import { noteDevices } from '../text/devicenames.js'
 import { useLoaded } from '../ui/hooks.js'
 import type { Account } from './account.js'
+import { preference, setPreference, usePreference } from './preferences.js'
 import { useSession } from './session.js'
 import { useShell } from './shell.js'
 
 const MAX_REMEMBERED = 10
+const MAX_UNANSWERED = 10
 const COOKIE_SECONDS = 400 * 86_400
 const CHANGED = 'catbird-devices'
 
@@ -83,4 +85,28 @@ export function useDevices() {
     }
   }, [me])
   return loaded
+}
+
+const unanswered = (account: Account) => preference(account, 'newDevices').split('\n').filter(Boolean)
+
+/** Release 0.3 has stored the start of a random id. */
+const isEntryOf = (deviceId: string, entry: string) => [deviceId, `Device ${deviceId.slice(0, 8)}`].includes(entry)
+
+/** Makes the app ask whether the user has these devices. It stores that, because the client reports a device once. */
+export function askAbout(account: Account, deviceIds: string[]): void {
+  const all = new Set([...unanswered(account), ...deviceIds])
+  setPreference(account, 'newDevices', [...all].slice(-MAX_UNANSWERED).join('\n'))
+}
+
+/** Ends the question about a device that the user has recognized. */
+export function recognizeDevice(account: Account, deviceId: string): void {
+  const others = unanswered(account).filter(entry => !isEntryOf(deviceId, entry))
+  setPreference(account, 'newDevices', others.join('\n'))
+}
+
+/** Returns those of the devices about which the user has yet to answer. */
+export function useUnanswered(devices: DeviceInfo[] = []): DeviceInfo[] {
+  const { account } = useShell()
+  usePreference(account, 'newDevices')
+  return unanswered(account).flatMap(entry => devices.filter(({ deviceId }) => isEntryOf(deviceId, entry)))
 }

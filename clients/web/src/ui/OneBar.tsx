@@ -12,7 +12,7 @@ const BLOCKING = ['disconnected', 'closed', 'strangers', 'offline'] as const
 const DISMISSIBLE = [
   'signIn',
   'historyRequest',
-  'newDevice',
+  'otherDevice',
   'lostDevices',
   'unconfirmed',
   'added',
@@ -23,12 +23,11 @@ const DISMISSIBLE = [
   'noDevice',
   'restore',
   'backupFailed',
-  'oldDevice',
   'backup',
   'notificationsStopped',
   'update',
   'history',
-  'notifications',
+  'homeScreen',
 ] as const
 
 export type BarKind = (typeof BLOCKING | typeof DISMISSIBLE)[number]

@@ -290,7 +290,7 @@ test('a device that is not the user’s leads to the page where sessions end', a
   assert(await page.getByLabel('Somebody else can use it').isChecked())
   await screenshots(page, 'real-not-mine')
   await press(page, 'Remove device')
-  await page.getByText('Is it yours?').waitFor({ state: 'detached' })
+  await page.getByText('do you still have it?').waitFor({ state: 'detached' })
 })
 
 test('signing out leaves nothing of the account', async () => {

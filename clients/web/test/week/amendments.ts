@@ -4,6 +4,11 @@ import type { Message } from './screen.js'
 import { labelOf, type Said } from './truth.js'
 
 export const DELETED = 'This message was deleted.'
+
+/** Returns for how many deleted messages a text stands. Those of a removed member share one line. */
+export const deletionsIn = (text: string) =>
+  text === DELETED ? 1 : Number(/^(\d+) messages were deleted\.$/.exec(text)?.[1] ?? 0)
+
 const [GONE, ELSEWHERE] = ['This message is gone.', 'This message is not on this device.']
 
 /** Returns what was never true of a message. */

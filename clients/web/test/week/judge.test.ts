@@ -132,7 +132,7 @@ test('raw ids and errors', () => {
 })
 
 test('there is room for one banner, and for none in a conversation on a phone', () => {
-  const banners = ['Get a notification when somebody writes.', 'Keep a backup.']
+  const banners = ['Keep a backup.', 'Keep a backup.']
   assert.deepEqual(inFrame(list({ banners }), alice), ['banner too many'])
   assert.deepEqual(inFrame(list({ banners: banners.slice(1) }), alice), [])
   assert.deepEqual(inFrame(conversation([], { banners: banners.slice(1) }), alice), ['banner too many'])
@@ -140,7 +140,7 @@ test('there is room for one banner, and for none in a conversation on a phone', 
 })
 
 test('a bar leaves no room for a banner, or for another bar', () => {
-  const banners = ['Get a notification when somebody writes.']
+  const banners = ['Keep a backup.']
   assert.deepEqual(inFrame(conversation([], { banners, bars: ['Timer'] }), laptop), ['banner too many'])
   assert.deepEqual(inFrame(conversation([], { bars: ['Timer', 'No device'] }), laptop), ['banner too many'])
 })
@@ -152,14 +152,20 @@ test('an ordinary member may meet five different bars and warnings, on all devic
     judge.checkCalm(truth)
     return judge.faults.filter(fault => fault.startsWith('too much'))
   }
-  const five = [...['A', 'B', 'C', 'D', 'A'].map(label => ({ bars: [label] })), { banners: ['Keep a backup.'] }]
+  const texts = ['A.', '… and … wrote. Really.', '… wrote.', '1 chat.', '2 chats.', 'Get history.', 'Answer.']
+  const five = texts.map(text => ({ wordings: [text] }))
   const sixth = { warnings: ['carol.test may not have this.'] }
   assert.deepEqual([tooMuch(alice, ...five, sixth), tooMuch(bob, ...five)], [[], []])
-  assert.deepEqual(tooMuch(laptop, sixth), ['too much to meet, bob’s phone: 6: A, B, C, D, backup, Missed messages'])
+  assert.deepEqual(tooMuch(laptop, sixth), [
+    'too much to meet, bob’s phone: 6: A. | … wrote. | # chat. | Get history. | Answer. | … may not have …',
+  ])
 })
 
 test('a question needs a reason, and ends with its answer', () => {
-  const [isItYours, invitation] = [list({ banners: ['Is it yours?'] }), ['alice.test invited you to this group.']]
+  const [isItYours, invitation] = [
+    list({ banners: ['Is it yours, and do you still have it?'] }),
+    ['alice.test invited you to this group.'],
+  ]
   assert.deepEqual(inFrame(isItYours, bob, beforeHistory), [])
   assert.deepEqual(inFrame(conversation([], { prompts: invitation }), carol), [])
   for (const screen of [

@@ -6,6 +6,7 @@ import { ABOUT_MEMBERS, GOOD_NEWS, NOT_DELIVERED, isBannerCalledFor, isPromptCal
 import type { Notice, Row, Screen } from './screen.js'
 import { missingFrom, readTimeline } from './timeline.js'
 import { labelOf, type Chat, type Device, type Fact, type Said, type Truth } from './truth.js'
+import { CANNOT_INVITE, falseRequests, isBlocked, unlabeledRequests } from './unwanted.js'
 
 const FAULTS = [
   'missing message',
@@ -46,15 +47,17 @@ export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
   const chat = screen.chat && viewer.truth.chatAt(screen.chat.route)
   const as = (kind: Finding['kind'], details: string[]) => details.map(detail => ({ kind, detail }))
   const aboutMembers = prompts.filter(text => ABOUT_MEMBERS.some(({ pattern }) => pattern.test(text)))
+  const follows = (kind: 'cutOff' | 'removed') => !!chat && viewer.truth.in(chat, kind).length > 0
+  const isExpected = (alert: string) =>
+    GOOD_NEWS.test(alert) ||
+    (NOT_DELIVERED.test(alert) && follows('cutOff')) ||
+    (alert.startsWith(CANNOT_INVITE) && isBlocked(viewer))
   const room = screen.chat && viewer.device.kind !== 'laptop' ? 0 : 1
   return [
     ...as('raw id', screen.text.match(RAW_ID) ?? []),
     ...as(
       'error',
-      alerts.filter(
-        text =>
-          !GOOD_NEWS.test(text) && !(chat && NOT_DELIVERED.test(text) && viewer.truth.in(chat, 'cutOff').length > 0),
-      ),
+      alerts.filter(text => !isExpected(text)),
     ),
     ...as(
       'banner too many',
@@ -66,6 +69,7 @@ export function judgeFrame(screen: Screen, viewer: Viewer): Finding[] {
       ...prompts.filter(text => !aboutMembers.includes(text) && !isPromptCalledFor(text, viewer, chat)),
     ]),
     ...as('false line', screen.chat && !chat ? [`nobody started the chat ${screen.chat.title}`] : []),
+    ...as('false line', chat ? falseRequests(screen, chat, viewer) : []),
     ...(screen.chat && chat ? readTimeline(screen.chat.entries, chat, viewer).faults : []),
   ]
 }
@@ -160,6 +164,7 @@ export class Judge {
     const findings: Finding[] = [
       ...missingFrom(shown, chat, viewer),
       ...stale.map(detail => ({ kind: 'stale message' as const, detail })),
+      ...unlabeledRequests(screen, chat, viewer).map(detail => ({ kind: 'missing line' as const, detail })),
       ...judgeState(screen, chat, viewer).map(detail => ({ kind: 'false line' as const, detail })),
     ]
     return findings.filter(finding => !this.#findings.has(keyOf(viewer.device, finding)))
@@ -186,7 +191,7 @@ export class Judge {
     return [...this.#met]
       .filter(([person]) => isOrdinary(person, truth))
       .map(([person, met]) => {
-        const detail = `${met.size}: ${[...met].join(', ')}`
+        const detail = `${met.size}: ${[...met].join(' | ')}`
         if (met.size > MAX_MET)
           this.record(truth.all('signedIn').find(({ device }) => device.person === person)!.device, [
             { kind: 'too much to meet', detail },

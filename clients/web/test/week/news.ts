@@ -39,7 +39,8 @@ function mostUnread(chat: Chat, { truth, device }: Viewer): number {
 export function isTitleOf(chat: Chat, title: string, viewer: Viewer): boolean {
   const { truth, device } = viewer
   const name = truth.nameOf(chat)
-  return name ? title === name : personIn(title, viewer) === truth.members(chat).find(other => other !== device.person)
+  const other = truth.in(chat, 'added').find(({ who }) => who !== device.person)?.who
+  return name ? title === name : personIn(title, viewer) === other
 }
 
 /** Judges the list of a device that has caught up. */

@@ -41,10 +41,39 @@ export class Organizer extends Writer {
         await chooseSharing(page, chat)
         await button(page, 'Create with a link').click()
       })
-      await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
-      await button(page, 'Copy link').click()
-      await page.getByText('The link is copied.').waitFor()
-      return page.evaluate(() => navigator.clipboard.readText())
+      return copyLink(page)
+    })
+  }
+
+  copiesLink(chat: Chat): Promise<string> {
+    return this.inChat(chat, async ({ page }) => {
+      await button(page, 'Details').click()
+      await button(page, 'Invite with a link').click()
+      return copyLink(page)
+    })
+  }
+
+  /** Opens an invitation link while signed in. */
+  asksAgain(link: string, chat: Chat): Promise<void> {
+    return this.visits(async ({ page }) => {
+      const end = this.world.truth.begin({ kind: 'asked', chat, who: this.person })
+      await button(page, 'Ask to join').click()
+      await page.getByText('You have asked to join').waitFor()
+      end()
+    }, link)
+  }
+
+  refuses(chat: Chat, other: Named): Promise<void> {
+    return this.inChat(chat, async visit => {
+      const refuse = visit.page.getByRole('button', { name: /^Refuse: / })
+      assert.ok(await visit.until(({ requests }) => requests?.length === 1), 'nobody asks')
+      await this.awaitChat(visit, chat)
+      await visit.photograph()
+      const end = this.world.truth.begin({ kind: 'refused', chat, who: other.person })
+      await refuse.click()
+      await button(visit.page.getByRole('dialog'), 'Refuse').click()
+      await refuse.waitFor({ state: 'detached' })
+      end()
     })
   }
 
@@ -121,6 +150,37 @@ export class Organizer extends Writer {
     })
   }
 
+  removesAndDeletes(chat: Chat, other: Named): Promise<void> {
+    return this.inDetails(chat, async ({ page }) => {
+      const { truth } = this.world
+      const spam = truth.in(chat, 'said').filter(({ by }) => by === other.person)
+      const end = truth.begin(
+        { kind: 'removed', chat, by: this.person, who: other.person },
+        ...spam.map(message => ({ kind: 'deleted' as const, chat, message })),
+      )
+      await actionsFor(page, other).click()
+      await page.getByRole('menuitem', { name: 'Remove from group' }).click()
+      await button(page, `Remove, and delete their ${String(spam.length)} messages for everybody`).click()
+      await actionsFor(page, other).waitFor({ state: 'detached' })
+      end()
+    })
+  }
+
+  /** Blocks the other side of a direct chat from its menu, which also leaves the chat. */
+  blocks(chat: Chat, other: Named): Promise<void> {
+    return this.inChat(chat, async ({ page }) => {
+      const end = this.world.truth.begin(
+        { kind: 'blocked', by: this.person, who: other.person },
+        { kind: 'left', chat, who: this.person },
+      )
+      await button(page, 'Conversation actions').click()
+      await page.getByRole('menuitem', { name: 'Block' }).click()
+      await button(page.getByRole('dialog'), 'Block').click()
+      await log(page).waitFor({ state: 'detached' })
+      end()
+    })
+  }
+
   appoints(chat: Chat, other: Named): Promise<void> {
     return this.inDetails(chat, async ({ page }) => {
       const end = this.world.truth.begin({ kind: 'appointed', chat, by: this.person, who: other.person })
@@ -184,6 +244,13 @@ async function chooseSharing(page: Page, { shares }: Chat): Promise<void> {
     box.checked = false
     box.dispatchEvent(new Event('change', { bubbles: true }))
   })
+}
+
+async function copyLink(page: Page): Promise<string> {
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+  await button(page, 'Copy link').click()
+  await page.getByText('The link is copied.').waitFor()
+  return page.evaluate(() => navigator.clipboard.readText())
 }
 
 const handlesOf = (people: Named[]) => people.map(({ account }) => account.handle).join(', ')

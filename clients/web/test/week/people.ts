@@ -35,8 +35,10 @@ export class Person extends Organizer {
     return this.visits(receiver =>
       from.visits(async sender => {
         const end = this.world.truth.begin({ kind: 'gotHistory', device: this, from })
-        await this.answer(receiver, 'historyOffer', 'Get history')
-        await from.answer(sender, 'historyRequest', 'Answer')
+        // The question returns with the request, so “Yes” cannot come too early.
+        await from.answer(sender, 'otherDevice', 'Dismiss')
+        await this.answer(receiver, 'earlierMessages', 'Get history')
+        await from.answer(sender, 'otherDevice', 'Yes')
         const pages = [receiver.page, sender.page]
         const [code, other] = await Promise.all(pages.map(page => page.locator('.secret').innerText()))
         assert.equal(code, other)
@@ -70,7 +72,7 @@ export class Person extends Organizer {
       const { truth } = this.world
       const backup = truth.all('backedUp').findLast(({ device }) => device === lost)
       const end = truth.begin({ kind: 'gotHistory', device: this, from: lost, backup })
-      await this.answer(visit, 'restore', 'Enter code')
+      await this.answer(visit, 'earlierMessages', 'Enter code')
       await visit.page.getByLabel('Recovery code').fill(code)
       await button(visit.page, 'Restore').click()
       await visit.page.getByRole('dialog').waitFor({ state: 'detached' })

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DELETED } from './amendments.js'
-import { Judge, type Finding } from './judge.js'
+import { Judge, judgeFrame, type Finding } from './judge.js'
 import type { Entry, Message, Notice, Row, Screen } from './screen.js'
 import { Truth, type Chat, type Device, type Said } from './truth.js'
+import { CANNOT_INVITE } from './unwanted.js'
 
 const truth = new Truth()
 const route = '#/chat/1'
@@ -162,4 +163,26 @@ test('a message has reached only a lost phone, and its author was not told', () 
   assert.deepEqual(faultsAfter('bob.test may not have this.'), [])
   happen({ kind: 'sentAgain', chat, message: said })
   assert.deepEqual(faultsAfter(), [])
+})
+
+test('a removed member’s messages, request and invitation', () => {
+  happen(
+    { kind: 'removed', chat, by: 'alice', who: 'carol' },
+    { kind: 'asked', chat, who: 'carol' },
+    { kind: 'blocked', by: 'bob', who: 'carol' },
+  )
+  const inFrame = (screen: Screen) => kinds(judgeFrame(screen, viewer))
+  assert.deepEqual(inFrame(showing([message('2 messages were deleted.')])), ['false line'])
+  happen({ kind: 'deleted', chat, message: say('carol', 'Spam') })
+  assert.deepEqual(inFrame(showing([message('2 messages were deleted.')])), [])
+
+  const asking = (row: string) => ({ ...showing([]), requests: [`carol.test ${row}`] })
+  for (const row of ['was a member before', 'Refuse Let in', 'was removed by an admin Refuse Add again'])
+    assert.deepEqual(inFrame(asking(row)), ['false line'], row)
+  const lacksLabel = (row: string) =>
+    new Judge().outstanding(asking(row), chat, viewer).some(({ detail }) => detail.startsWith('carol.test'))
+  assert.deepEqual([lacksLabel('Refuse'), lacksLabel('was removed by an admin Refuse')], [true, false])
+
+  const refusal = { ...NOTHING, alerts: [CANNOT_INVITE] }
+  assert.deepEqual([inFrame(refusal), judgeFrame(refusal, { ...viewer, device: carol! })], [['error'], []])
 })

@@ -25,44 +25,36 @@ const isOpen = ({ end }: { end: number }, { since }: Viewer) => end > since
 const backupsOf = ({ truth, device }: Viewer) =>
   truth.all('backedUp').filter(fact => fact.device.person === device.person)
 
+const hasHistory = (viewer: Viewer, device = viewer.device) =>
+  viewer.truth.all('gotHistory').some(fact => fact.device === device && !isOpen(fact, viewer))
+
 export const BANNERS = {
-  notifications: {
-    pattern: /notification/,
-    isCalledFor: viewer =>
-      !viewer.truth.all('subscribed').some(fact => fact.device === viewer.device && !isOpen(fact, viewer)),
+  homeScreen: {
+    pattern: /To get notifications, add Catbird to your Home Screen/,
+    isCalledFor: ({ device }) => device.kind === 'iPhone',
   },
   backup: {
-    pattern: /Keep a backup|you lose the history/,
+    pattern: /Keep a backup|lose the history/,
     isCalledFor: viewer => !backupsOf(viewer).some(fact => !isOpen(fact, viewer)),
   },
-  restore: {
-    pattern: /You have a backup/,
+  earlierMessages: {
+    pattern: /bring your earlier messages/,
     isCalledFor: viewer =>
-      backupsOf(viewer).some(fact => fact.device !== viewer.device) &&
-      !viewer.truth.all('gotHistory').some(fact => fact.device === viewer.device && !isOpen(fact, viewer)),
+      !hasHistory(viewer) &&
+      (viewer.truth.laterDevices().some(({ device }) => device === viewer.device) ||
+        backupsOf(viewer).some(fact => fact.device !== viewer.device)),
   },
-  oldDevice: {
-    pattern: /If it is lost, remove it/,
-    isCalledFor: ({ truth, device }) => truth.all('gotHistory').some(fact => fact.device === device && fact.backup),
-  },
-  /** It ends when the user has compared codes with that device. */
-  newDevice: {
-    pattern: /Is it yours\?/,
+  /** A device asks about a new one until their codes are compared, and after a restore about the older ones. */
+  otherDevice: {
+    pattern: /do you still have it\?/,
     isCalledFor: viewer =>
+      viewer.truth.all('gotHistory').some(fact => fact.device === viewer.device && fact.backup) ||
       viewer.truth
         .laterDevices()
         .some(
           ({ device }) =>
-            device.person === viewer.device.person &&
-            device !== viewer.device &&
-            !viewer.truth.all('gotHistory').some(fact => fact.device === device && !isOpen(fact, viewer)),
+            device.person === viewer.device.person && device !== viewer.device && !hasHistory(viewer, device),
         ),
-  },
-  historyOffer: {
-    pattern: /Get history/,
-    isCalledFor: viewer =>
-      viewer.truth.laterDevices().some(({ device }) => device === viewer.device) &&
-      !viewer.truth.all('gotHistory').some(fact => fact.device === viewer.device && !isOpen(fact, viewer)),
   },
   historyRequest: {
     pattern: /asks for your message history/,
@@ -138,7 +130,21 @@ const PROMPTS: Question[] = [
       !!chat &&
       truth
         .in(chat, 'asked')
-        .some(({ who }) => !truth.in(chat, 'added').some(fact => fact.who === who && fact.end <= since)),
+        .some(
+          ({ who, start }) =>
+            !truth.in(chat, 'added', 'refused').some(f => f.who === who && f.start > start && f.end <= since),
+        ),
+  },
+  { pattern: /^Refuse .+\?$/, isCalledFor: viewer => viewer.truth.all('refused').some(fact => isOpen(fact, viewer)) },
+  {
+    pattern: /^Block .+\?$/,
+    isCalledFor: viewer =>
+      viewer.truth.all('blocked').some(fact => fact.by === viewer.device.person && isOpen(fact, viewer)),
+  },
+  {
+    pattern: /is not in this conversation\. Invite again$/,
+    isCalledFor: ({ truth, device }, chat) =>
+      !!chat && !chat.name && truth.in(chat, 'left').some(({ who }) => who !== device.person),
   },
   {
     pattern: INVITATION,

@@ -129,9 +129,11 @@ export class Reader implements Device {
       const { page } = visit
       await this.awaitList(visit) // No person is done before the app has joined the group that let them in.
       const end = this.world.truth.begin({ kind: 'subscribed', device: this })
-      await openSettings(page)
+      const isOffered = this.world.truth.chatsOf(this.person).length > 0
+      if (!isOffered) await openSettings(page)
       const stored = page.waitForResponse(response => response.url().endsWith('putPushSubscription') && response.ok())
-      await page.getByRole('switch', { name: 'Notify me on this device' }).click()
+      if (isOffered) await button(page, 'Turn on notifications').click()
+      else await page.getByRole('switch', { name: 'Notify me on this device' }).click()
       await stored
       end()
     })

@@ -31,6 +31,10 @@ export interface Screen {
   banners: string[]
   /** The labels of the bars below a conversation. */
   bars?: string[]
+  /** The texts of the banners and the bars, with “…” for each name and date. */
+  wordings?: string[]
+  /** The rows of the bar with the requests to join. */
+  requests?: string[]
   /** The warnings below and between messages. */
   warnings?: string[]
   /** The bars below a conversation, and the titles of dialogs. */
@@ -63,6 +67,12 @@ export function watchScreen(origin: string): void {
   function writtenIn(element: HTMLElement): string {
     const shown = textOf(visible('.message-text', element)[0])
     return visible('.mention', element).reduce((text, mention) => text.replace(textOf(mention), mention.title), shown)
+  }
+
+  function wordingOf(element: HTMLElement): string {
+    const copy = (element.querySelector('p') ?? element).cloneNode(true) as HTMLElement
+    for (const name of copy.querySelectorAll('b, bdi, strong, time')) name.replaceWith('…')
+    return copy.textContent.replace(/\s+/g, ' ').trim()
   }
 
   function entryOf(element: HTMLElement): Entry {
@@ -106,6 +116,8 @@ export function watchScreen(origin: string): void {
       text: `${document.title} ${textOf(document.body)}`,
       banners: texts('.app-notice'),
       bars: visible('.chat-bar').map(bar => bar.ariaLabel ?? ''),
+      wordings: visible('.app-notice, .chat-bar > :first-child').map(wordingOf),
+      requests: texts('.join-requests > li'),
       warnings: texts('.failure, .chat-notice').filter(text =>
         /may not have|not delivered|not to a device|^Not sent|^Some messages (?!from before)/i.test(text),
       ),

@@ -40,7 +40,6 @@ export async function theWeek(cast: Cast): Promise<Record<string, () => Promise<
         await bob.replies(club, 'Do I need my own shoes?', 'You can rent them')
         await bob.reacts(club, 'We climb on Tuesdays at seven.', '👍')
         await bob.dismisses('backup')
-        await bob.dismisses('notifications')
       })
     },
 

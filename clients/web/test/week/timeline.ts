@@ -1,5 +1,5 @@
 // Compares the messages and lines of a conversation with the truth.
-import { DELETED, falseIn, staleIn } from './amendments.js'
+import { deletionsIn, falseIn, staleIn } from './amendments.js'
 import type { Finding } from './judge.js'
 import {
   claimsOf,
@@ -55,7 +55,8 @@ export function readTimeline(entries: Entry[], chat: Chat, viewer: Viewer): Read
 
   function readMessage(entry: Entry & { kind: 'message' }, i: number) {
     const [fact, label, sender] = [messages[i], labelOf(entry), personIn(entry.sender, viewer)]
-    if (label === DELETED && deletions-- > 0) return
+    deletions -= deletionsIn(label)
+    if (deletionsIn(label) > 0 && deletions >= 0) return
     if (!fact) return fail('false line', `nobody wrote: ${label}`)
     if (messages.indexOf(fact) < i) return fail('doubled line', label)
     const place = places[i] ?? fact

@@ -23,8 +23,9 @@ type Deed =
   | { kind: 'backedUp' | 'subscribed' | 'lost'; device: Device }
   | { kind: 'dismissed'; device: Device; banner: string }
   /** While somebody is `cutOff`, their PDS is down, and messages are not encrypted to them. */
-  | { kind: 'asked' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
+  | { kind: 'asked' | 'refused' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
   | { kind: 'added' | 'removed' | 'appointed'; chat: Chat; by: string; who: string }
+  | { kind: 'blocked'; by: string; who: string }
   /** An admin has shared the earlier messages with the devices of `who`. */
   | { kind: 'shared'; chat: Chat; by: string; who: string }
   /** Only admins may write. */
