@@ -257,7 +257,7 @@ function AccountItems() {
           <Item
             label={t('Export')}
             title={t('Export your data')}
-            text={t('Everything that the server holds about you.')}
+            text={t('Your data on the server, without bans or reports about you.')}
             busy={busy}
             onClick={() => {
               run(() => perform('exportAccount'))
