@@ -32,8 +32,12 @@ const (
 			AND NOT EXISTS (SELECT 1 FROM catbird_report_files f WHERE f.account = u.account AND f.upload_id = u.id)
 			AND NOT EXISTS (SELECT 1 FROM catbird_attachments a WHERE a.account = u.account AND a.upload_id = u.id AND a.expires_at > @now
 				AND NOT EXISTS (SELECT 1 FROM messages g WHERE g.convo_id = a.convo_id AND g.seq = a.seq AND ` + evictable + `))`
-	oldestFiles          = evictableFiles + ` ORDER BY expires_at LIMIT @limit`
 	oldestFilesOfAccount = evictableFiles + ` AND account = @account ORDER BY +expires_at LIMIT @limit`
+
+	// largestAccounts lists the accounts that have a file that is old enough. It reads all uploads, so it must run
+	// outside a write transaction.
+	largestAccounts = `SELECT account FROM catbird_uploads WHERE NOT deleted GROUP BY account
+		HAVING max(attached AND expires_at < @old + @retention) ORDER BY sum(size) DESC`
 
 	evictFile = `UPDATE catbird_uploads SET deleted = 1, expires_at = created_at WHERE account = ?1 AND id = ?2`
 
@@ -81,13 +85,21 @@ func evictionArgs(account string, limit int) []any {
 	}
 }
 
-// EvictFiles ends the oldest evictable uploads of all accounts, and returns their total size. It stops when that size
-// reaches bytes, when it has ended evictionBatch uploads, or when the next upload would take the size above most. The
-// messages that refer to the uploads stay. TakeExpiredUploads later returns the uploads, so that their files are
-// deleted.
+func (s *Store) largestAccounts(ctx context.Context) ([]string, error) {
+	return queryAll(ctx, s, "find the largest accounts", oneField[string], largestAccounts, evictionArgs("", 0)...)
+}
+
+// EvictFiles ends evictable uploads, and returns their total size. It begins with the oldest uploads of the account
+// that stores the most bytes. It stops when their size reaches bytes, when it has ended evictionBatch uploads, or when
+// the next upload would take the size above most. The messages that refer to the uploads stay. TakeExpiredUploads later
+// returns the uploads, so that their files are deleted.
 func (s *Store) EvictFiles(ctx context.Context, bytes, most int64) (freed int64, err error) {
+	accounts, err := s.largestAccounts(ctx)
+	if err != nil {
+		return 0, err
+	}
 	err = s.write(ctx, "evict files", func(c *conn) (err error) {
-		freed, err = evictFiles(c, oldestFiles, evictionArgs("", evictionBatch), bytes, 0, most)
+		freed, err = evictFiles(c, accounts, evictionBatch, bytes, 0, most)
 		return err
 	})
 	return freed, err
@@ -96,8 +108,12 @@ func (s *Store) EvictFiles(ctx context.Context, bytes, most int64) (freed int64,
 // EvictFilesFor is like EvictFiles, but makes room for the upload u. It evicts nothing unless it can free the full
 // number of bytes, and CreateUpload would then accept u.
 func (s *Store) EvictFilesFor(ctx context.Context, u persistence.NewUpload, bytes int64) (freed int64, err error) {
+	accounts, err := s.largestAccounts(ctx)
+	if err != nil {
+		return 0, err
+	}
 	err = s.write(ctx, "evict files for an upload", func(c *conn) (err error) {
-		if freed, err = evictFiles(c, oldestFiles, evictionArgs("", conversation.MaxUploads), bytes, 0, math.MaxInt64); err != nil || freed < bytes {
+		if freed, err = evictFiles(c, accounts, conversation.MaxUploads, bytes, 0, math.MaxInt64); err != nil || freed < bytes {
 			return cmp.Or(err, error(errDiskFull))
 		}
 		if _, err := c.exec("SAVEPOINT trial"); err != nil {
@@ -127,33 +143,38 @@ func evictForUpload(c *conn, u *persistence.NewUpload, used persistence.UploadUs
 	if u.Backup != "" || bytes <= 0 && count <= 0 {
 		return 0, nil
 	}
-	if freed, err = evictFiles(c, oldestFilesOfAccount, evictionArgs(u.Account, conversation.MaxUploads), bytes, count, math.MaxInt64); freed < bytes {
+	if freed, err = evictFiles(c, []string{u.Account}, conversation.MaxUploads, bytes, count, math.MaxInt64); freed < bytes {
 		return 0, err
 	}
 	return freed, err
 }
 
-// evictFiles evicts the uploads that query returns, and returns their total size. It stops when it has evicted at least
-// count uploads with at least bytes in total, or when the next upload would take the size above most.
-func evictFiles(c *conn, query string, args []any, bytes, count, most int64) (freed int64, err error) {
+// evictFiles evicts up to limit uploads of one account after the other, oldest first, and returns their total size. It
+// stops when it has evicted at least count uploads with at least bytes in total, or when the next upload would take the
+// size above most.
+func evictFiles(c *conn, accounts []string, limit int, bytes, count, most int64) (freed int64, err error) {
 	type file struct{ account, id string }
 	var files []file
-	err = c.eachRow(func(rows *sql.Rows) error {
+	var done bool
+	take := func(rows *sql.Rows) error {
 		var f file
 		var size int64
 		if err := rows.Scan(&f.account, &f.id, &size); err != nil {
 			return err
 		}
-		if freed+size > most {
+		if done = freed+size > most; done {
 			return errStop
 		}
-		if files, freed = append(files, f), freed+size; freed >= bytes && int64(len(files)) >= count {
+		files, freed = append(files, f), freed+size
+		if done = len(files) == limit || freed >= bytes && int64(len(files)) >= count; done {
 			return errStop
 		}
 		return nil
-	}, query, args...)
-	if err != nil {
-		return 0, err
+	}
+	for i := 0; i < len(accounts) && !done; i++ {
+		if err := c.eachRow(take, oldestFilesOfAccount, evictionArgs(accounts[i], limit)...); err != nil {
+			return 0, err
+		}
 	}
 	for _, f := range files {
 		if _, err := c.exec(evictFile, f.account, f.id); err != nil {

@@ -12,7 +12,8 @@
 // bytes as members store in that time. If another program fills the disk, that alone therefore evicts nothing.
 // Likewise, evictions that free no space do not lead to more evictions.
 //
-// The oldest go first. Once nothing is evictable, the limits refuse new data as usual.
+// The oldest go first, and files begin with those of the largest account. Once nothing is evictable, the limits refuse
+// new data as usual.
 package eviction
 
 import (

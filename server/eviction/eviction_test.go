@@ -375,6 +375,22 @@ func TestNothingGivesWayForARefusedUpload(t *testing.T) {
 	h.awaitGone("an old file, for an upload that is accepted", old[0])
 }
 
+func TestFilesOfTheLargestAccountGiveWayFirst(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, sqlitetest.Dir(t), func(c *config.Config) {
+		c.Attachments.MaxUploadBytes, c.Attachments.QuotaBytes, c.Attachments.TotalBytes = 2*mib, 12*mib, 12*mib
+	})
+	oldest := h.photo(alice, mib/8)
+	h.pass(day)
+	large := h.oldPhotos(4, 2*mib)
+	h.photo(bob, mib-mib/16) // Space is now short, but this upload is too small to displace one of the large files.
+	h.awaitRounds()
+	h.wantKept(map[string]item{"the oldest file, of a small account": oldest})
+	h.photo(bob, mib/2)
+	h.wantGone("after another upload", large, 1)
+	h.wantKept(map[string]item{"the oldest file, at the end": oldest})
+}
+
 func TestBackupFindsRoomOnADiskThatMembersFill(t *testing.T) {
 	tier.More(t)
 	smalldisk.Run(t, 64*mib, func(t *testing.T, d smalldisk.Disk) {

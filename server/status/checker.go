@@ -71,12 +71,12 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(ok("server", "Catbird %s is running.", state.Version))
 		r.add(checkHealth(state.Checks)...)
 		r.add(checkReports(ctx, node))
+		r.add(checkEvictions(service.EvictedAt)...) // This check is urgent, because a restart erases the time.
 		if c.Urgent {
 			break
 		}
 		r.add(c.checkPublic(ctx, service)...)
 		r.add(checkDisk(service.Disk)...)
-		r.add(checkEvictions(service.EvictedAt)...)
 		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
 		r.add(checkRetention(service.RetentionSeconds, service.Evictable)...)
 	}

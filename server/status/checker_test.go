@@ -219,7 +219,8 @@ func TestFindings(t *testing.T) {
 		"note backup: Nightly backups are turned off":                                               checkBackups(&config.Backups{Dir: dir}, true, now.Add(30*day)),
 		"ok disk: 3.0 GiB of 20 GiB":                                                                checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 30})[0],
 		"problem disk: Only 1.5 GiB of 20 GiB":                                                      checkDisk(&admin.Disk{Size: 20 << 30, Free: 3 << 29})[0],
-		"note disk: Messages or files over 30 days old":                                             checkEvictions(now)[0],
+		"problem retention: Messages or files over 30":                                              checkEvictions(now.Add(-25 * time.Hour))[0],
+		"note retention: Messages or files over 30":                                                 checkEvictions(now.Add(-3 * day))[0],
 		"problem cluster: Node b does not respond to a on its internal port. It may have just died": checkMember(admin.Member{Name: "b"}, "a")[0],
 
 		"ok push": checkPush([]push.ServiceHealth{{Failures: 2, Widespread: true}}),

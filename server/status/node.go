@@ -17,6 +17,8 @@ const (
 	// minPushFailures is how many requests in a row must fail before a push service counts as failing.
 	minPushFailures = 3
 	maxReportPages  = 100
+	// recentEviction is how long an eviction counts as a problem. That time includes at least one daily check.
+	recentEviction = 48 * time.Hour
 )
 
 // checkHealth passes on the problems of the node's /health, which contain their own advice.
@@ -52,8 +54,11 @@ func checkEvictions(last time.Time) []Finding {
 	if last.IsZero() {
 		return nil
 	}
-	return []Finding{note("disk", "Messages or files over 30 days old were deleted early for lack of space, most recently %s ago.", span(time.Since(last))).
-		advise("To keep them for a year, enlarge the disk, or raise UPLOAD_TOTAL_BYTES if it is set. See docs/host.md.")}
+	f := note("retention", "Messages or files over 30 days old were deleted early for lack of space, most recently %s ago.", span(time.Since(last)))
+	if time.Since(last) < recentEviction {
+		f.State, f.routine = Problem, true
+	}
+	return []Finding{f.advise("Enlarge the disk, raise UPLOAD_TOTAL_BYTES if it is set, or set a MESSAGE_RETENTION that fits. See docs/host.md.")}
 }
 
 // checkPush reports push services at which notifications keep failing. If only one account's notifications fail while

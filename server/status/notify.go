@@ -52,7 +52,7 @@ func (s sent) is(f Finding) bool {
 }
 
 // Notify sends one message with the new and the ended problems, if there are any. It then calls the heartbeat,
-// unless r has a problem other than a report that ALERT_URL has received. After a failure,
+// unless r has a problem other than a report or an eviction that ALERT_URL has received. After a failure,
 // the next call sends the same changes again.
 func (n *Notifier) Notify(ctx context.Context, r Report) (err error) {
 	if n.Alerts.URL != "" {
