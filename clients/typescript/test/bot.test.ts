@@ -36,11 +36,11 @@ test('the stream has what others write and is still there, and only the message 
   await texts(aliceChat, 'plain')
   await assert.rejects(async () => {
     for await (const { text } of alice.messages()) throw new Error(text)
-  }, /first/)
+  }, /edited/)
 
   const slow = read(t, alice)
   const message = await slow.next()
-  assert.deepEqual([message.text, message.index, message.convoId, message.conversation], ['first', 0, id, aliceChat])
+  assert.deepEqual([message.text, message.index, message.convoId, message.conversation], ['edited', 0, id, aliceChat])
   await assert.rejects(alice.messages().next(), { code: 'InvalidRequest' })
   await bobChat.delete(deleted)
   await bobChat.post('later')
@@ -67,6 +67,27 @@ test('the stream has what others write and is still there, and only the message 
     ['answer', own.id],
   )
   assert.deepEqual([again.errors, bob.errors], [[], []])
+})
+
+test('a bot that was down gets the corrected text of a message, unless it reads all edits', async t => {
+  const { alice, bobChat } = await pair(t)
+  const question = await bobChat.post('How much?')
+  await read(t, alice).next()
+  await alice.close()
+  const custom = (value: number) => ({ type: 'org.example.amount', value })
+  const id = await bobChat.post({ text: 'pay 100', custom: custom(100), mentions: [alice.did], replyTo: question })
+  await bobChat.edit(id, 'pay 1')
+  await bobChat.edit(id, 'pay 10', { custom: custom(10), mentions: [] })
+  const again = await open(t, alice.options)
+  const { stream, next } = read(t, again)
+  await next()
+  const { id: gotId, text, typed } = await next()
+  assert.deepEqual(
+    [gotId, text, typed],
+    [id, 'pay 10', { kind: 'message', files: [], custom: custom(10), replyTo: question }],
+  )
+  await stream.return()
+  assert.deepEqual(await read(t, again, { all: true }).upTo('pay 10'), ['pay 100', 'pay 1', 'pay 10'])
 })
 
 test('the stream starts at open(), reads only what is new, and leaves out imported history', async t => {

@@ -145,7 +145,7 @@ export class Reader {
       const { kind, did, id } = next
       return { kind, did, id, convoId, conversation, reply: replier(client, owner, origin, id) }
     }
-    const message = toMessage(next.item, convoId, next.index)
+    const message = toMessage(next.item, convoId, next.index, next.edit)
     return { ...message, convoId, conversation, reply: replier(client, owner, origin, message.id, message.id) }
   }
 

@@ -1,11 +1,12 @@
-import { idOf, meaningOf } from '../content/meaning.js'
+import { idOf, meaningOf, type Meaning } from '../content/meaning.js'
+import { pickContent } from '../content/message.js'
 import type { Message } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 
-/** Returns a stored message as messages() yields it. */
-export function toMessage(item: Item, convoId: string, index: number): Message {
+/** Returns a stored message as messages() yields it. With `edit`, it has the content of that edit. */
+export function toMessage(item: Item, convoId: string, index: number, edit?: Meaning): Message {
   const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
-  const { text, order: _order, targetSent: _sent, reactedTo: _to, ...typed } = meaningOf(item)
+  const { text, order: _order, targetSent: _sent, reactedTo: _to, ...typed } = withEdit(meaningOf(item), edit)
   const message = {
     index,
     seq,
@@ -19,4 +20,9 @@ export function toMessage(item: Item, convoId: string, index: number): Message {
     ...(partlyMissedBy && { partlyMissedBy }),
   }
   return erased ? { ...message, text: '', erased } : item.typed ? { ...message, typed } : message
+}
+
+function withEdit(first: Meaning, edit?: Meaning): Meaning {
+  const { custom: _custom, mentions: _mentions, ...kept } = first
+  return edit ? { ...kept, ...pickContent(edit) } : first
 }

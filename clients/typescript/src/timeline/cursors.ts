@@ -8,7 +8,7 @@ import type { Records } from '../store/store.js'
 import type { History } from '../messages/history.js'
 import type { Passages } from './passages.js'
 import type { Handled, Next, NextPassage, Passage } from './types.js'
-import { View } from './view.js'
+import { View, type Message } from './view.js'
 
 /** Once this record exists, a conversation without a cursor is read from its start. */
 const STARTED = 'cursors'
@@ -204,8 +204,11 @@ export class Cursors {
 /** Returns undefined if the stream leaves this message out. */
 async function messageAt(history: History, index: number, all: boolean): Promise<Next | undefined> {
   const [item] = await history.messages.page(index, 1)
-  if (!item || !(all || (await isNews(history, item, index)))) return undefined
-  return { item, index, ...placeOf(history) }
+  if (!item) return undefined
+  if (all) return { item, index, ...placeOf(history) }
+  const news = await asNews(history, item, index)
+  const edit = news?.row.edits?.length ? await new View(history).contentOf(news) : undefined
+  return news && { item, index, ...(edit && { edit }), ...placeOf(history) }
 }
 
 function placeOf(history: History): Pick<Next, 'convoId' | 'continuesIn'> {
@@ -215,11 +218,11 @@ function placeOf(history: History): Pick<Next, 'convoId' | 'continuesIn'> {
 
 const placed = (history: History, { id, kind, did }: Passage): NextPassage => ({ id, kind, did, ...placeOf(history) })
 
-/** Reports whether another account has written the message, the timeline shows it, and it is no duplicate of another. */
-async function isNews(history: History, item: Item, index: number): Promise<boolean> {
-  if (item.erased || item.sender === history.did || meaningOf(item, 0).kind !== 'message') return false
+/** Returns the message if another account has written it, the timeline shows it, and it is no duplicate of another. */
+async function asNews(history: History, item: Item, index: number): Promise<Message | undefined> {
+  if (item.erased || item.sender === history.did || meaningOf(item, 0).kind !== 'message') return undefined
   const found = await new View(history).find(idOf(item, history.id))
-  if (found?.owner !== history) return false
+  if (found?.owner !== history) return undefined
   const { erased, source } = found.row
-  return !erased && source.position === index && source.offset === undefined
+  return !erased && source.position === index && source.offset === undefined ? found : undefined
 }

@@ -1,5 +1,6 @@
 import type { Composed } from '../content/compose.js'
 import type { MentionsByTerm } from '../content/match.js'
+import type { Meaning } from '../content/meaning.js'
 import type { Poll } from '../content/poll.js'
 import type { MemberChange } from '../messages/members.js'
 import type { GroupChange } from '../messages/rows.js'
@@ -203,6 +204,8 @@ export type Action = { target: string } & (
 /** A message for Catbird.messages(). `continuesIn` is its conversation, or the latest successor of that. */
 export interface Next {
   item: Item
+  /** The latest edit of the message, unless the stream also has the edits. */
+  edit?: Meaning
   index: number
   convoId: string
   continuesIn: string
