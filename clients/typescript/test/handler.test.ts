@@ -73,6 +73,28 @@ async function answersIn(chat: Conversation | undefined): Promise<string[]> {
 const offline = () => Promise.reject(new TypeError('offline'))
 const never = () => new Deferred().promise
 
+test('a bot does not write in a group for announcements, and does not repeat a refused reply', async t => {
+  const { bot, user, chats, post } = await groups(t, 1)
+  const chat = chats[0] ?? assert.fail()
+  const own = bot.conversation(chat.id)
+  const earlier = await own.post('hello', { id: 'greeting' })
+  await chat.setProfile({ announce: true })
+  await until(bot, 'change', () => own.info.announce)
+  for (const write of [() => own.post('no'), () => own.send('no'), () => own.forward(earlier, own)])
+    await assert.rejects(write, { code: 'NotAuthorized' })
+  assert.equal(await own.post('hello', { id: 'greeting' }), earlier)
+  await own.react(earlier, '👍')
+
+  const { calls, failures } = handle(bot, ({ text, reply }) => reply(`re: ${text}`))
+  await post(0, 'news')
+  assert.equal((await failures.reaches(1))[0]?.temporary, false)
+  await chat.setProfile({ announce: false })
+  await post(0, 'question')
+  await until(user, 'change', () => chat.info.lastMessage?.text === 're: question')
+  assert.deepEqual(await answersIn(chat), ['hello', 're: question'])
+  assert.deepEqual(calls.items, ['news', 'question'])
+})
+
 test('a handler serves eight conversations at once, each in order, and finishes its calls when it is stopped', async t => {
   const { bot, chats, post } = await groups(t, 9)
   const questions = chats.map((_, i) => `question ${String(i)}`)

@@ -353,7 +353,7 @@ test('what a club does', async t => {
   await step('in a group for announcements, members only react', async () => {
     await press(alice, 'Details')
     await alice.getByLabel('Who can write').selectOption('admins')
-    await alice.getByText('Older apps and bots can still write.').waitFor()
+    await alice.getByText('Older apps can still write.').waitFor()
     await bob.getByText('Only admins write here.').waitFor()
     await choose(bob, 'Mill Lane', 'React with 🙏')
     await choose(bob, 'Mill Lane', 'Forward')

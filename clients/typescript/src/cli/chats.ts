@@ -1,6 +1,6 @@
 // Finds the chat that the user means, and checks that it can take a message.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
+import { CatbirdError, mayPost, type Catbird, type Conversation } from '@catbird/client'
 
 const RETRY_MS = 1000
 /** How often to look for the successor of a chat, which the account joins a moment after the replacement. */
@@ -74,11 +74,13 @@ export function checkAccepted({ id, info }: Conversation): void {
     throw new CatbirdError('NotAccepted', `this is an invitation: to accept it, run catbird join ${id}`)
 }
 
-export function checkWritable(chat: Conversation): void {
+export function checkWritable(me: Catbird, chat: Conversation): void {
   const { id, status, replacedBy, unconfirmed } = chat.info
   if (status === 'removed') throw new CatbirdError('NotMember', 'this account is no longer in the chat')
   if (replacedBy) throw new CatbirdError('ConvoReplaced', 'the chat was replaced by one that this account is not in')
   checkAccepted(chat)
+  if (!mayPost(chat.info, me.did))
+    throw new CatbirdError('NotAuthorized', 'only admins can write in this group: make this account an admin')
   if (!unconfirmed?.members.length) return
   const members = unconfirmed.members.join(' ')
   throw new CatbirdError(

@@ -71,7 +71,7 @@ export const operations = {
   /** Returns the id of a chat that can take messages. */
   async find(context: Context, typed: string) {
     const chat = await findChat(context, typed, true)
-    checkWritable(chat)
+    checkWritable(context.me, chat)
     return chat.id
   },
 
@@ -95,7 +95,7 @@ export const operations = {
   /** Resolves once the server has the message. */
   async send({ me, signal, report, onRefused }: Context, post: Post, given: { name: string; base64: string }[]) {
     const chat = await findChat({ me, signal }, post.chat, true)
-    checkWritable(chat)
+    checkWritable(me, chat)
     const files: Attachment[] = []
     for (const { name, base64 } of given) {
       const onProgress = (done: number, total: number) => void report({ upload: { name, done, total } })
@@ -113,7 +113,7 @@ export const operations = {
   /** Resolves once the message is in the outbox, also offline. `post.chat` is an id. */
   async enqueue({ me, onRefused }: Context, { chat: convoId, id, text }: Post) {
     const chat = latestOf(me, me.conversation(convoId))
-    checkWritable(chat)
+    checkWritable(me, chat)
     const sent = new Promise<{ outcome: Promise<string> }>((resolve, reject) => {
       const onStored = () => {
         resolve({ outcome })
@@ -139,7 +139,7 @@ export const operations = {
       signal.throwIfAborted()
       if (!chat.info.replacedBy) throw new Error('this account is no longer in the chat')
       const successor = await awaitSuccessor(me, chat)
-      if (successor === chat) checkWritable(chat)
+      if (successor === chat) checkWritable(me, chat)
       chat = successor
     }
   },

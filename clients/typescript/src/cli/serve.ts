@@ -17,6 +17,7 @@ const TIMEOUT_MS = 10_000
 
 const STATUS_OF_ERROR: Record<string, number | undefined> = {
   QueueFull: 429,
+  NotAuthorized: 403,
   NotMember: 410,
   ConvoNotFound: 410,
   UnconfirmedMembers: 409,

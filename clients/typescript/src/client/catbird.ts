@@ -257,6 +257,7 @@ export class Catbird {
    */
   async handleMessages(handler: MessageHandler, options: HandlerOptions = {}): Promise<void> {
     const host: Host = {
+      did: this.did,
       lifetime: this.link.lifetime,
       openReader: given => new Reader(this, this.#owner, this.#options.store.sharedName, given, false),
       isOnline: () => this.#online,

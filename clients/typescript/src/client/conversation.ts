@@ -56,7 +56,7 @@ import type {
   CopyOffer,
   ProfileChange,
 } from '../model/types.js'
-import { maySetTimer } from '../protection/extras.js'
+import { mayPost, maySetTimer } from '../protection/extras.js'
 import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
@@ -125,6 +125,7 @@ export class Conversation {
   async send(content: string | Uint8Array, options: WriteOptions & { id?: string } = {}): Promise<void> {
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
+    if (this.#isReadOnly) await this.#refuseUnlessRepeated(id)
     await this.#write(id, options, () => this.#change({ kind: 'send', data: checkContent(content) }, id))
   }
 
@@ -143,6 +144,7 @@ export class Conversation {
       this.#owner.report(error, this)
     this.#lastTyping = 0
     const id = checkChangeId(options.id ?? randomId())
+    if (this.#isReadOnly) await this.#refuseUnlessRepeated(id)
     const named = options.id !== undefined
     const compose = (known: Attachment[]) => composeMessage({ did, convoId: this.id }, { ...rest, files: known })
     const reserved: FileRef[] = []
@@ -161,6 +163,17 @@ export class Conversation {
       // If this fails, the reservation ends by itself.
       if (reserved.length > 0) await call('unreserveFiles', reserved).catch(() => undefined)
     }
+  }
+
+  /** A conversation that has ended refuses a message with its own error. */
+  get #isReadOnly(): boolean {
+    return this.#info.status !== 'removed' && !this.#info.replacedBy && !mayPost(this.#info, this.#owner.did)
+  }
+
+  /** A call that repeats an earlier one sends nothing new, so it still returns the outcome of that call. */
+  async #refuseUnlessRepeated(id: string): Promise<void> {
+    if (!(await this.#owner.call('remembers', this.id, id)))
+      throw new CatbirdError('NotAuthorized', 'only admins can write in this group')
   }
 
   /**

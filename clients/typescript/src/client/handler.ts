@@ -1,6 +1,7 @@
 // Runs a function of the app for each new message: conversations side by side, and each one in order.
 import { backoff, type Lifetime } from '../base/async.js'
-import { CatbirdError } from '../base/errors.js'
+import { CatbirdError, hasCode } from '../base/errors.js'
+import { mayPost } from '../protection/extras.js'
 import type { Conversation } from './conversation.js'
 import {
   isMessage,
@@ -41,6 +42,7 @@ export interface HandlerOptions extends NewMessageOptions {
 
 /** @internal */
 export interface Host {
+  did: string
   lifetime: Lifetime
   openReader(options: ReaderOptions): Reader
   isOnline(): boolean
@@ -167,8 +169,10 @@ export class Dispatcher {
       await this.#call(message, isLast)
     } catch (cause) {
       this.host.lifetime.throwIfEnded()
+      // In a group for announcements, another attempt would be refused too.
+      const isRefused = hasCode(cause, 'NotAuthorized') && !mayPost(message.conversation.info, this.host.did)
       // Without a network, every message would fail.
-      const temporary = !isLast || !this.host.isOnline()
+      const temporary = !isRefused && (!isLast || !this.host.isOnline())
       const subject = isMessage(message) ? `message ${message.id}` : `the event that ${message.did} has ${message.kind}`
       const text = `the handler has failed on ${subject}, which ${temporary ? 'comes again' : 'is skipped'}`
       const error = new CatbirdError('HandlerFailed', `${text}: ${String(cause)}`, { cause, temporary })

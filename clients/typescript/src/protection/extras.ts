@@ -55,7 +55,7 @@ export const sharesHistory = ({ history, profileMissing, directWith }: Conversat
 
 export const notSharing = () => new CatbirdError('NotAuthorized', 'the group does not share its history')
 
-/** Reports whether an app should let the account post. Nothing enforces it, and everybody may react and vote. */
+/** Reports whether post() and send() take the account's messages. Everybody may react and vote. */
 export const mayPost = (info: ConversationInfo, did: string): boolean =>
   whoPosts(info) === 'members' || info.admins.includes(did)
 

@@ -36,7 +36,7 @@ export function Announcements({ chat }: { chat: Conversation }) {
       {isOn && (
         <small>
           {t(
-            'This holds while only admins can edit the group. Everybody can react and vote. Older apps and bots can still write.',
+            'This holds while only admins can edit the group. Everybody can react and vote. Older apps can still write.',
           )}
         </small>
       )}

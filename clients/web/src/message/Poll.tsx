@@ -1,4 +1,4 @@
-import { totalsOf, type Conversation, type MessageEntry, type Poll as Content } from '@catbird/client'
+import { mayPost, totalsOf, type Conversation, type MessageEntry, type Poll as Content } from '@catbird/client'
 import { mayEdit } from '../drafts/newcomers.js'
 import { NameList } from '../people/NameList.js'
 import { canWrite } from '../session/rights.js'
@@ -36,6 +36,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
     if (!(await mayEdit(chat, { entry, text: '' }))) return
     await chat.closePoll(entry.id, t('Result:'))
+    if (!mayPost(chat.info, me.did)) return
     // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
     await chat.post({ text: t('The poll is closed. Tap it for the result.'), replyTo: entry.id })
   }
