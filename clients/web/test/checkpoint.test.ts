@@ -92,6 +92,7 @@ test('the progress of the service worker', async t => {
 
   await t.test('does not go back for a push that was overtaken', async () => {
     await deliver(lost.payload, 'alice in Climbing: The code is swordfish (silent)')
+    assert.deepEqual(requests, [])
   })
 
   await t.test('has no text that outlasts a deletion, and neither has the screen', async () => {

@@ -1,7 +1,7 @@
 // tier: long, week
 // Counts the notifications that the real service worker shows without a request, while pushes are lost, late and reordered.
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse, type Conversation } from '@catbird/client'
 import { parsePush } from '@catbird/client/push'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
@@ -51,9 +51,11 @@ test('a notification usually needs no request', async t => {
     for (const writer of writers.slice(1)) {
       await becomes(() => Promise.resolve(writer.conversations().some(chat => chat.id === id)), true)
       await writer.conversation(id).accept()
+      await writer.conversation(id).updateKeys() // A new member does that once, a little later.
     }
     await bob.waitForFunction(id => me.conversations().some(chat => chat.id === id), id)
     await bob.evaluate(id => me.conversation(id).accept(), id)
+    await bob.evaluate(id => me.conversation(id).updateKeys(), id)
     await bob.evaluate(id => me.conversation(id).post('Hello'), id)
     ids.push(id)
   }
@@ -90,14 +92,18 @@ test('a notification usually needs no request', async t => {
   /** The pushes that wait for the next one of their conversation. */
   const late = new Map<string, string>()
   /** Sends `burst` messages to each group, and reports for each push that arrives whether it has needed no request. */
-  async function round(burst: number): Promise<boolean[]> {
+  async function round(t: TestContext, burst: number): Promise<boolean[]> {
     const texts = new Map<string, string>()
     const awaited = new Map<string, number>()
     const results: boolean[] = []
     async function deliver(payload: string): Promise<void> {
       await worker.handle(payload, { focused: false })
       const made = requests.splice(0)
-      if (made.length > 0) t.diagnostic(`a push has needed ${made.join()}`)
+      const { at = 0, log } = parsePush(payload) ?? assert.fail()
+      const entries = log?.entries.map(
+        ({ commit, ciphertext }) => `${commit ? 'commit' : 'message'} ${String(ciphertext.length)}`,
+      )
+      if (made.length > 0) t.diagnostic(`${made.join()} after ${String(Date.now() - at)} ms, with ${String(entries)}`)
       results.push(made.length === 0)
     }
     for (const convoId of ids) {
@@ -132,7 +138,7 @@ test('a notification usually needs no request', async t => {
     for (const [i, required] of REQUIRED.entries()) {
       await t.test(`in bursts of ${String(i + 1)}, ${readReceipts ? 'with' : 'without'} read receipts`, async t => {
         const results: boolean[] = []
-        for (let n = 0; n < ROUNDS; n++) results.push(...(await round(i + 1)))
+        for (let n = 0; n < ROUNDS; n++) results.push(...(await round(t, i + 1)))
         const without = results.filter(Boolean).length
         t.diagnostic(`${String(without)} of ${String(results.length)} pushes have needed no request`)
         assert(without >= required * results.length)

@@ -1,6 +1,14 @@
 // Shows a notification for each push, and opens its conversation on a click.
 import { parsePush, readGroupName, readPerson, readPush, type Push } from '@catbird/client/push'
-import { closeAlerts, countNew, showAlert, wordAlert, type Alert, type AlertData } from '../notifications/alert.js'
+import {
+  closeAlerts,
+  countNew,
+  dataOf,
+  showAlert,
+  wordAlert,
+  type Alert,
+  type AlertData,
+} from '../notifications/alert.js'
 import { setBadge } from '../notifications/badge.js'
 import { display } from '../notifications/display.js'
 import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
@@ -12,7 +20,7 @@ import { t } from '../text/translate.js'
 import { afterDeletions, showDeletion } from './deletion.js'
 import { loadCachedLanguage } from './offline.js'
 import { worker } from './scope.js'
-import { resubscribe, tagOf, tidy, type OptionsOf } from './upkeep.js'
+import { resubscribe, shownFor, tagOf, tidy, type OptionsOf } from './upkeep.js'
 
 /**
  * How long a push waits for its text. WebKit may end the worker after 10 seconds, and iOS guarantees not even those.
@@ -83,7 +91,21 @@ function generalText({ kind = 'message', unread = 1 }: Partial<Push> = {}): stri
 
 const routeTo = (convoId?: string) => (convoId ? routeOf(convoId) : LIST)
 
+/** Repeats the notification of a later push for the conversation, without a sound. It reports whether there is one. */
+async function repeatLater({ kind, convoId, seq, at }: Push, recipient: Recipient, navigate?: string) {
+  if (kind !== 'message' || at === undefined) return false
+  return inTurn(async () => {
+    const all = await shownFor(recipient)
+    const later = all.find(one => one.convoId === convoId && one.seq > seq && (one.at ?? 0) > at)?.notification
+    if (!later) return false
+    const options = { body: later.body, data: dataOf(later), tag: convoId, silent: true, navigate }
+    await display(worker.registration, later.title, options)
+    return true
+  })
+}
+
 async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, navigate?: string): Promise<void> {
+  if (await repeatLater(push, recipient, navigate)) return
   // It ends before anything is shown, because Safari may stop the worker then.
   const tidying = tidy(optionsOf, push)
   if (push.kind === 'request') {
