@@ -73,5 +73,6 @@ export async function openContext(
   if (!(await records.get('registered')))
     throw new CatbirdError('StoreFailed', 'the store has no device: pass the same store as to Catbird.open')
   await context.registration.load()
+  api.session.noteSubscription() // Otherwise, a new session would wait for a subscription that never comes.
   return context
 }
