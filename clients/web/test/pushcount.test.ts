@@ -132,7 +132,7 @@ test('a notification usually needs no request', async t => {
     return results
   }
 
-  for (const readReceipts of [false, true]) {
+  for (const readReceipts of [true, false]) {
     await Promise.all(writers.map(writer => writer.close()))
     writers = await Promise.all(writers.map((_, n) => openMember(n, readReceipts)))
     for (const [i, required] of REQUIRED.entries()) {
