@@ -2872,7 +2872,7 @@ paths:
         - Draining
   /xrpc/blue.catbird.mls.getReachable:
     get:
-      description: Returns those of the accounts that have a key package for you.
+      description: Returns those of the accounts that have a key package for you. With `convoId`, also returns those that were members of that group.
       operationId: getReachable
       parameters:
         - in: query
@@ -2897,6 +2897,14 @@ paths:
               - MLS_256_DHKEMX448_CHACHA20POLY1305_SHA512_Ed448
               - MLS_256_XWING_CHACHA20POLY1305_SHA256_Ed25519
             type: string
+        - in: query
+          name: convoId
+          required: false
+          schema:
+            description: A protected group to which you may add members.
+            maxLength: 256
+            pattern: ^[!-~]+$
+            type: string
       responses:
         "200":
           content:
@@ -2904,6 +2912,11 @@ paths:
               schema:
                 properties:
                   dids:
+                    items:
+                      type: string
+                    type: array
+                  former:
+                    description: 'With convoId: those of the accounts that have left, declined or were removed.'
                     items:
                       type: string
                     type: array
@@ -2917,6 +2930,8 @@ paths:
           $ref: '#/components/responses/Unauthorized'
         "403":
           $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "429":
           $ref: '#/components/responses/TooManyRequests'
         "500":
@@ -2924,6 +2939,10 @@ paths:
         "503":
           $ref: '#/components/responses/ServiceUnavailable'
       x-errors:
+        - ConvoNotFound
+        - NotMember
+        - NotAccepted
+        - NotAuthorized
         - TooManyDids
         - InvalidCipherSuite
         - InvalidRequest
@@ -5357,6 +5376,8 @@ components:
         application/json:
           schema:
             properties:
+              contact:
+                type: string
               error:
                 enum:
                   - AccountBanned

@@ -36,6 +36,8 @@ type Links interface {
 	// WaitingRequests returns the open requests of an account's own and shared links, oldest first. It leaves out the
 	// refused ones, and those of accounts that are banned, being erased, or blocked by the creator or this account.
 	WaitingRequests(ctx context.Context, account string) ([]JoinRequest, error)
+	// FormerMembers returns those of the accounts for which a request to join convo would have WasMember, in any order.
+	FormerMembers(ctx context.Context, convo string, accounts []string) ([]string, error)
 	// OwnRequests returns the newest [conversation.MaxAsked] open requests that an account has made with live links.
 	OwnRequests(ctx context.Context, account string) ([]JoinRequest, error)
 }

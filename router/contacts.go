@@ -22,16 +22,43 @@ func (rt *Router) getDirect(r *request, in *getDirectInput) (getDirectOutput, er
 	return getDirectOutput{ConvoID: id}, err
 }
 
-type getReachableOutput struct {
-	DIDs []string `json:"dids"`
+type getReachableInput struct {
+	DIDs        []string `json:"dids" xrpc:"required"`
+	CipherSuite string   `json:"cipherSuite"`
+	ConvoID     string   `json:"convoId"`
 }
 
-// getReachable returns the DIDs for which getKeyPackages would return a key package.
-func (rt *Router) getReachable(r *request, in *getKeyPackagesInput) (getReachableOutput, error) {
-	dids, err := in.uniqueDIDs()
+type getReachableOutput struct {
+	DIDs   []string `json:"dids"`
+	Former []string `json:"former,omitempty"`
+}
+
+// getReachable returns the DIDs for which getKeyPackages would return a key package. With a conversation, it also
+// returns the DIDs that were its members.
+func (rt *Router) getReachable(r *request, in *getReachableInput) (out getReachableOutput, err error) {
+	dids, err := (&getKeyPackagesInput{DIDs: in.DIDs, CipherSuite: in.CipherSuite}).uniqueDIDs()
 	if err != nil {
-		return getReachableOutput{}, err
+		return out, err
+	}
+	if in.ConvoID != "" {
+		if out.Former, err = rt.formerMembers(r, in.ConvoID, dids); err != nil {
+			return out, err
+		}
 	}
 	found, err := rt.config.Store.Reachable(r.ctx, persistence.KeyPackagesQuery{Caller: r.caller, DIDs: dids, CipherSuite: in.CipherSuite})
-	return getReachableOutput{DIDs: append([]string{}, rt.activeOnly(r, found)...)}, err
+	out.DIDs = append([]string{}, rt.activeOnly(r, found)...)
+	return out, err
+}
+
+// formerMembers returns those of dids that have left a group, or were removed. Only a caller who may add members gets
+// an answer, and only about the accounts that it names.
+func (rt *Router) formerMembers(r *request, convoID string, dids []string) ([]string, error) {
+	convo, err := r.setConvo(convoID)
+	if err != nil {
+		return nil, err
+	}
+	if err := rt.checkMayAdd(r, convo, r.caller); err != nil {
+		return nil, err
+	}
+	return rt.config.Store.FormerMembers(r.ctx, convo, dids)
 }

@@ -27,6 +27,8 @@ type errorBody struct {
 	Reason  string            `json:"reason,omitempty"`
 	// ErasedAt lets a removed device tell whether it has ended with its account.
 	ErasedAt *xrpc.Time `json:"erasedAt,omitempty"`
+	// Contact is whom an account should ask that a private service has not allowed.
+	Contact string `json:"contact,omitempty"`
 }
 
 // mismatchBody is the body of an EpochMismatch.
@@ -78,6 +80,9 @@ func (rt *Router) respondError(r *request, err error) {
 	plain := errorBody{Error: e.Code, Message: e.Message, Reason: e.Reason}
 	if removed, ok := errors.AsType[*auth.RemovedError](err); ok {
 		plain.ErasedAt = viewErasure(removed.ErasedAt)
+	}
+	if rt.config.Gate.IsUnlisted(err) {
+		plain.Contact = rt.config.Gate.Contact()
 	}
 	var body any = plain
 	if r.missed != nil {

@@ -20,14 +20,14 @@ func checkLinkKey(key []byte) error {
 	return nil
 }
 
-// checkMayLink checks an account's right to have a link to a conversation.
-func (rt *Router) checkMayLink(r *request, convo, did string) error {
+// checkMayAdd checks an account's right to add members to a protected group, which a link to the group requires.
+func (rt *Router) checkMayAdd(r *request, convo, did string) error {
 	roster, err := rt.config.Store.Roles(r.ctx, convo, did)
 	switch {
 	case err != nil:
 		return err
 	case !roster.Protected || roster.Direct:
-		return conversation.NewError(conversation.InvalidRequest, "convoId: only a protected group can have a link")
+		return conversation.NewError(conversation.InvalidRequest, "convoId: must be a protected group")
 	case slices.ContainsFunc(roster.Members, func(m persistence.RosterMember) bool { return m.DID == did && m.Invited }):
 		return conversation.ErrNotAccepted
 	case slices.Contains(adminsOf(roster), did):
@@ -43,7 +43,7 @@ func (rt *Router) checkMayLink(r *request, convo, did string) error {
 // keepLink reports whether the creator of a stored link may still add members. If not, it deletes the link. The store
 // cannot make this check, because the permission is in the MLS state.
 func (rt *Router) keepLink(r *request, convo, creator string, key []byte) (bool, error) {
-	err := rt.checkMayLink(r, convo, creator)
+	err := rt.checkMayAdd(r, convo, creator)
 	if code := conversation.CodeOf(err); code == conversation.NotAuthorized || code == conversation.NotMember {
 		return false, rt.config.Store.DeleteLink(r.ctx, creator, key)
 	}
@@ -95,7 +95,7 @@ func (rt *Router) putLink(r *request, in *putLinkInput) (out linkOutput, err err
 	if err := in.validate(rt.now()); err != nil {
 		return out, err
 	}
-	if err := rt.checkMayLink(r, convo, r.caller); err != nil {
+	if err := rt.checkMayAdd(r, convo, r.caller); err != nil {
 		return out, err
 	}
 	admins, err := rt.listedAdmins(r, convo, in.Record)

@@ -65,6 +65,17 @@ func TestLinksRefuseBadInput(t *testing.T) {
 	}
 }
 
+func TestOnlyMembersFindFormerMembers(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	createLink(e)
+	query := []string{"convoId", group, "dids", alice, "dids", carol}
+	if former, ok := e.get(alice, "getReachable", query...).want(t, "").body["former"]; ok {
+		t.Errorf("a member and a stranger count as the former members %v", former)
+	}
+	e.get(carol, "getReachable", query...).want(t, conversation.NotMember)
+}
+
 func TestLinksAlwaysHaveTheirArrays(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t, nil)

@@ -75,6 +75,10 @@ FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND ` + linkLive 
 CROSS JOIN LATERAL (SELECT * ` + requestsOfLink + ` AND ` + requestWaits + ` OFFSET 0) r
 WHERE (SELECT true FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account) IS NULL ORDER BY r.created_at, r.account, r.link_key`
 
+	formerMembersSQL = `
+SELECT account FROM unnest($2::text[]) account
+WHERE (SELECT m.left_at FROM members m WHERE m.convo_id = $1 AND m.member_did = account) IS NOT NULL`
+
 	ownRequestsSQL = `
 SELECT ` + requestColumns + `, false FROM catbird_join_requests r WHERE r.account = @account
 	AND (SELECT ` + linkLive + ` AND ` + requestOpen + ` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
@@ -210,6 +214,17 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return selectAll[persistence.JoinRequest](ctx, s, "list requests to join", reads, waitingRequestsSQL,
 		pgx.NamedArgs{"account": account, "limit": conversation.MaxLinks})
+}
+
+// FormerMembers returns those of the accounts that have left a conversation, or were removed.
+func (s *Store) FormerMembers(ctx context.Context, convo string, accounts []string) (former []string, err error) {
+	err = s.pipeline(ctx, s.main, "find former members", reads, func(b *pgx.Batch) {
+		b.Queue(formerMembersSQL, convo, accounts).Query(func(rows pgx.Rows) (err error) {
+			former, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			return err
+		})
+	})
+	return former, err
 }
 
 // OwnRequests returns the open requests that an account has made.

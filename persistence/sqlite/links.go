@@ -70,6 +70,9 @@ const (
 			AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account)
 		ORDER BY r.created_at, r.account, r.link_key`
 
+	selectFormerMembers = `SELECT a.value FROM json_each(?2) a
+		WHERE (SELECT m.left_at FROM members m WHERE m.convo_id = ?1 AND m.member_did = a.value) IS NOT NULL`
+
 	selectOwnRequests = `SELECT ` + requestColumns + `, 0 FROM catbird_join_requests r CROSS JOIN catbird_links l ON ` + requestOfLink + `
 		WHERE r.account = @account AND ` + linkLive + ` AND ` + requestOpen + ` ORDER BY r.created_at DESC LIMIT @limit`
 
@@ -199,6 +202,11 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return queryAll(ctx, s, "list requests to join", requestFields, selectWaitingRequests,
 		sql.Named("account", account), sql.Named("limit", conversation.MaxLinks), namedNow())
+}
+
+// FormerMembers returns those of the accounts that have left a conversation, or were removed.
+func (s *Store) FormerMembers(ctx context.Context, convo string, accounts []string) ([]string, error) {
+	return queryAll(ctx, s, "find former members", oneField[string], selectFormerMembers, convo, jsonList(accounts))
 }
 
 // OwnRequests returns the open requests that an account has made.

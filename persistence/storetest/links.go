@@ -168,6 +168,16 @@ func linkRequestsEndForGood(_ *testing.T, f *fixture) {
 	f.ask(l, bob)
 	f.expectWaiting(alice, bob+" again")
 	f.expectAsked(bob, "a")
+
+	former := func(convo string) string {
+		found, err := f.Store.FormerMembers(f.ctx, convo, []string{alice, bob, f.did("carol")})
+		f.ok(err, "find former members")
+		return joinNames(found, func(did string) string { return did })
+	}
+	equal(f, former(convo), bob, "former members")
+	equal(f, former(f.convo(alice)), "", "former members of another conversation")
+	f.letIn(convo, alice, bob)
+	equal(f, former(convo), "", "former members after a return")
 }
 
 func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {

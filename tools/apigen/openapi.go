@@ -89,6 +89,8 @@ func (a *api) errorResponses() object {
 		switch status {
 		case http.StatusUnauthorized:
 			body.fields = append(body.fields, value{name: "erasedAt", kind: "string"})
+		case http.StatusForbidden:
+			body.fields = append(body.fields, value{name: "contact", kind: "string"})
 		case http.StatusConflict:
 			for _, f := range a.defs["missedCommits"].fields {
 				f.required = false

@@ -46,6 +46,7 @@ test('open() rejects at once on a private service', long, async t => {
   await assert.rejects(open(t, { did, service: server.url, token: () => server.token(did) }), {
     code: 'AccountNotAllowed',
     message: /ask @operator\.example to allow/,
+    contact: '@operator.example',
     temporary: false,
   })
 })

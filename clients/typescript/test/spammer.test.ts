@@ -75,6 +75,18 @@ test('the deletions of a removal go on after a restart, and spare what is writte
   assert.deepEqual(await carolChat.messagesOf(bob.did), [sorry])
 })
 
+test('a member who may add learns from the server who was removed before they joined', async t => {
+  const [{ alice, bob, aliceChat, id }, erin] = await Promise.all([pair(t), open(t)])
+  await aliceChat.remove(bob.did)
+  await aliceChat.setPolicy({ add: 'members' })
+  await aliceChat.add(erin.did)
+  const erinChat = await joined(erin, id)
+  assert.deepEqual(await erinChat.departures(), [])
+  assert.deepEqual(await erinChat.departures([alice.did, bob.did, newDid()]), [{ did: bob.did }])
+  await aliceChat.setPolicy({ add: 'admins' })
+  await assert.rejects(erinChat.departures([bob.did]), { code: 'NotAuthorized' })
+})
+
 test('letIn() without the right to add returns an error', async t => {
   const [{ bob, aliceChat, bobChat }, erin] = await Promise.all([pair(t), open(t)])
   await erin.askToJoin((await bobChat.link('https://chat.example.org/')).url)
@@ -115,5 +127,7 @@ test('the name of a stranger comes only from the PDS of the user', async () => {
     undefined,
     undefined,
   ])
+  const atHost = async (did = '') => (await identity.neighborProfileOf?.(did, 'https://pds.example/'))?.displayName
+  assert.deepEqual(await Promise.all([neighbor, foreigner].map(atHost)), ['Helga', undefined])
   assert.deepEqual([...hosts], ['https://plc.directory', 'https://pds.example'])
 })

@@ -101,15 +101,24 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
 }
 
 /** Returns the accounts that have a key package for this one. It fetches none, and contacts no PDS. */
-export async function findReachable({ api, engine }: Context, dids: string[]): Promise<string[]> {
-  const found: string[] = []
+export async function findReachable(context: Context, dids: string[]): Promise<string[]> {
+  return (await askAbout(context, dids)).flatMap(answer => answer.dids)
+}
+
+/** Returns the accounts that were members of a group, according to the server. */
+export async function findFormer(context: Context, convoId: string, dids: string[]): Promise<string[]> {
+  return (await askAbout(context, dids, convoId)).flatMap(answer => answer.former ?? [])
+}
+
+async function askAbout({ api, engine }: Context, dids: string[], convoId?: string) {
+  const answers = []
   const longest = Math.max(1, ...dids.map(did => encodeURIComponent(did).length))
   const step = Math.min(DIDS_PER_REQUEST, Math.ceil(QUERY_BYTES / longest))
-  for (let i = 0; i < dids.length; i += step) {
-    const input = { dids: dids.slice(i, i + step), cipherSuite: engine.cipherSuite }
-    found.push(...(await api.call('getReachable', input)).dids)
-  }
-  return found
+  for (let i = 0; i < dids.length; i += step)
+    answers.push(
+      await api.call('getReachable', { dids: dids.slice(i, i + step), cipherSuite: engine.cipherSuite, convoId }),
+    )
+  return answers
 }
 
 const describe = (candidate: Candidate) => `${nameOf(candidate)}: ${candidate.fault ?? ''}`

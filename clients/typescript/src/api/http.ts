@@ -121,13 +121,13 @@ export class ResponseError extends CatbirdError {
   /** With DeviceRemoved: when the account was last erased. */
   readonly erasedAt: string | undefined
 
-  constructor({ status, headers }: Response, { error, message, erasedAt }: Record<string, unknown> = {}) {
+  constructor({ status, headers }: Response, { error, message, erasedAt, contact }: Record<string, unknown> = {}) {
     const refused = typeof error === 'string' && REFUSALS[status]?.includes(error) === true
     const named = typeof error === 'string' && (refused || status >= 500 || status === 401 || status === 429)
     const text = named && typeof message === 'string' ? message : `HTTP status ${String(status)}`
     // During a rolling upgrade, the next attempt can reach a node that has the method.
     const temporary = !refused || refusesAccount(error) || error === 'MethodNotFound'
-    super(named ? error : 'NetworkError', text, { temporary })
+    super(named ? error : 'NetworkError', text, { temporary, ...(typeof contact === 'string' && { contact }) })
     this.status = status
     this.erasedAt = typeof erasedAt === 'string' ? erasedAt : undefined
     this.serverTime = Date.parse(headers.get('date') ?? '') || undefined

@@ -1007,14 +1007,18 @@ export interface Methods {
       convoId?: string
     }
   }
-  /** Returns those of the accounts that have a key package for you. */
+  /** Returns those of the accounts that have a key package for you. With `convoId`, also returns those that were members of that group. */
   getReachable: {
     input: {
       dids: string[]
       cipherSuite?: string
+      /** A protected group to which you may add members. */
+      convoId?: string
     }
     output: {
       dids: string[]
+      /** With convoId: those of the accounts that have left, declined or were removed. */
+      former?: string[]
     }
   }
   /** Returns the current epoch's GroupInfo. */

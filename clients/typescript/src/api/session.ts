@@ -136,9 +136,9 @@ export class Session {
     return (this.#accessToken ??= this.#create().catch((failure: unknown) => {
       this.#accessToken = undefined
       // Without a session the request was not sent, so this error must not count as a refusal of the request.
-      const { code, message, cause = failure } = toError(failure, 'NetworkError')
+      const { code, message, contact, cause = failure } = toError(failure, 'NetworkError')
       const text = refusesAccount(code) ? message : `cannot create a session: ${message}` // Apps show a refusal.
-      throw new CatbirdError(code, text, { cause, temporary: true })
+      throw new CatbirdError(code, text, { cause, contact, temporary: true })
     }))
   }
 

@@ -25,7 +25,8 @@ async function profileAt(documents: Documents, pds: string, did: string): Promis
 /** The user's own PDS has the user's address anyway. The document of a did:web is on a host that its owner has chosen. */
 export async function readNeighborProfile(documents: Documents, did: string, own: string): Promise<PublicProfile> {
   const pds = did.startsWith('did:plc:') ? await documents.pdsOf(did, 'name') : undefined
-  return pds && pds === (await documents.pdsOf(own, 'name')) ? profileAt(documents, pds, did) : {}
+  const trusted = pds && (own.startsWith('did:') ? await documents.pdsOf(own, 'name') : own)
+  return pds && trusted && new URL(pds).href === new URL(trusted).href ? profileAt(documents, pds, did) : {}
 }
 
 export async function readPicture(documents: Documents, did: string, cid: string): Promise<Uint8Array | undefined> {

@@ -52,28 +52,31 @@ export class CatbirdError extends Error {
   readonly temporary: boolean
   /** With NoKeyPackages, all accounts that have no usable device. With IdentityUnavailable, the invitees who cannot be looked up. */
   declare readonly dids?: string[]
+  /** With AccountNotAllowed, whom to ask for access. */
+  declare readonly contact?: string
 
   constructor(
     readonly code: ErrorCode,
     message: string,
-    options: { cause?: unknown; temporary?: boolean; dids?: string[] } = {},
+    options: { cause?: unknown; temporary?: boolean; dids?: string[]; contact?: string } = {},
   ) {
     super(message, options)
     this.temporary = options.temporary ?? false
     if (options.dids) this.dids = options.dids
+    if (options.contact) this.contact = options.contact
   }
 }
 
 /** An error in a form that can be stored or sent to another tab. */
-export type ErrorData = Pick<CatbirdError, 'code' | 'message' | 'temporary' | 'dids'>
+export type ErrorData = Pick<CatbirdError, 'code' | 'message' | 'temporary' | 'dids' | 'contact'>
 
 export function toError(cause: unknown, code: ErrorCode = 'Unexpected', temporary = false): CatbirdError {
   return cause instanceof CatbirdError ? cause : new CatbirdError(code, String(cause), { cause, temporary })
 }
 
 export function toData(error: unknown): ErrorData {
-  const { code, message, temporary, dids } = toError(error)
-  return { code, message, temporary, ...(dids && { dids }) }
+  const { code, message, temporary, dids, contact } = toError(error)
+  return { code, message, temporary, ...(dids && { dids }), ...(contact && { contact }) }
 }
 
 export const fromData = (data: ErrorData) => new CatbirdError(data.code, data.message, data)
@@ -98,5 +101,6 @@ export const refusesAccount = (code: unknown) =>
 /** Returns the error as the app receives it: a refusal of the account does not end by itself. */
 export function forApp(cause: unknown): CatbirdError {
   const error = toError(cause)
-  return refusesAccount(error.code) ? new CatbirdError(error.code, error.message, { cause: error.cause }) : error
+  const { code, message, contact } = error
+  return refusesAccount(code) ? new CatbirdError(code, message, { cause: error.cause, contact }) : error
 }

@@ -232,9 +232,16 @@ export class Conversation {
     return this.#order.run(dids, ([did = '']) => this.#owner.call('purge', this.id, did, removes))
   }
 
-  /** Returns the former members whose departure is in the timeline, the latest first. */
-  departures(): Promise<Departure[]> {
-    return this.#owner.call('departures', this.id)
+  /**
+   * Returns the former members whose departure is in the timeline, the latest first. With `among`, it returns only
+   * those accounts, and asks the server about the ones that this device has not seen leave.
+   */
+  async departures(among?: string[]): Promise<Departure[]> {
+    const seen = await this.#owner.call('departures', this.id)
+    if (!among) return seen
+    const unseen = [...new Set(among)].filter(did => !seen.some(one => one.did === did))
+    const former = await this.#owner.call('formerMembers', this.id, unseen)
+    return [...seen.filter(({ did }) => among.includes(did)), ...former.map(did => ({ did }))]
   }
 
   /** Returns the members who have joined since the message, unless it is shared with them. They would get an edit too. */

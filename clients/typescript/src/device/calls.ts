@@ -213,6 +213,7 @@ const ofLinks = ({ links, shares }: Components) =>
     refuse: (convoId, did) => links.refuse(convoId, did),
     askToJoin: link => links.ask(link),
     ownJoinRequests: ended => links.asked(ended),
+    formerMembers: (convoId, dids) => links.formerMembers(convoId, dids),
     privateService: () => links.privateService(),
     linkName: convoId => links.nameOf(convoId),
   }) satisfies Partial<Handlers<Operations>>

@@ -1,5 +1,6 @@
 // The account's invitation links and their requests, and its own requests. See docs/protocol.md.
 import type { WorkerContext } from '../account/context.js'
+import { findFormer } from '../account/invitees.js'
 import { LINKS_KEY, readLinks, type Asked, type StoredLinks as Stored } from '../account/storedlinks.js'
 import type { Output } from '../api/http.js'
 import { Task } from '../base/async.js'
@@ -159,6 +160,13 @@ export class JoinLinks {
     const requests = (await this.requests(all)).filter(request => request.convoId === convoId && !request.wasMember)
     const dids = wanted.filter(did => requests.some(request => request.did === did))
     if (dids.length > 0) await this.actors.change(convoId, { kind: 'add', id: changeId, dids, asOf })
+  }
+
+  /** Returns those of the accounts whose request to join would have `wasMember`. */
+  async formerMembers(convoId: string, dids: string[]): Promise<string[]> {
+    const former = await findFormer(this.context, convoId, dids)
+    const { removed } = rosterIn(this.actors.get(convoId).state.current, this.context.signer.did)
+    return dids.filter(did => former.includes(did) || removed.some(old => old.grant === member(did)))
   }
 
   async refuse(convoId: string, did: string): Promise<void> {

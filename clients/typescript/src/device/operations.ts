@@ -71,6 +71,8 @@ export interface Operations extends TimelineOperations, FileOperations {
   letIn(convoId: string, changeId: string, dids: string[], all?: boolean): Promise<void>
   refuse(convoId: string, did: string): Promise<void>
   askToJoin(link: JoinLink): Promise<string | undefined>
+  /** Returns those of the accounts that the server or the roster has as former members. */
+  formerMembers(convoId: string, dids: string[]): Promise<string[]>
   privateService(): Promise<PrivateService | undefined>
   linkName(convoId: string): Promise<string | undefined>
   ownJoinRequests(ended?: boolean): Promise<OwnJoinRequest[]>
