@@ -12,6 +12,8 @@ import { Join } from './join/Join.js'
 import { RequestsContext, useLoadedRequests } from './join/requests.js'
 import { WaitingPane } from './join/Waiting.js'
 import { loadMessageDialogs } from './message/load.js'
+// Two parts that load on demand use it. Without this import, it would be a third file, which they could not retry.
+import './people/PeopleSearch.js'
 import { StartChat } from './people/StartChat.js'
 import { LIST, navigate, routeOf, SETTINGS, WAITING } from './platform/route.js'
 import { useNamedSession } from './session/names.js'

@@ -86,7 +86,14 @@ test('the bars of a club of 13', async t => {
       assert.equal(await log(page).getByText('Not delivered').count(), 0)
     }
     assert.equal(await bars(bob).count(), 0)
+    await alice.evaluate(id => me.conversation(id).setProfile({ history: true }), club)
+    await demo.open('bob', { device: 'tablet' })
+    await alice.waitForFunction(id => me.conversation(id).info.toShareWith, club)
+    await showsOnly(alice, 'no device in this conversation') // An offer does not hide the warning.
     await dismiss(alice)
+    await showsOnly(alice, 'has a new device')
+    await dismiss(alice)
+    await bars(alice).waitFor({ state: 'detached' })
     await alice.reload()
     await press(alice, 'Details')
     await alice.locator('.members > li', { hasText: 'carol' }).getByText('No device').waitFor()
@@ -122,6 +129,11 @@ test('the bars of a club of 13', async t => {
     await listed.waitFor()
     await showsOnly(alice, '1 person asks to join')
     await screenshots(alice, 'bar-request')
+
+    await dismiss(alice)
+    await press(alice, 'Details')
+    await dialog(alice, 'Details').getByText('1 person asks to join').waitFor()
+    await alice.keyboard.press('Escape')
   })
 
   await t.test('a change of a permission gets a line', async () => {

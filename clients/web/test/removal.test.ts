@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { list, press, row, submit } from './actions.js'
-import { button, createGroup, dialog, log, message, show } from './chat-support.js'
+import { box, button, createGroup, dialog, log, message, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 
 const NAMES = { alice: 'Alice Moreno', bob: 'Bob Lindqvist', carol: 'Carol Okafor' }
@@ -60,6 +60,23 @@ test('names and removals', async t => {
     await bob.getByText('was removed from this group. Only an admin can undo that.').waitFor()
     assert.equal(await bob.evaluate(id => me.conversation(id).info.members.length, id), 2)
     await button(dialog(bob, 'Details'), 'Close').click()
+  })
+
+  await t.test('nor can a member on a device that has not seen the removal', async () => {
+    await bob.evaluate(({ id, did }) => me.conversation(id).refuse(did), { id, did: CAROL })
+    await createGroup(bob, 'Tenors', ['carol'])
+    const phone = await demo.open('bob', { device: 'phone', prepare })
+    await show(phone, id)
+    await box(phone).waitFor()
+    await phone.waitForFunction(() => me.inbox().filter(({ info }) => info.status === 'active').length === 2)
+    await press(phone, 'Details')
+    await phone.getByRole('textbox', { name: 'Add people' }).focus()
+    await phone.getByRole('checkbox', { name: 'carol' }).check()
+    await press(phone, 'Add')
+    await phone.getByText('was in this group before. Only an admin can add them again.').waitFor()
+    assert.equal(await phone.evaluate(id => me.conversation(id).info.members.length, id), 2)
+    await phone.evaluate(() => me.signOut())
+    await phone.context().close()
   })
 
   await t.test('“Let in” says that the right to add has ended', async () => {

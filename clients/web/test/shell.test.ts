@@ -279,7 +279,7 @@ test('a private service says whom to ask', async t => {
   t.after(() => closed.close())
   const page = await closed.visit('carol')
   await heading(page, 'This service is private')
-  await page.getByText(/^Only allowed accounts .* ask @operator\.example to allow yours\.$/).waitFor()
+  await page.getByText('You need an invitation link, or permission. Ask @operator.example.').waitFor()
   await screenshots(page, 'private')
 })
 

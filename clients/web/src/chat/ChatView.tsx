@@ -2,7 +2,6 @@ import { mayPost, type Conversation, type ConversationInfo } from '@catbird/clie
 import { useMemo, useState } from 'preact/hooks'
 import { Composer } from '../composer/Composer.js'
 import { loadDetails } from '../details/load.js'
-import { RequestsBar } from '../join/RequestsBar.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
 import { ChatSearch } from '../search/ChatSearch.js'
@@ -24,6 +23,7 @@ import { DeliveryBar } from './Delivery.js'
 import { NoDeviceBar } from './NoDevice.js'
 import { Pins } from './Pins.js'
 import { AddedBar, InvitationBar, TimerBar, UnconfirmedBar } from './Questions.js'
+import { RequestsBar } from './RequestsBar.js'
 import { ShareBar } from './ShareBar.js'
 
 interface Props {

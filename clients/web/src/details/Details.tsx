@@ -5,7 +5,7 @@ import { FileSpace } from '../media/FileSpace.js'
 import { Words } from '../message/Words.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { showResult } from '../session/jump.js'
-import { isDeserted, isInvitation, isMember, may, mayGovern } from '../session/rights.js'
+import { canWrite, isDeserted, isInvitation, isMember, may, mayGovern } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { shortTitleOf } from '../session/titles.js'
 import { plain } from '../text/text.js'
@@ -17,6 +17,7 @@ import { History } from './History.js'
 import { LeaveDialog } from './LeaveDialog.js'
 import { Members } from './Members.js'
 import { ProfileDialog } from './ProfileDialog.js'
+import { Requests } from './Requests.js'
 import { SharedDialog } from './SharedDialog.js'
 
 const policies = (): [keyof Policy, string][] => [
@@ -68,6 +69,7 @@ export function Details({ chat, onLeft, onClose }: { chat: Conversation; onLeft:
         )}
       </div>
       {!isInvitation(info) && <SharedButton chat={chat} onClose={onClose} />}
+      {canWrite(info) && <Requests chat={chat} />}
       <Members chat={chat} />
       {!info.direct && info.accepted && isMember(info) && <TimerField chat={chat} />}
       {info.policy && !info.direct && isMember(info) && <PolicyFields chat={chat} policy={info.policy} />}

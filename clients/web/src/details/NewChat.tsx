@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { inviteTyped, MAX_FOUNDERS } from '../join/invite.js'
 import { LinkDialog } from '../join/LinkDialog.js'
 import { AccountsInput } from '../people/AccountsInput.js'
-import { Suggestions } from '../people/Suggestions.js'
+import { completeName, Suggestions } from '../people/Suggestions.js'
 import { navigate, routeOf } from '../platform/route.js'
 import { openDirect } from '../session/block.js'
 import { resolveTyped } from '../session/resolve.js'
@@ -20,14 +20,15 @@ import { HistorySwitch } from './History.js'
 const MAX_NAME = 128
 
 export function NewDirect() {
-  const { me } = useSession()
+  const session = useSession()
+  const { me } = session
   const { hide } = useShell()
   const [typed, setTyped] = useState('')
   async function routeFor(account: string): Promise<string | undefined> {
     // An iPhone opens links in Safari, so people paste them into the app on the Home Screen.
     if (readJoinLink(account)) return routeInLink(account)
     if (isIncomplete(account)) throw new Error(explainIncomplete())
-    const did = await resolveTyped(me, account)
+    const did = await resolveTyped(me, completeName(session, account))
     if (did === me.did) throw new Error(t('That is you. For notes to yourself, create a group without people.'))
     const chat = await openDirect(me, did).catch((cause: unknown) => {
       throw codeOf(cause) === 'NoKeyPackages' ? new Error(cannotInvite(account), { cause }) : cause

@@ -1,3 +1,4 @@
 // What load.tsx fetches.
 export { Details } from './Details.js'
 export { NewDirect, NewGroup } from './NewChat.js'
+export { Requests } from './Requests.js'

@@ -1,14 +1,14 @@
-import type { Conversation } from '@catbird/client'
+import type { Conversation, Departure } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { AccountsInput } from '../people/AccountsInput.js'
-import { barredFrom } from '../people/removal.js'
+import { barredAmong } from '../people/removal.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
-import { inviteTyped, wereRemoved } from './invite.js'
+import { inviteTyped, wereMembers, wereRemoved } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
 
 /** Adds people to a group, by their handles or with a link. */
@@ -20,9 +20,9 @@ export function AddForm({ chat }: { chat: Conversation }) {
   const { busy, run } = useAction(toast)
   const add = async () => {
     const added: string[] = []
-    const [barred, refused] = [await barredFrom(chat, me.did), new Set<string>()]
+    const refused = new Map<string, Departure>()
     const { foundAny, missing, reasons } = await inviteTyped(session, accounts, async wanted => {
-      for (const did of wanted) if (barred.includes(did)) refused.add(did)
+      for (const departure of await barredAmong(chat, me.did, wanted)) refused.set(departure.did, departure)
       const dids = wanted.filter(did => !refused.has(did))
       added.push(...dids.filter(did => !chat.info.members.includes(did)))
       if (dids.length > 0) await chat.add(...dids)
@@ -32,7 +32,8 @@ export function AddForm({ chat }: { chat: Conversation }) {
       throw new Error(accounts.length > 1 ? t('They are members already.') : t('This account is a member already.'))
     setAccounts(missing)
     if (missing.length > 0) show(<LinkDialog chat={chat} leftOut={reasons} />)
-    if (refused.size > 0) toast(wereRemoved({ names: formatList([...refused].map(nameOf)), count: refused.size }))
+    const explain = [...refused.values()].every(({ by }) => by) ? wereRemoved : wereMembers
+    if (refused.size > 0) toast(explain({ names: formatList([...refused.keys()].map(nameOf)), count: refused.size }))
   }
   return (
     <>

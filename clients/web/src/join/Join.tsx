@@ -1,14 +1,16 @@
 // What the visitor of an invitation link sees. Any site can open a link, so no request to join is sent before a click.
-import { Catbird, readJoinLink, type Identity, type JoinLink } from '@catbird/client'
+import { Catbird, readJoinLink, toDisplayName, type Identity, type JoinLink } from '@catbird/client'
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { Name } from '../people/Name.js'
+import { forgetLink, keepLink } from '../platform/keptlink.js'
 import { navigate, routeOf, WAITING } from '../platform/route.js'
 import type { Account } from '../session/account.js'
 import { isOpen } from '../session/rights.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { codeOf } from '../text/errors.js'
+import { wordName } from '../text/names.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { Centered } from '../ui/Centered.js'
@@ -42,14 +44,24 @@ function Purpose({ link, creator }: { link: JoinLink; creator?: ComponentChildre
     : rich('With this link, you ask {name} to let you into a group.', values)
 }
 
+interface IntroductionProps {
+  link: JoinLink
+  identity: () => Promise<Identity>
+  /** The user's account, or the PDS that would create it. Only that host is asked for the creator's name. */
+  own?: string
+}
+
 /** Says what a link is for while no client is open. The host of a did:web must not learn the visitor's address. */
-export function Introduction({ link, identity }: { link: JoinLink; identity: () => Promise<Identity> }) {
+export function Introduction({ link, identity, own }: IntroductionProps) {
   const lookUp = async () =>
     link.creator.startsWith('did:plc:') ? (await identity()).handleOf?.(link.creator) : undefined
   const { value: handle } = useLoaded(lookUp, [link.creator])
+  const readProfile = async () => (own ? (await identity()).neighborProfileOf?.(link.creator, own) : undefined)
+  const displayName = toDisplayName(useLoaded(readProfile, [link.creator]).value?.displayName)
+  const name = handle && wordName({ did: link.creator, handle, displayName }, { standIn: handle, withHandle: true })
   return (
     <p>
-      <Purpose link={link} creator={handle} />
+      <Purpose link={link} creator={name} />
     </p>
   )
 }
@@ -89,6 +101,12 @@ export function Join({ link, onBack }: { link: JoinLink; onBack: () => void }) {
   useEffect(() => {
     if (joined && isCurrent) navigate(routeOf(joined.id))
   }, [joined, isCurrent])
+  useLayoutEffect(
+    () => () => {
+      if (readJoinLink(location.hash)?.secret !== link.secret) forgetLink(link.secret)
+    },
+    [],
+  )
   async function ask(signal: AbortSignal) {
     agreed = undefined
     const convoId = await me.askToJoin(location.hash)
@@ -135,6 +153,7 @@ interface ScreenProps {
 export function JoinService({ link, account, onAdmitted, onSignOut, children }: ScreenProps) {
   const [isRefused, setRefused] = useState(false)
   const checked = useLinkCheck(location.hash, account.options)
+  useLayoutEffect(keepLink, [])
   async function ask() {
     try {
       await Catbird.askToJoin(await account.options(), location.hash)
@@ -151,7 +170,7 @@ export function JoinService({ link, account, onAdmitted, onSignOut, children }: 
       <Problem text={obstacleOf(checked)} />
       {!checked.hasEnded && (
         <AskForm link={link} ask={ask}>
-          <Introduction link={link} identity={async () => (await account.options()).identity} />
+          <Introduction link={link} identity={async () => (await account.options()).identity} own={account.did} />
         </AskForm>
       )}
       <button onClick={onSignOut}>{t('Sign out')}</button>

@@ -1,4 +1,5 @@
 import { inviteEach } from '@catbird/client'
+import { completeName } from '../people/Suggestions.js'
 import { NOT_FOUND } from '../session/resolve.js'
 import type { Session } from '../session/session.js'
 import { codeOf } from '../text/errors.js'
@@ -32,6 +33,8 @@ export const cannotAdd: Reason = who =>
   t('{names} {count, plural, one {cannot} other {cannot}} be added at the moment. Try again later.', who)
 export const wereRemoved: Reason = who =>
   t('{names} {count, plural, one {was} other {were}} removed from this group. Only an admin can undo that.', who)
+export const wereMembers: Reason = who =>
+  t('{names} {count, plural, one {was} other {were}} in this group before. Only an admin can add them again.', who)
 
 function reasonFor(error: unknown): Reason {
   const code = codeOf(error) ?? ''
@@ -42,16 +45,21 @@ function reasonFor(error: unknown): Reason {
 
 /** Calls `invite` with the accounts that can be reached, and describes the others. */
 export async function inviteTyped(
-  { me, nameOf }: Session,
+  session: Session,
   typed: string[],
   invite: (dids: string[]) => Promise<unknown>,
   batchSize?: number,
 ): Promise<Outcome> {
+  const { me, nameOf } = session
   if (typed.filter(name => !isDid(name)).length > MAX_TYPED)
     throw new Error(t('Invite at most {max} people at once, and add more later.', { max: MAX_TYPED }))
   const errors = new Map<string, unknown>()
   const dids = await Promise.all(
-    typed.map(name => me.resolve(name).catch((error: unknown) => void errors.set(name, error))),
+    typed.map(name =>
+      me
+        .resolve(isDid(name) ? name : completeName(session, name))
+        .catch((error: unknown) => void errors.set(name, error)),
+    ),
   )
   const foundAny = errors.size < new Set(typed).size
   const failures = await inviteEach(

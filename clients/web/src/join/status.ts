@@ -1,5 +1,6 @@
 // What the server says about a link, so that nobody creates an account or waits in vain.
-import { checkLink, type LinkStatus, type Options, type PrivateService } from '@catbird/client'
+import { checkLink, readJoinLink, type LinkStatus, type Options, type PrivateService } from '@catbird/client'
+import { forgetLink } from '../platform/keptlink.js'
 import { isolate, plain } from '../text/text.js'
 import { sentences, t } from '../text/translate.js'
 import { useLoaded } from '../ui/hooks.js'
@@ -11,9 +12,14 @@ export interface Checked {
   status?: LinkStatus
 }
 
-/** Checks the link in `route`, if there is one. */
+/** Checks the link in `route`, if there is one. A link that has ended is no longer kept. */
 export function useLinkCheck(route: string | undefined, options: () => Promise<Pick<Options, 'service'>>): Checked {
-  const load = async () => (route ? { route, status: await checkLink(route, await options()) } : undefined)
+  async function load() {
+    if (!route) return undefined
+    const status = await checkLink(route, await options())
+    if (!status) forgetLink(readJoinLink(route)?.secret)
+    return { route, status }
+  }
   const { value, error } = useLoaded(load, [route])
   const found = value?.route === route ? value : undefined
   return { isDone: !!found || error !== undefined, hasEnded: !!found && !found.status, status: found?.status }
@@ -21,7 +27,7 @@ export function useLinkCheck(route: string | undefined, options: () => Promise<P
 
 export const linkHasEnded = () => t('This link has expired or was turned off. Ask for a new one.')
 
-export const whomToAsk = ({ contact }: PrivateService) =>
+export const whomToAsk = ({ contact }: Partial<PrivateService>) =>
   contact ? t('Ask {contact}.', { contact: isolate(plain(contact)) }) : t('Ask whoever runs this chat.')
 
 /** Returns what would stop somebody who does not use the service yet. */

@@ -9,7 +9,7 @@ import { Avatar, Icon } from '../ui/index.js'
 import { Checklist } from './Checklist.js'
 import { byName, findPeople } from './find.js'
 import { Face } from './Person.js'
-import { useKnownPeople } from './Suggestions.js'
+import { completeName, knownPeople } from './Suggestions.js'
 
 interface Props {
   /** The DIDs of known people, and the handles or profile URLs of others as the user has typed them. */
@@ -36,12 +36,15 @@ export function AccountsInput({ value, onChange, label = t('People'), members }:
   const words = split(typed)
   const text = value.slice(value.length - words.length).join() === words.join() ? typed : ''
   const chosen = value.slice(0, value.length - split(text).length)
-  const everybody = useKnownPeople()
+  const everybody = knownPeople(session)
   const known = isUsed ? everybody.filter(did => !members?.includes(did)) : []
   const chips = chosen.filter(account => !known.includes(account))
   const found = findPeople(byName(known, session), text, session)
   const didOf = (account: string) =>
-    known.find(did => session.personOf(did).handle === account.replace(/^[@＠]/, '').toLowerCase()) ?? account
+    account.startsWith('did:')
+      ? account
+      : (known.find(did => session.personOf(did).handle === account.replace(/^[@＠]/, '').toLowerCase()) ??
+        completeName(session, account))
   /** In a pasted list, a whole name stands for the only known person who has it. */
   const accountsIn = (item: string) => {
     const named = known.filter(did => lookOf(session.personOf(did).displayName ?? '') === lookOf(item))

@@ -1,5 +1,5 @@
 import { contactsIn } from '../session/names.js'
-import { useSession } from '../session/session.js'
+import { useSession, type Session } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { byName, findPeople } from './find.js'
 import { Face, Who } from './Person.js'
@@ -9,17 +9,23 @@ const MAX_SHOWN = 5
 const MAX_KNOWN = 500
 
 /** Returns the people with whom the user shares a conversation, those of the most recent ones first. */
-export function useKnownPeople(): string[] {
-  const { me } = useSession()
+export function knownPeople({ me }: Session): string[] {
   const dids = new Set(me.inbox().flatMap(({ info }) => contactsIn(info)))
   dids.delete(me.did)
   return [...dids].slice(0, MAX_KNOWN)
 }
 
+/** Returns the DID of the only known person with this user name, such as anna for anna.test, or else what was typed. */
+export function completeName(session: Session, typed: string): string {
+  const name = typed.replace(/^[@＠]/, '').toLowerCase()
+  const [did, other] = knownPeople(session).filter(did => session.personOf(did).handle?.split('.')[0] === name)
+  return did && !other ? did : typed
+}
+
 /** The known people who match a part of a name or a handle, or the most recent ones. */
 export function Suggestions({ typed, onPick }: { typed: string; onPick: (handle: string) => void }) {
   const session = useSession()
-  const known = useKnownPeople()
+  const known = knownPeople(session)
   const candidates = byName(typed.trim() ? known : known.slice(0, MAX_SHOWN), session)
   const found = findPeople(candidates, typed, session).flatMap(did => {
     const { handle } = session.personOf(did)

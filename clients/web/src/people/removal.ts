@@ -1,5 +1,5 @@
 // Removing a member, and what a spammer has written.
-import type { Conversation } from '@catbird/client'
+import type { Conversation, ConversationInfo, Departure } from '@catbird/client'
 import { may } from '../session/rights.js'
 import type { Session } from '../session/session.js'
 import { t } from '../text/translate.js'
@@ -55,8 +55,12 @@ export async function deleteMessages(
   await chat.deleteMessagesOf(did)
 }
 
-/** Returns the former members whom the user must not bring back, because only an admin undoes a removal. */
-export async function barredFrom(chat: Conversation, self: string): Promise<string[]> {
-  const departures = chat.info.admins.includes(self) ? [] : await chat.departures()
-  return departures.flatMap(({ did, by = did }) => (by === did ? [] : did))
+/** Only an admin undoes a removal. A device that has not seen how a membership ended cannot rule a removal out. */
+export const mayBringBack = ({ admins }: ConversationInfo, self: string, { did, by }: Departure): boolean =>
+  admins.includes(self) || by === did
+
+/** Returns the departures of those accounts that the user must not bring back. */
+export async function barredAmong(chat: Conversation, self: string, dids: string[]): Promise<Departure[]> {
+  if (chat.info.admins.includes(self)) return []
+  return (await chat.departures(dids)).filter(departure => !mayBringBack(chat.info, self, departure))
 }

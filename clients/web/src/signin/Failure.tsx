@@ -1,8 +1,9 @@
-import { Catbird } from '@catbird/client'
+import { Catbird, CatbirdError } from '@catbird/client'
 import { useContext, useState } from 'preact/hooks'
 import { CreateBackup } from '../backup/FileBackup.js'
 import { backUpBeforeSignOut } from '../backup/load.js'
 import { DeviceList } from '../devices/DeviceList.js'
+import { whomToAsk } from '../join/status.js'
 import type { Account } from '../session/account.js'
 import type { Perform } from '../session/confirm.js'
 import { othersAmong } from '../session/devices.js'
@@ -12,7 +13,7 @@ import { DeleteAccount } from '../settings/DeleteAccount.js'
 import { confirmErasing, confirmSignOut } from '../settings/signout.js'
 import { noteDevices } from '../text/devicenames.js'
 import { codeOf, describe } from '../text/errors.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { Problem } from '../ui/Form.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
@@ -20,7 +21,7 @@ import { Screen } from '../ui/Screen.js'
 
 export const REFUSALS: string[] = ['AccountBanned', 'AccountInactive', 'AccountNotAllowed']
 
-const explanations = (): Partial<Record<string, [title: string, text?: string]>> => ({
+const explanations = (error: unknown): Partial<Record<string, [title: string, text?: string]>> => ({
   SignedOut: [t('Confirm that it is you'), t('Sign in to set up this browser.')],
   PdsTooOld: [t('Your account’s server is too old')],
   TooManyDevices: [t('You have too many devices'), t('Remove one that you no longer use, to make room for this one.')],
@@ -40,7 +41,10 @@ const explanations = (): Partial<Record<string, [title: string, text?: string]>>
     t('Your account is banned'),
     t('The operator of this service has banned it. Contact them if that is a mistake.'),
   ],
-  AccountNotAllowed: [t('This service is private')], // The server's message says whom to ask.
+  AccountNotAllowed: [
+    t('This service is private'),
+    sentences(t('You need an invitation link, or permission.'), whomToAsk(error instanceof CatbirdError ? error : {})),
+  ],
   AccountInactive: [
     t('Your account is not active'),
     t('Its server reports it as deactivated, suspended or deleted. Activate it there, and then try again.'),
@@ -66,7 +70,7 @@ const isDiskFull = (error: unknown) => codeOf(error) === 'StoreFailed' && String
 
 const kindOf = (error: unknown) => (isDiskFull(error) ? 'DiskFull' : (codeOf(error) ?? ''))
 
-export const titleOf = (error: unknown) => explanations()[kindOf(error)]?.[0] ?? t('Catbird cannot start')
+export const titleOf = (error: unknown) => explanations(error)[kindOf(error)]?.[0] ?? t('Catbird cannot start')
 
 interface Props {
   error: unknown
@@ -125,7 +129,7 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onErase
   ]
   const content = (
     <>
-      <p class="muted">{explanations()[code]?.[1] ?? describe(error)}</p>
+      <p class="muted">{explanations(error)[code]?.[1] ?? describe(error)}</p>
       {onClose && (
         <div class="dialog-actions">
           <button onClick={backUp}>{t('Back up')}</button>

@@ -11,7 +11,7 @@ import { t } from '../text/translate.js'
 import { Form, Problem, VerbatimField } from '../ui/Form.js'
 import { useAction, useRoute } from '../ui/hooks.js'
 import { Screen } from '../ui/Screen.js'
-import type { OAuth } from './oauth.js'
+import { isEmailAddress, type OAuth } from './oauth.js'
 
 function SignUp({ oauth, url, isFirst }: { oauth: OAuth; url: string; isFirst: boolean }) {
   const action = useAction()
@@ -50,7 +50,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
   const checked = useLinkCheck(followed && route, () => Promise.resolve(oauth.config))
   const obstacle = obstacleOf(checked)
   const link = checked.hasEnded ? undefined : followed
-  const signUpAt = link || !signUpNeedsLink ? signUpUrl : undefined
+  const signUpAt = link || !(signUpNeedsLink || checked.hasEnded) ? signUpUrl : undefined
   const isInvited = (link ?? accountInLink(route)) !== undefined
   const signUpIsFirst = signUpAt !== undefined && isInvited && !problem && !obstacle
   const putRecord = () => Promise.reject(new Error('nobody is signed in'))
@@ -63,7 +63,7 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
     : link.name
       ? t('Join “{group}”', { group: isolate(plain(link.name)) })
       : t('Join a group')
-  const introduction = link && <Introduction link={link} identity={identity} />
+  const introduction = link && <Introduction link={link} identity={identity} own={signUpUrl} />
   if (!stays && !problem && (isInsideApp() || (link && needsHomeScreen())))
     return (
       <Screen key="advice" title={title}>
@@ -97,9 +97,14 @@ export function SignIn({ oauth, problem }: { oauth: OAuth; problem?: string }) {
         />
         {signUpUrl && (
           <small>
-            {t('For an account at {host}, your user name or email address works too.', {
-              host: new URL(signUpUrl).host,
-            })}
+            {isEmailAddress(handle)
+              ? t(
+                  'On the next page, which {host} may show in English, you enter this address again, with your password.',
+                  { host: new URL(signUpUrl).host },
+                )
+              : t('For an account at {host}, your user name or email address works too.', {
+                  host: new URL(signUpUrl).host,
+                })}
           </small>
         )}
         {!handle && <Problem text={problem} />}

@@ -7,12 +7,12 @@ import {
   PROFILE_SCOPE,
   setPublicProfile,
 } from '@catbird/client/atproto'
+import { currentLink, forgetLink, keepLink, keepsInvitation, restoreLink } from '../platform/keptlink.js'
 import type { Account } from '../session/account.js'
 import type { Pending } from '../session/confirm.js'
 import { describe, pdsTooOld } from '../text/errors.js'
 import { t } from '../text/translate.js'
 import { fetchObject, type Config, type Source } from './config.js'
-import { currentLink, forgetLink, keepLink, restoreLink } from './link.js'
 import { clearOAuthDatabase } from './oauthdatabase.js'
 import {
   atprotoLoopbackClientMetadata,
@@ -33,6 +33,8 @@ const ACCOUNT_KEY = 'catbird/account'
 /** Set from a sign-up until its user has chosen a name or skipped that. */
 const NAME_KEY = 'catbird/needs-name'
 const EMAIL = /^[^\s@/]+@[^\s@/]+$/
+/** With this fragment, the reference PDS skips its welcome page, whose main button creates an account. */
+const SIGN_IN_FORM = 'step=sign-in'
 const METADATA_FILE = 'oauth-client-metadata.json'
 const MAX_DOMAINS = 5
 const TIMEOUT_MS = 30_000
@@ -76,6 +78,8 @@ function accountIn(text: string): string {
     .replace(/^@|[./]+$/g, '')
   return account.startsWith('did:') ? account : account.toLowerCase()
 }
+
+export const isEmailAddress = (text: string): boolean => EMAIL.test(accountIn(text))
 
 type Resolver = Extract<BrowserOAuthClientOptions['handleResolver'], { resolve: unknown }>
 
@@ -172,7 +176,7 @@ export class OAuth {
   async signInAs(text: string): Promise<void> {
     const account = accountIn(text)
     const server = this.config.signUpUrl
-    const isEmail = EMAIL.test(account)
+    const isEmail = isEmailAddress(text)
     if (isEmail && !server)
       throw new Error(
         t(
@@ -182,7 +186,7 @@ export class OAuth {
     if (!server || (!isEmail && /[.:]/.test(account))) return this.signIn(text)
     // Without a handle, the server's own page asks who the user is. It takes an email address, but not as a hint.
     const handle = isEmail ? undefined : await this.completeHandle(account, server).catch(() => undefined)
-    await this.authorize(handle ?? server, {}).catch((cause: unknown) => {
+    await this.authorize(handle ?? server, {}, handle ? {} : { fragment: SIGN_IN_FORM }).catch((cause: unknown) => {
       throw cause instanceof OAuthResolverError ? new Error(unreachable(), { cause }) : cause
     })
   }
@@ -228,7 +232,11 @@ export class OAuth {
     })
   }
 
-  private async authorize(name: string, errand: Errand, options?: { prompt: 'create' }): Promise<void> {
+  private async authorize(
+    name: string,
+    errand: Errand,
+    { fragment, ...options }: { prompt?: 'create'; fragment?: string } = {},
+  ): Promise<void> {
     const client = await this.client()
     // The profile's scopes add Bluesky to the consent page.
     const setsProfile = errand.isSignUp ?? errand.pending?.name === 'setProfile'
@@ -239,6 +247,7 @@ export class OAuth {
         const isTooOld = cause instanceof OAuthResponseError && cause.error === 'invalid_scope'
         throw isTooOld ? new Error(pdsTooOld(), { cause }) : cause
       })
+    if (fragment) url.hash = fragment
     keepLink()
     location.assign(url)
   }
@@ -249,8 +258,8 @@ export class OAuth {
     const outcome =
       params && (await this.callback(params).catch((error: unknown) => ({ problem: explain(error, params) })))
     const isSignedIn = localStorage.getItem(ACCOUNT_KEY) !== null
-    if (outcome || !isSignedIn || this.needsName) restoreLink()
-    if (outcome && isSignedIn && !this.needsName) forgetLink()
+    if (outcome || !isSignedIn || this.needsName || keepsInvitation()) restoreLink(isSignedIn)
+    if (outcome && isSignedIn && !this.needsName && !keepsInvitation()) forgetLink()
     return outcome ?? {}
   }
 
@@ -261,7 +270,7 @@ export class OAuth {
 
   finishSignUp(): void {
     localStorage.removeItem(NAME_KEY)
-    forgetLink()
+    if (!keepsInvitation()) forgetLink()
   }
 
   private async callback(params: URLSearchParams): Promise<Outcome> {
@@ -310,6 +319,7 @@ export class OAuth {
       endSession: async () => {
         await this.revoke(did)
         await clearOAuthDatabase().catch(console.warn)
+        forgetLink()
         this.finishSignUp()
         localStorage.removeItem(ACCOUNT_KEY)
         location.replace(home)

@@ -8,7 +8,10 @@ import { Icon } from './Icon.js'
 /** These keep the user from sending or reading. They come first, in this order, and cannot be dismissed. */
 const BLOCKING = ['disconnected', 'closed', 'strangers', 'offline'] as const
 
-/** The others in their order: the account's safety, the open conversation, the loss of messages, and then suggestions. */
+/**
+ * The others in their order: the safety of the account and of the open conversation, messages that do not arrive there,
+ * its other questions, the device's backup, and then suggestions.
+ */
 const DISMISSIBLE = [
   'signIn',
   'historyRequest',
@@ -16,11 +19,11 @@ const DISMISSIBLE = [
   'lostDevices',
   'unconfirmed',
   'added',
+  'missed',
+  'noDevice',
   'requests',
   'timer',
   'share',
-  'missed',
-  'noDevice',
   'restore',
   'backupFailed',
   'backup',

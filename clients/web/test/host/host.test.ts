@@ -172,7 +172,7 @@ test('two people are allowed by their handles, sign in with OAuth, and chat', as
   await list(alice).getByText('alice.test').waitFor()
   bobAccount = await network.createAccount('bob', 1)
   bob = await signIn(bobAccount, 'https://bob.test/')
-  await bob.getByText('ask @alice.test to allow yours').waitFor()
+  await bob.getByText('Ask @alice.test.').waitFor()
   run('catbirdctl', 'allow', 'https://bob.test/')
   await press(bob, 'Try again')
   await list(bob).getByText('bob.test').waitFor()

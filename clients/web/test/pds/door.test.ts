@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { memoryStore, readJoinLink, type Catbird, type Conversation } from '@catbird/client'
-import { openWithAgent } from '@catbird/client/atproto'
+import { openWithAgent, setPublicProfile } from '@catbird/client/atproto'
 import type { Browser, Page } from 'playwright-core'
 import { serveApp } from '../../../typescript/test/pds/app.js'
 import { approveOAuth, Network } from '../../../typescript/test/pds/network.js'
@@ -25,9 +25,10 @@ let helga: Page
 
 before(async () => {
   network = await Network.start({ settings: { PRIVATE_SERVICE: 'true', OPERATOR_CONTACT: 'host@example.org' } })
-  home = await serveApp(network, { signUpNeedsLink: true })
+  home = await serveApp(network)
   browser = await launch()
   const { agent, did } = await network.createAccount('alice')
+  await setPublicProfile(agent, { displayName: 'Alice Moreno' })
   await network.ctl('allow', '--may-invite', did)
   founder = await openWithAgent(agent, { ...network.options, store: memoryStore() })
   choir = await founder.create({ name: 'Choir', policy: { add: 'members' } })
@@ -53,12 +54,13 @@ test('an invitation starts with the sign-up, in the visitor’s language', async
   const page = await visit(link, { locale: 'de' })
   await page.locator('button.primary:focus', { hasText: 'Ich bin neu hier' }).waitFor()
   await page.getByText('Auf den nächsten Seiten').waitFor()
+  await page.getByText('Alice Moreno (@alice.test)').waitFor()
   assert.equal(await page.locator('button.primary').count(), 1)
   await screenshots(page, 'door-invitation')
   await page.context().close()
 })
 
-test('the page for the name returns with its link, until it is finished', async () => {
+test('the page for the name returns until it is finished, and the link until the visitor has asked', async () => {
   helga = await visit(link)
   await signUp(helga, 'helga')
   await approveOAuth(helga, PASSWORD)
@@ -67,10 +69,14 @@ test('the page for the name returns with its link, until it is finished', async 
   await heading(helga, 'Your name and picture')
   await helga.goto(home)
   await submit(helga, 'Name', 'Helga')
+  await button(helga, 'Ask to join').waitFor()
+  await helga.goto('about:blank')
+  await helga.goto(home)
   await press(helga, 'Ask to join')
   await helga.getByText('You have asked to join').waitFor()
   await helga.reload()
   await helga.getByText('You have asked to join').waitFor()
+  assert.equal(await helga.evaluate(() => localStorage.getItem('catbird/link')), null)
   await choir.letIn(await founder.resolve('helga.test'))
   await box(helga).waitFor()
 })
@@ -80,10 +86,8 @@ test('a user name and an email address lead to the sign-in, and a member’s lin
     const page = await visit(home)
     await submit(page, 'Your handle', typed)
     const name = page.locator('input[name=username]')
-    if (typed.includes('@')) {
-      await press(page, 'Sign in') // The PDS also offers a new account.
-      await name.fill(typed)
-    } else assert.equal(await name.inputValue(), 'helga.test')
+    if (typed.includes('@')) await name.fill(typed)
+    else assert.equal(await name.inputValue(), 'helga.test')
     await approveOAuth(page, PASSWORD)
     await list(page).waitFor()
     await page.context().close()
@@ -91,6 +95,16 @@ test('a user name and an email address lead to the sign-in, and a member’s lin
   await helga.goto('about:blank')
   await helga.goto(link)
   await box(helga).waitFor()
+})
+
+test('a user name alone starts a chat with somebody whom the app knows', async () => {
+  const page = await helga.context().newPage()
+  await page.goto(home)
+  await press(page, 'New chat')
+  await page.getByRole('list', { name: 'Suggestions' }).getByText('@alice.test').waitFor()
+  await submit(page, 'Handle', 'alice')
+  await heading(page, 'Alice Moreno')
+  await page.close()
 })
 
 test('a link that admits nobody new says so to its creator and its visitor', async () => {

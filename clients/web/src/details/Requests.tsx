@@ -1,22 +1,22 @@
 import type { Conversation } from '@catbird/client'
+import { cannotAdd } from '../join/invite.js'
+import { linkIsFull, useRequests, useRequestsFor } from '../join/requests.js'
 import { Name } from '../people/Name.js'
 import { usePeopleSearch } from '../people/PeopleSearch.js'
+import { mayBringBack } from '../people/removal.js'
 import { may } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
-import { Bar } from '../ui/Bar.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
-import { cannotAdd } from './invite.js'
-import { linkIsFull, useRequests, useRequestsFor } from './requests.js'
 
 const MAX_WAITING = 100
 
 const onlyAdminsAdd = () => t('Only admins can add people to this group now. Ask one of them for a link.')
 
 /** Lists who asks to join by the user's or another admin's link. */
-export function RequestsBar({ chat }: { chat: Conversation }) {
+export function Requests({ chat }: { chat: Conversation }) {
   const { me, nameOf } = useSession()
   const info = useInfo(chat)
   const requests = useRequestsFor(info)
@@ -29,8 +29,7 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
   const mayAdd = may(info, me.did, 'add')
   const newcomers = mayAdd ? found.filter(did => !former.includes(did)) : []
   const endedBy = (did: string) => departures?.find(one => one.did === did)?.by
-  // A device that has not seen a departure cannot rule out a removal.
-  const mayReturn = (did: string) => mayAdd && (info.admins.includes(me.did) || endedBy(did) === did)
+  const mayReturn = (did: string) => mayAdd && mayBringBack(info, me.did, { did, by: endedBy(did) })
   const pastOf = (did: string, by = endedBy(did) ?? did) =>
     by === did
       ? t('was a member before')
@@ -62,41 +61,40 @@ export function RequestsBar({ chat }: { chat: Conversation }) {
       {label}
     </button>
   )
-  const text = (
-    <>
-      <div class="join-row">
-        <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
-        {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
-      </div>
-      {chat.info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
-      {requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
+  return (
+    <div class="join-panel">
+      <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
       {!mayAdd && <small>{onlyAdminsAdd()}</small>}
-      {field}
+      {mayAdd && info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
+      {mayAdd && requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
+      {(field || newcomers.length > 1) && (
+        <div class="join-all">
+          {field}
+          {newcomers.length > 1 && button(t('Let all in'), undefined, () => letIn(...newcomers))}
+        </div>
+      )}
       <ul class="join-requests">
         {found.map(did => (
-          <li key={did} class="join-row">
+          <li key={did}>
             <p>
               <b>
                 <Name did={did} />
               </b>{' '}
               {former.includes(did) && departures && (
                 <>
-                  <small>{pastOf(did)}</small>
-                  {mayAdd && !mayReturn(did) && (
-                    <small class="join-note">{t('Only an admin can add them again.')}</small>
-                  )}
+                  <small>{pastOf(did)}</small>{' '}
+                  {mayAdd && !mayReturn(did) && <small>{t('Only an admin can add them again.')}</small>}
                 </>
               )}
             </p>
-            {button(t('Refuse'), did, () => refuse(did), false)}
-            {newcomers.includes(did) && button(t('Let in'), did, () => letIn(did))}
-            {former.includes(did) && mayReturn(did) && button(t('Add again'), did, () => chat.add(did))}
+            <div>
+              {button(t('Refuse'), did, () => refuse(did), false)}
+              {newcomers.includes(did) && button(t('Let in'), did, () => letIn(did))}
+              {former.includes(did) && mayReturn(did) && button(t('Add again'), did, () => chat.add(did))}
+            </div>
           </li>
         ))}
       </ul>
-    </>
-  )
-  return (
-    <Bar kind="requests" subject={requests.map(({ did }) => did).join()} label={t('Requests to join')} text={text} />
+    </div>
   )
 }
