@@ -3,9 +3,9 @@ package workload
 import (
 	"bytes"
 	"context"
-	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -19,8 +19,8 @@ const (
 	manifestBytes = 250
 )
 
-// partBytes are the sizes of the two parts of a backup that the app uploads again for a conversation with new messages:
-// the part with the newest messages, and the closing part (docs/protocol.md).
+// partBytes are the sizes of the two parts that a backup has for a conversation: the part with the newest messages, and
+// the closing part (docs/protocol.md).
 var partBytes = [...]int{10 << 10, 1 << 10}
 
 // backup records what a device has written to its account's backup. It is used only while the account's app closes.
@@ -31,49 +31,65 @@ type backup struct {
 
 type backedUp struct {
 	seq     int64
+	closing string // changes when the closing part does
 	uploads [len(partBytes)]string
 }
 
 // leaveApp updates the account's backup if it has one, as the chat app does when its user leaves, and closes the app.
 func (e *Engine) leaveApp(p *app) {
 	defer p.close()
-	if p.account.backup == nil {
+	isCurrent := e.chat.presence.hasUpdates
+	if p.account.backup == nil || !isCurrent && rand.IntN(openingsPerSession) > 0 { // release 0.6 backs up once an hour
 		return
 	}
 	ctx, cancel := context.WithTimeout(e.chat.lasting, e.cfg.Timeout)
 	defer cancel()
 	now := time.Now()
 	o := Operation{Op: BackUp, DID: p.as.DID(), Due: now, Sent: now}
-	if o.Err = p.account.backup.update(ctx, p.as, p.account.positions()); e.chat.lasting.Err() == nil {
+	if o.Err = p.account.backup.update(ctx, p.as, p.account.toBackUp(isCurrent)); e.chat.lasting.Err() == nil {
 		e.finish(&o)
 	}
 }
 
-func (a *account) positions() map[string]int64 {
+// toBackUp returns what the backup of each conversation must have, without its uploads. The app uploads a closing again
+// when the members change. The app of release 0.6 also does so after every new entry.
+func (a *account) toBackUp(keepsClosings bool) map[string]backedUp {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return maps.Clone(a.received)
+	convos := make(map[string]backedUp, len(a.received))
+	for id, seq := range a.received {
+		c := backedUp{seq: seq, closing: a.listings[id].membersTag}
+		if !keepsClosings {
+			c.closing = strconv.FormatInt(seq, 10)
+		}
+		convos[id] = c
+	}
+	return convos
 }
 
 // update uploads the parts that have changed or that the server lacks, and then the manifest.
-func (b *backup) update(ctx context.Context, as *catbird.Caller, positions map[string]int64) error {
+func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[string]backedUp) error {
 	stored, err := as.GetBackups(ctx, backupID)
 	if err != nil {
 		return err
 	}
 	rng, changed := rand.New(rand.NewPCG(rand.Uint64(), 0)), false
 	var uploads []string
-	for convo, seq := range positions {
-		c := b.convos[convo]
-		if c.seq != seq || len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, c.uploads[0]) {
-			for i, size := range partBytes {
-				if c.uploads[i], err = as.UploadToBackup(ctx, backupID, bytes.NewReader(randomPayload(rng, size)), int64(size)); err != nil {
-					return err
-				}
+	for convo, c := range convos {
+		known := b.convos[convo]
+		c.uploads = known.uploads
+		isLost := len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, c.uploads[0])
+		for i, isOutdated := range [len(partBytes)]bool{c.seq != known.seq, c.closing != known.closing} {
+			if !isLost && !isOutdated {
+				continue
 			}
-			c.seq, changed = seq, true
-			b.convos[convo] = c
+			part := randomPayload(rng, partBytes[i])
+			if c.uploads[i], err = as.UploadToBackup(ctx, backupID, bytes.NewReader(part), int64(len(part))); err != nil {
+				return err
+			}
+			changed = true
 		}
+		b.convos[convo] = c
 		uploads = append(uploads, c.uploads[:]...)
 	}
 	if !changed {
