@@ -58,7 +58,7 @@ export class SignIn implements KeyHolder {
     const { api, engine, records, signer } = this.context
     this.key = await loadSessionKey(records, signer, engine)
     api.session.holder = this
-    api.session.offer(await records.get<Kept>(SESSION))
+    api.session.tryFirst(await records.get<Kept>(SESSION))
   }
 
   keep(session: Kept): void {

@@ -146,7 +146,7 @@ export class Session {
    * Lets the first subscription try the session of an earlier process. Requests wait for the outcome, which shows that
    * the session is still valid, and brings the server's time.
    */
-  offer(kept?: Kept): void {
+  tryFirst(kept?: Kept): void {
     if (kept?.service === this.options.service && isFresh(kept.startedAt)) this.#kept = kept
   }
 
