@@ -61,9 +61,6 @@ async function describeBuild(outdir, onDemand) {
   return { version: hashOf(JSON.stringify(hashes)), files, catalogs, onDemand }
 }
 
-/** The entry point of the client that the page loads on demand. It takes what it imports from the libraries. */
-const LATE_ENTRY = resolve(CLIENT, exports['./backup'].default)
-
 /** Returns the values that files import, by path. */
 async function importsOf(files) {
   const found = new Map()
@@ -75,6 +72,21 @@ async function importsOf(files) {
   }
   return found
 }
+
+/** Returns the files of the client that only backups and transfers need. The page loads them on demand. */
+async function findLateFiles() {
+  async function filesOf(entries) {
+    const paths = entries.map(entry => resolve(CLIENT, exports[entry].default))
+    const chunks = [...(await importsOf(paths)).keys()].filter(path => path.startsWith('./'))
+    return [...paths, ...chunks.map(path => resolve(CLIENT, 'dist', path))]
+  }
+  const early = await filesOf(['.', './push', './atproto'])
+  return (await filesOf(['./archive', './backup'])).filter(path => !early.includes(path))
+}
+
+const LATE_FILES = await findLateFiles()
+/** The late files take all their other imports from the libraries. */
+const isLate = path => path === 'fflate' || LATE_FILES.includes(resolve(CLIENT, 'dist', path))
 
 /** Returns what the app and its demo import from the client. The rest of the client stays out of the first download. */
 async function importsOfApp() {
@@ -95,7 +107,10 @@ async function buildLibraries(names, outdir) {
   const whole = names.filter(name => !ofApp.has(name))
   const imports = whole.map((name, i) => `import * as library${i} from ${JSON.stringify(sourceOf(name))}`)
   const entries = whole.map((name, i) => `'${name}': library${i}`)
-  const partial = [...[...ofApp].filter(([path]) => names.includes(path)), ...(await importsOf([LATE_ENTRY]))]
+  const partial = [
+    ...[...ofApp].filter(([path]) => names.includes(path)),
+    ...[...(await importsOf(LATE_FILES))].filter(([path]) => !isLate(path)),
+  ]
   for (const [i, [path, used]] of partial.entries()) {
     imports.push(`import * as used${i} from '${path}'`)
     entries.push(`'${path}': { ${[...used].map(name => `${name}: used${i}.${name}`)} }`)
@@ -121,7 +136,9 @@ async function buildLibraries(names, outdir) {
     name: 'libraries',
     setup(bundler) {
       bundler.onResolve({ filter: /^([@.]|intl-|linkify-)/ }, ({ path, importer }) =>
-        names.includes(path) || importer === LATE_ENTRY ? { path, namespace: 'library' } : null,
+        names.includes(path) || (LATE_FILES.includes(importer) && !isLate(path))
+          ? { path, namespace: 'library' }
+          : null,
       )
       bundler.onLoad({ filter: /./, namespace: 'library' }, ({ path }) => ({
         contents: `module.exports = self.catbirdLibraries['${path}']`,
@@ -211,7 +228,7 @@ async function licensesOf(files) {
   return texts.join('\n\n')
 }
 
-const CHAT = ['@catbird/client', '@catbird/client/archive', '@catbird/client/push', 'intl-messageformat', 'linkify-it']
+const CHAT = ['@catbird/client', '@catbird/client/push', 'intl-messageformat', 'linkify-it']
 const SIGN_IN = ['@catbird/client/atproto', OAUTH_LIBRARY]
 
 // Accounts choose their own servers, so the app must be able to reach any HTTPS host.

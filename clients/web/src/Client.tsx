@@ -20,6 +20,8 @@ import { codeOf, describe } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Overlays, toast } from './ui/index.js'
 import { Waiting } from './ui/Screen.js'
+// Several parts that load on demand use this file. They could not retry the download of a file that only they share.
+import './media/FileSpace.js'
 
 type State = { waiting: string } | ClientState
 

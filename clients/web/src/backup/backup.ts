@@ -1,4 +1,5 @@
-// What load.ts fetches.
+// What load.tsx fetches.
+export { CreateBackup, RestoreBackup } from './FileBackup.js'
 export { BackupItem } from './Manage.js'
 export { Notices, Offer } from './Notices.js'
 export { backUpBeforeSignOut } from './status.js'

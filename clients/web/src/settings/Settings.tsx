@@ -1,6 +1,5 @@
 import type { VNode } from 'preact'
-import { CreateBackup, RestoreBackup } from '../backup/FileBackup.js'
-import { backUpBeforeSignOut, useBackupPart } from '../backup/load.js'
+import { backUpBeforeSignOut, CreateBackup, RestoreBackup, useBackupPart } from '../backup/load.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import { FileSpace, ServerSpace } from '../media/FileSpace.js'
 import { NotificationSettings } from '../notifications/Notifications.js'

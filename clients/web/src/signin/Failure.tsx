@@ -1,7 +1,6 @@
 import { Catbird, CatbirdError } from '@catbird/client'
 import { useContext, useState } from 'preact/hooks'
-import { CreateBackup } from '../backup/FileBackup.js'
-import { backUpBeforeSignOut } from '../backup/load.js'
+import { backUpBeforeSignOut, CreateBackup } from '../backup/load.js'
 import { DeviceList } from '../devices/DeviceList.js'
 import { whomToAsk } from '../join/status.js'
 import type { Account } from '../session/account.js'
