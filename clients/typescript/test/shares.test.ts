@@ -123,6 +123,7 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   await pointers(bobChat, 1)
   assert.deepEqual([await bobChat.newcomers(code), await bobChat.newcomers(early)], [[], [carol.did]])
   await bobChat.edit(code, 'code 3333')
+  await bobChat.edit(early, 'not for newcomers')
   const carolChat = await joined(carol, id)
   const shown = ['code 3333 (edited)', 'the wall', 'Day?\n1️⃣ Fri\n2️⃣ Sat 1️⃣1 2️⃣1', 'before the setting']
   const timeline = await showsMessages(carolChat, ...shown)
@@ -142,6 +143,7 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   await importHistory(tablet, archive, recovery)
   const { messages } = await tablet.link.call('exportMessages', id)
   assert.ok(messages.length >= 7 && messages.every(message => message.proof))
+  assert.ok(!messages.some(({ data }) => Buffer.from(data).includes('not for newcomers')))
   assert.equal((await tablet.conversation(id).entry(poll))?.sharedBy, alice.did)
   assert.deepEqual([alice.errors, bob.errors, carol.errors], [[], [], []])
 })
@@ -167,6 +169,101 @@ test("an admin gives a member's new phone the history, which can then close its 
   assert.deepEqual(closed.poll?.closed, { totals: [0, 1], late: [] })
   await phoneChat.delete(remark)
   await entryWhere(aliceChat, entry => entry.id === remark && entry.deleted)
+})
+
+/** Makes a device read the server's clock as `ms` later. */
+const aheadBy =
+  (ms: number): typeof fetch =>
+  async (url, init) => {
+    const response = await fetch(url, init)
+    if (methodOf(url) !== 'createSession' || !response.ok) return response
+    const serverTime = new Date(Date.now() + ms).toISOString()
+    return Response.json({ ...((await response.json()) as object), serverTime })
+  }
+
+test('a share updates what a restored phone and a returning member have', async t => {
+  const [{ alice, bob, aliceChat, bobChat, id }, carol] = await Promise.all([club(t), open(t)])
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  const [code, regret] = [await aliceChat.post('code 1111'), await aliceChat.post('regret')]
+  const lunch = await aliceChat.post(newPoll({ question: 'Lunch?', options: ['Soup', 'Salad'] }))
+  const shirts = await bobChat.post(newPoll({ question: 'Shirts?', options: ['S', 'M', 'L'], single: true }))
+  await entryWhere(aliceChat, entry => entry.id === shirts)
+  await bobChat.vote(shirts, 0)
+  await aliceChat.vote(shirts, 1)
+  await Promise.all([bobChat, carolChat].map(chat => entryWhere(chat, entry => entry.reactions.length === 2)))
+  const recovery = newRecoveryCode()
+  const archive = new Uint8Array(await new Response(exportHistory(bob, recovery)).arrayBuffer())
+  await Promise.all([bob.close(), carolChat.leave()])
+  await until(alice, 'change', () => !aliceChat.info.members.includes(carol.did))
+
+  await aliceChat.edit(code, 'code 2222')
+  await aliceChat.delete(regret)
+  await aliceChat.vote(lunch, 0)
+  await aliceChat.closePoll(lunch)
+  await aliceChat.vote(shirts, 2)
+  await aliceChat.add(carol.did)
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, id)
+  await importHistory(phone, archive, recovery)
+  await until(alice, 'change', () => aliceChat.info.toShareWith?.includes(bob.did))
+  await aliceChat.shareHistory([bob.did])
+  for (const chat of [phoneChat, await joined(carol, id)]) {
+    await has(chat, 'code 2222')
+    await entryWhere(chat, entry => entry.id === regret && entry.deleted)
+    await entryWhere(chat, entry => entry.poll?.closed?.totals?.join() === '1,0' && entry.reactions.length === 1)
+    await hasTotals(chat, shirts, [1, 0, 1])
+  }
+  await phoneChat.closePoll(shirts)
+  await entryWhere(aliceChat, entry => entry.poll?.closed?.totals?.join() === '1,0,1')
+  assert.deepEqual([alice.errors, phone.errors, carol.errors], [[], [], []])
+})
+
+test("a device that has more than the adder has shared gives it unasked, or as another admin's offers to", async t => {
+  const [{ alice, bob, aliceChat, bobChat, id }, carol, dave] = await Promise.all([club(t), open(t), open(t)])
+  await aliceChat.setPolicy({ add: 'members' })
+  await aliceChat.post('earlier')
+  await has(bobChat, 'earlier')
+  const [alicePhone, bobPhone] = await Promise.all(
+    [alice, bob].map(async ({ did }) => {
+      const phone = await open(t, { did, deviceId: 'phone' })
+      const chat = await joined(phone, id)
+      return until(phone, 'change', () => chat.info.history && chat)
+    }),
+  )
+  await until(alice, 'change', () => aliceChat.info.toShareWith?.join() === bob.did)
+  await aliceChat.skipShareHistory()
+  assert.equal(await alicePhone!.shareHistory([bob.did]), false)
+
+  // Bob's laptop helps out, although he is no admin.
+  await bobPhone!.post('recent')
+  await bobPhone!.add(carol.did)
+  assert.equal((await has(await joined(carol, id), 'earlier')).sharedBy, bob.did)
+  await bob.close()
+  await bobPhone!.add(dave.did)
+  const daveChat = await joined(dave, id)
+  await until(alice, 'change', () => aliceChat.info.toShareWith?.join() === dave.did)
+  assert.equal(await aliceChat.shareHistory(), true)
+  await showsMessages(daveChat, 'earlier', 'recent')
+  assert.equal(aliceChat.info.toShareWith, undefined)
+})
+
+test('an admin is asked if the adder stays away, and the adder renews the expired share of an invitee', async t => {
+  const [{ alice, bob, aliceChat, bobChat, id }, carol] = await Promise.all([club(t), open(t)])
+  await aliceChat.setPolicy({ add: 'members' })
+  await aliceChat.post('earlier')
+  await has(bobChat, 'earlier')
+  await bobChat.add(carol.did)
+  await Promise.all([bob.close(), alice.close()])
+  const later = await open(t, { ...alice.options, fetch: aheadBy(60_000) })
+  const laterChat = later.conversation(id)
+  await until(later, 'change', () => laterChat.info.toShareWith?.join() === carol.did)
+  const back = await open(t, bob.options)
+  await until(later, 'change', () => !laterChat.info.toShareWith)
+  await pointers(back.conversation(id), 1)
+  await back.close()
+  await open(t, { ...bob.options, fetch: aheadBy(15 * 86_400_000) })
+  assert.deepEqual(await pointers(laterChat, 2), [[carol.did], [carol.did]])
 })
 
 test('with the setting off, nothing has a proof, nothing is shared, and an earlier edit stays hidden', async t => {
@@ -314,17 +411,11 @@ test('a device does not show what a deleted key has signed, and asks no host of 
 })
 
 test('a newcomer gets a vote and an edit from a clock that is ahead, and counts the vote after the closing', async t => {
-  const ahead: typeof fetch = async (url, init) => {
-    const response = await fetch(url, init)
-    if (methodOf(url) !== 'createSession' || !response.ok) return response
-    const serverTime = new Date(Date.now() + 60_000).toISOString()
-    return Response.json({ ...((await response.json()) as object), serverTime })
-  }
   const [{ bob, aliceChat, bobChat, id }, carol] = await Promise.all([club(t), open(t)])
   const poll = await aliceChat.post(newPoll({ question: 'Day?', options: ['Fri', 'Sat'] }))
   const note = await bobChat.post('at six')
   await bob.close()
-  const hasty = (await open(t, { ...bob.options, fetch: ahead })).conversation(id)
+  const hasty = (await open(t, { ...bob.options, fetch: aheadBy(60_000) })).conversation(id)
   await hasty.edit(note, 'at seven')
   await hasty.vote(poll, 1)
   await aliceChat.add(carol.did)

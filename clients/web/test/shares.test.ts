@@ -73,7 +73,7 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
   const gap = log(phone).getByText('Some messages from before you signed in here')
   await gap.waitFor()
   const bar = alice.getByRole('region', { name: 'Earlier messages' })
-  await bar.getByText('bob has a new device').waitFor()
+  await bar.getByText('may be missing for bob').waitFor()
   await screenshots(alice, 'share-offer')
   await button(bar, 'Share earlier messages').click()
   await bar.waitFor({ state: 'detached' })

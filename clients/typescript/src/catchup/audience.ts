@@ -11,7 +11,7 @@ import { readersOf } from '../state/epochs.js'
 import { listedIn } from '../state/info.js'
 import type { Audience } from '../state/messagefields.js'
 import { patchCatchup, type Patch } from '../state/patch.js'
-import { noteNewDevices } from '../state/sharing.js'
+import { noteRecipients } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
 
@@ -132,5 +132,5 @@ export async function noteAudience(
   }
   const audience = { joined, dropped: [...dropped].slice(-MAX_ACCOUNTS), lacking }
   const hasChanged = JSON.stringify(audience) !== JSON.stringify(before)
-  return [hasChanged && patchCatchup({ audience }), group && noteNewDevices(accountsOf(newLeaves))]
+  return [hasChanged && patchCatchup({ audience }), group && noteRecipients(accountsOf(newLeaves))]
 }

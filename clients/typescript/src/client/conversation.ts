@@ -385,11 +385,12 @@ export class Conversation {
   /**
    * As an admin, gives the devices of these members the pins, the open polls and the newest messages, by default those
    * of `info.toShareWith`. The group must have `history` set. It needs the network. add() and letIn() do it unasked.
+   * Resolves to false if this device has nothing to share.
    */
-  async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<void> {
+  async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<boolean> {
     if (!Array.isArray(dids)) throw new CatbirdError('InvalidRequest', 'shareHistory() needs a list of accounts')
     const found = await this.#owner.handles.toDids(dids, MAX_ADDED + this.#info.members.length)
-    if (found.length > 0) await this.#owner.call('shareHistory', this.id, [...new Set(found)])
+    return found.length > 0 && this.#owner.call('shareHistory', this.id, [...new Set(found)])
   }
 
   /** Empties `info.toShareWith` on this device. */

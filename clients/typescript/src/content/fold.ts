@@ -51,6 +51,8 @@ export interface MessageRow {
   reactions?: Reference[]
   /** When each account last took back what may have been a vote. That erases the reaction, so nothing else shows it. */
   withdrawn?: Record<string, string>
+  /** For a poll, a sharer says that the share announced at the time `at` had every vote up to `seq`. */
+  allVotes?: { seq: number; at: string }
   readBy?: string[]
   erased?: 'deleted' | 'expired'
 }

@@ -8,7 +8,7 @@ import { Serial } from '../base/serial.js'
 import { CatbirdError } from '../base/errors.js'
 import type { FileOperations } from '../files/files.js'
 import { readPreview } from '../receive/preview.js'
-import { skipNewDevices } from '../state/sharing.js'
+import { skipRecipients } from '../state/sharing.js'
 import { countUnsent } from '../state/unsent.js'
 import { scanStarts } from '../timeline/search.js'
 import type { Timelines } from '../timeline/timelines.js'
@@ -131,7 +131,7 @@ function ofConversations({ context, actors, directs, listing, people, purges, sh
     skipSendAgain: (convoId, ids) => actors.get(convoId).skipSendAgain(ids),
     purge: (convoId, did, removes) => purges.start(convoId, did, removes),
     shareHistory: (convoId, dids) => shares.shareWith(convoId, dids),
-    skipShareHistory: convoId => actors.get(convoId).update(skipNewDevices),
+    skipShareHistory: convoId => actors.get(convoId).update(() => skipRecipients()),
     unsharedPins: convoId => shares.unsharedPins(convoId),
     inviter: convoId => actors.get(convoId).inviter(),
     markRead: (convoId, seq, seen) => timelines.markRead(convoId, seq, seen),

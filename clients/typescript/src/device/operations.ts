@@ -31,7 +31,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   skipSendAgain(convoId: string, ids?: string[]): Promise<void>
   /** Deletes the messages of an account. With `removes`, its removal has just been queued. */
   purge(convoId: string, did: string, removes: boolean): Promise<void>
-  shareHistory(convoId: string, dids: string[]): Promise<void>
+  shareHistory(convoId: string, dids: string[]): Promise<boolean>
   skipShareHistory(convoId: string): Promise<void>
   unsharedPins(convoId: string): Promise<string[]>
   countUnsent(): Promise<number>

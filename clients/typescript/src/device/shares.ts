@@ -6,9 +6,10 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { settleLacks } from '../catchup/audience.js'
 import { checkThreads, isEdit, type Receiver } from '../catchup/share/check.js'
 import { chooseShare, unsharedPins } from '../catchup/share/choose.js'
-import { MAX_BYTES, openShare, sealShare, type Thread } from '../catchup/share/file.js'
-import { itemsToImport, noteAllVotes } from '../catchup/share/store.js'
-import { composePointer, pointerIn } from '../content/pointer.js'
+import { countEntries, MAX_BYTES, openShare, sealShare, type Share, type Thread } from '../catchup/share/file.js'
+import { itemsOf, noteAllVotes, threadsToTake } from '../catchup/share/store.js'
+import type { MessageRow } from '../content/fold.js'
+import { composePointer, LIFETIME_SECONDS, pointerIn } from '../content/pointer.js'
 import { damaged } from '../files/exchange.js'
 import { Slots } from '../files/slots.js'
 import { getBytes, putBytes } from '../files/transfer.js'
@@ -18,9 +19,10 @@ import type { DeviceKey } from '../mls/engine.js'
 import { both, minus } from '../protection/extension.js'
 import { notSharing, sharesHistory } from '../protection/extras.js'
 import { membersIn } from '../protection/grants.js'
-import { noteFetched, settleShare } from '../state/sharing.js'
-import type { Item } from '../state/snapshot.js'
+import { changeRecipients, noteFetched, oweShare, settleShare, skipRecipients } from '../state/sharing.js'
+import type { Item, Recipient } from '../state/snapshot.js'
 import { rosterIn, shownInfo } from '../state/standing.js'
+import { inviteesOf } from '../timeline/listed.js'
 import { importPage } from '../timeline/transfer.js'
 import { newestRows } from '../timeline/view.js'
 import { hasAllSince } from '../timeline/votes.js'
@@ -29,12 +31,17 @@ import type { Actors } from './actors.js'
 
 /** Additions that follow each other within this time get one share. */
 const QUIET_MS = 500
+const RETRY_MS = 60_000
+/** How long a recipient stays at each step. The adder's device gets time to share, and an invitee's share can expire. */
+const STEP_MS = { added: 15_000, due: -Infinity, served: 1000 * LIFETIME_SECONDS, offered: Infinity }
 /** The app can read between two portions of a share. The first has the pins, the polls and a screen of messages. */
 const PORTION = 75
 const CONCURRENT_LOOKUPS = 8
 /** How often a share is fetched while one of its keys cannot be looked up, and the longest pause in between. */
 const MAX_ATTEMPTS = 10
 const MAX_PAUSE_MS = 3_600_000
+
+const hasAllIn = (history: History) => (row: MessageRow) => hasAllSince(history, { owner: history, row })
 
 interface Job {
   task: Task
@@ -71,8 +78,9 @@ export class Shares {
 
   /** Must be called when a conversation has changed. */
   review(convoId: string): void {
-    const { owedShare, unfetched } = this.actors.snapshotOf(convoId) ?? {}
-    if (this.#isRunning && (owedShare?.length || unfetched?.length)) this.#jobOf(convoId).task.wake()
+    const { owedShare, unfetched, recipients } = this.actors.snapshotOf(convoId) ?? {}
+    if (this.#isRunning && [owedShare, unfetched, recipients].some(list => list?.length))
+      this.#jobOf(convoId).task.wake()
   }
 
   /** Keeps the next share back until an addition has ended, so that several batches get only one. */
@@ -87,8 +95,8 @@ export class Shares {
     }
   }
 
-  /** Sends a share to members, as an admin. */
-  async shareWith(convoId: string, dids: string[]): Promise<void> {
+  /** Sends a share to members, as an admin. Returns false if the device has nothing to share. */
+  async shareWith(convoId: string, dids: string[]): Promise<boolean> {
     const actor = this.actors.get(convoId)
     await this.#readToEnd(actor)
     const { info } = actor.state.current
@@ -98,7 +106,9 @@ export class Shares {
     const strangers = minus(dids, info.members)
     if (strangers.length > 0)
       throw new CatbirdError('TargetNotMember', `${strangers.join(', ')} is not a member`, { dids: strangers })
-    await this.#send(actor, dids, true)
+    const isSent = await this.#send(actor, dids)
+    await actor.update(() => skipRecipients(dids))
+    return isSent
   }
 
   unsharedPins(convoId: string): Promise<string[]> {
@@ -112,9 +122,14 @@ export class Shares {
     }
     const run = async () => {
       const actor = this.actors.find(convoId)
-      if (!actor) this.#jobs.delete(convoId)
-      if (actor) await this.#fetchAll(actor, job)
-      if (actor) await this.#sendOwed(actor, job)
+      if (!actor) {
+        job.task.stop()
+        this.#jobs.delete(convoId)
+        return
+      }
+      await this.#fetchAll(actor, job)
+      await this.#sendOwed(actor, job)
+      await this.#unlessRefused(actor, () => this.#checkRecipients(actor, job))
     }
     const job: Job = this.#jobs.get(convoId) ?? { task: new Task(run, report), adding: 0, retries: new Map() }
     this.#jobs.set(convoId, job)
@@ -142,24 +157,66 @@ export class Shares {
     await actor.update(current => settleShare(current, due))
   }
 
+  /**
+   * Finds the members who have got less than this device has. It shares with those whom its account has added, and
+   * suggests the others to its user. A new device gets no share unasked, because a PDS can add one.
+   */
+  async #checkRecipients(actor: Actor, { task }: Job): Promise<void> {
+    const { state } = actor
+    const findDue = () => {
+      const { recipients = [], owedShare = [], info } = state.current
+      if (info.status !== 'active') return []
+      const waiting = new Set([...owedShare, ...(info.unreachable ?? [])])
+      const left = ({ did, at, step }: Recipient) => (waiting.has(did) ? Infinity : at + STEP_MS[step] - state.now())
+      const next = Math.min(...recipients.map(left).map(ms => (ms > 0 ? ms : RETRY_MS)))
+      if (next < Infinity) task.wakeWithin(Math.min(next, STEP_MS.served))
+      return recipients.filter(recipient => left(recipient) <= 0)
+    }
+    // The rest of the log may have a share.
+    const due = findDue().length > 0 && (await actor.readToEnd(true)) ? findDue() : []
+    if (due.length === 0) return
+    const hasExpired = due.some(({ step }) => step === 'served')
+    const invitees = hasExpired ? await inviteesOf(this.context, this.follower.historyOf(actor.id)) : []
+    const share = await this.#choose(actor)
+    const owed: string[] = []
+    const advance = (recipient: Recipient): Recipient[] => {
+      const { did, by, seq, count, step } = recipient
+      if (!due.includes(recipient)) return [recipient]
+      if (!(step === 'served' ? invitees : state.current.info.members).includes(did)) return []
+      if (countEntries(share, seq) <= (step === 'served' ? 0 : count))
+        return step === 'due' && count > 0 ? [{ ...recipient, step: 'served' }] : []
+      if (by !== state.self) return [{ ...recipient, count: 0, step: 'offered' }]
+      owed.push(did)
+      // The device renews an expired share only once, so that an invitee who never comes causes no endless uploads.
+      return [{ did, seq, count: 0, step: 'served', at: state.now(), ...(step !== 'served' && { by }) }]
+    }
+    await actor.update(current => {
+      const next = current.recipients?.flatMap(advance) ?? []
+      return [changeRecipients(() => next), oweShare(current, owed)]
+    })
+    task.wake()
+  }
+
   async #readToEnd(actor: Actor): Promise<void> {
     const isOpen = actor.state.current.info.status === 'active'
     if (isOpen && !(await actor.readToEnd(true)))
       throw new CatbirdError('Unavailable', 'the device cannot read the latest messages now', { temporary: true })
   }
 
-  /** An admin's share is sent even if it is empty, because it empties `toShareWith` on the other admins' devices. */
-  async #send(actor: Actor, to: string[], evenIfEmpty = false): Promise<void> {
+  #choose({ id }: Actor): Promise<Share> {
+    const history = this.follower.historyOf(id)
+    return this.follower.read(history, () => chooseShare(history, newestRows(history), hasAllIn(history)))
+  }
+
+  async #send(actor: Actor, to: string[]): Promise<boolean> {
     const { id: convoId, outbox, state } = actor
-    const history = this.follower.historyOf(convoId)
-    const share = await this.follower.read(history, () =>
-      chooseShare(history, newestRows(history), row => hasAllSince(history, { owner: history, row })),
-    )
-    if (share.threads.length === 0 && !evenIfEmpty) return
+    const share = await this.#choose(actor)
+    if (share.threads.length === 0) return false
     const { bytes, key } = await sealShare(share)
     const { uploader } = this.context
     const uploadId = await putBytes(uploader.link, bytes, { convoId })
-    const pointer = composePointer({ did: state.self, convoId }, { to, uploadId, size: bytes.length, key })
+    const file = { uploadId, size: bytes.length, key, seq: share.seq, count: countEntries(share) }
+    const pointer = composePointer({ did: state.self, convoId }, { to, ...file })
     await outbox.add({ kind: 'send', id: randomId(), ...pointer })
     // These need no copy any more.
     const positions = share.threads.flatMap(({ entries }) => entries.flatMap(({ position }) => position ?? []))
@@ -167,6 +224,7 @@ export class Shares {
       const { members, unreachable = [] } = current.info
       return settleLacks(current, positions, minus(members, minus(to, unreachable)))
     })
+    return true
   }
 
   async #fetchAll(actor: Actor, { task, retries }: Job): Promise<void> {
@@ -205,11 +263,14 @@ export class Shares {
     const keep = async (threads: Thread[]) => {
       const { kept, isDecided } = await checkThreads(receiver, threads)
       const now = this.context.api.session.clock.earliest()
-      await this.follower.read(history, async () => {
+      const taken = await this.follower.read(history, async () => {
         const isCleared = (await actor.messages.read(position)).erased
-        if (!isCleared) await importPage(history, await itemsToImport(history, kept), now)
+        const wanted = isCleared ? [] : await threadsToTake(history, kept, receiver.joinedAt, hasAllIn(history))
+        await importPage(history, itemsOf(wanted), now)
+        return wanted
       })
-      await this.follower.read(history, () => noteAllVotes(history, kept, Math.min(share.seq, item.seq)))
+      const upTo = Math.min(share.seq, item.seq)
+      await this.follower.read(history, () => noteAllVotes(history, taken, upTo, item.createdAt))
       return isDecided
     }
     const texts = share.threads.slice(0, PORTION).map(({ entries }) => ({

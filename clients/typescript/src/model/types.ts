@@ -313,7 +313,7 @@ export interface ConversationInfo extends Profile {
   announce?: true
   /** Set if new members can read earlier messages. Whoever adds a member then shares them. */
   history?: true
-  /** For an admin of such a group, the members who have a new device since their last share. See `shareHistory()`. */
+  /** For an admin of such a group, the members who may lack messages that this device can share. See `shareHistory()`. */
   toShareWith?: string[]
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
@@ -463,6 +463,8 @@ export interface Sending {
   timer?: Setting
   /** It announces a share of the history, and is sent only while the group allows that. */
   share?: true
+  /** It edits a message that cannot be shared, and so gets no proof. */
+  unshareable?: true
 }
 
 export type LogEntry = { convoId: string; seq: number; createdAt: string }

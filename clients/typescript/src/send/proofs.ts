@@ -14,6 +14,7 @@ export async function proofFor(context: TaskContext, change: Queued, copied?: { 
     const proof = original && (await messages.read(original.position)).proof
     return proof && equal(proof.key, signer.signatureKey) ? proof.bytes : undefined
   }
+  if (change.typed?.unshareable) return undefined
   const { anchor, info } = state.current
   const raw = { sender: signer.did, data: change.data, typed: true, createdAt: new Date(0).toISOString() } as const
   if (!change.typed || !change.shareable || !sharesHistory(info) || !mayHaveProof(meaningOf(raw, 0))) return undefined

@@ -26,7 +26,7 @@ const SOURCES = [
   'spareProfile',
   'unlisted',
   'timers',
-  'newDevices',
+  'recipients',
 ] as const
 
 /** Most updates are messages, which change nothing that deriveInfo reads. */
@@ -55,9 +55,9 @@ export function deriveInfo(
   const peers = next.group?.peers.filter(leaf => !unlisted.includes(nameOf(leaf)))
   const unreachable = peers ? leaflessIn(peers, members, self) : []
   const { directWith } = info
-  const mayShare =
-    next.newDevices?.length && admins.includes(self) && profile && decodeExtras(extrasOf(profile)).history
-  const toShareWith = mayShare ? both(next.newDevices ?? [], members) : []
+  const offered = next.recipients?.flatMap(({ did, step }) => (step === 'offered' ? did : [])) ?? []
+  const mayShare = offered.length > 0 && admins.includes(self) && profile && decodeExtras(extrasOf(profile)).history
+  const toShareWith = mayShare ? both(offered, members) : []
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,

@@ -40,7 +40,7 @@ const LARGE = [
   'profile',
   'audience',
   'owedShare',
-  'newDevices',
+  'recipients',
 ] as const
 const IN_INFO = ['members', 'gaps', 'unconfirmed']
 const GROUP = 'g.'

@@ -1,9 +1,9 @@
 // Records which shares of the history the device has yet to send, to suggest and to fetch.
 import { pointerIn } from '../content/pointer.js'
-import { both, minus, union } from '../protection/extension.js'
+import { minus, union } from '../protection/extension.js'
 import { sharesHistory } from '../protection/extras.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
-import type { Item, Snapshot } from './snapshot.js'
+import type { Item, Recipient, Snapshot } from './snapshot.js'
 
 const MAX_UNFETCHED = 8
 
@@ -14,24 +14,42 @@ export const oweShare = ({ info, owedShare = [] }: Snapshot, dids: string[]): Pa
 export const settleShare = ({ owedShare = [] }: Snapshot, dids: string[]): Patch =>
   patchQueue({ owedShare: minus(owedShare, dids) })
 
-/** Notes that these members have a new device. Only an admin of a group that shares its history keeps that. */
-export const noteNewDevices = (dids: string[]): Patch =>
-  lazily(({ info, newDevices = [] }, self) => {
-    if (!sharesHistory(info) || !info.admins.includes(self)) return newDevices.length > 0 ? skipNewDevices() : []
-    return dids.length > 0 ? patchQueue({ newDevices: union(both(newDevices, info.members), dids) }) : []
+/** Only an admin and the adder's account can share with a member, so other devices keep no record. */
+export const changeRecipients = (change: (recipients: readonly Recipient[], seq: number) => Recipient[]): Patch =>
+  lazily(({ info, recipients = [], seq }, self) => {
+    const mayShare = ({ by }: Recipient) => sharesHistory(info) && (by === self || info.admins.includes(self))
+    const changed = change(recipients, seq).filter(mayShare)
+    return recipients.length + changed.length > 0 ? patchQueue({ recipients: changed }) : []
   })
 
-export const skipNewDevices = (): Patch => patchQueue({ newDevices: undefined })
+/** Notes that these members have a new device, or with `added`, that a commit has added them. */
+export const noteRecipients = (dids: string[], added?: { by?: string; at: number }): Patch =>
+  dids.length === 0
+    ? []
+    : changeRecipients((recipients, seq) => [
+        ...recipients.filter(({ did }) => !dids.includes(did)),
+        ...dids.map(did => ({ did, seq, count: 0, at: 0, step: added ? 'added' : 'due', ...added }) as const),
+      ])
+
+/** Takes members out of `toShareWith`, by default all. */
+export const skipRecipients = (dids?: string[]): Patch =>
+  changeRecipients(recipients =>
+    recipients.filter(({ did, step }) => step !== 'offered' || dids?.includes(did) === false),
+  )
 
 /** Returns the patch for a message that is being stored, if it announces a share. */
 export function notePointer(before: Snapshot, item: Item, self: string): Patch {
-  const { to } = pointerIn(item) ?? {}
-  if (!to) return []
-  const { arrival, info, newDevices, unfetched = [] } = before
+  const pointer = pointerIn(item)
+  if (!pointer) return []
+  const { to, seq = item.seq, count = 0 } = pointer
+  const { arrival, info, unfetched = [] } = before
   const isEntitled = item.byAdmin === true || item.sender === (arrival?.inviter ?? info.invitedBy)
   const isForDevice = to.includes(self) && !item.sending && info.protected && info.directWith === undefined
+  const got = { seq, count, at: Date.parse(item.createdAt), step: item.sending ? 'served' : 'due' } as const
+  const hasGot = (other: Recipient) =>
+    to.includes(other.did) && (item.byAdmin === true || item.sender === other.by) && count >= other.count
   return [
-    item.byAdmin && newDevices && patchQueue({ newDevices: minus(newDevices, to) }),
+    changeRecipients(recipients => recipients.map(other => (hasGot(other) ? { ...other, ...got } : other))),
     isEntitled && isForDevice && patchQueue({ unfetched: [...unfetched, info.messageCount].slice(-MAX_UNFETCHED) }),
   ]
 }

@@ -228,6 +228,19 @@ export interface Noted {
   formerAdmins?: readonly [did: string, position: number][]
 }
 
+/** A member who was added or has a new device. Its best share has had `count` entries, from the log up to `seq`. */
+export interface Recipient {
+  did: string
+  /** The account that has added it. */
+  by?: string
+  seq: number
+  count: number
+  /** It waits for its adder's share, is due for a check, has got what this device has, or is in `toShareWith`. */
+  step: 'added' | 'due' | 'served' | 'offered'
+  /** When it was added or has got its share, in milliseconds. */
+  at: number
+}
+
 /** What the device has yet to send. `state/` owns it: see outbox, queue and sharing. */
 export interface Queue {
   outbox: readonly Queued[]
@@ -246,8 +259,8 @@ export interface Queue {
   purges?: readonly Purge[]
   /** The accounts that this device has added, until it has shared the history with them. */
   owedShare?: string[]
-  /** On an admin's device, the members who have got a device since the last share for them. */
-  newDevices?: string[]
+  /** The members for whom this device checks that a share has given them what it has itself. */
+  recipients?: readonly Recipient[]
   /** The positions of the messages that announce a share for this device, until it has stored that. */
   unfetched?: readonly number[]
 }

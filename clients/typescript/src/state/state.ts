@@ -174,7 +174,8 @@ export class State {
     this.watcher?.stored(snapshot)
     const { did } = this.context.signer
     const decided = snapshot.offer !== before.offer || isUndecided(snapshot, did) !== isUndecided(before, did)
-    if (patch.info || wasDeferred || decided || Object.keys(derived ?? {}).length > 0) this.announce(snapshot)
+    const isNews = decided || snapshot.recipients !== before.recipients || Object.keys(derived ?? {}).length > 0
+    if (patch.info || wasDeferred || isNews) this.announce(snapshot)
   }
 
   /** Emits the conversation's info to the app, once the server has confirmed that it exists. */

@@ -4,6 +4,7 @@ import type { Group } from '../mls/engine.js'
 import type { Header } from '../mls/header.js'
 import { accountsOf, charterOf, minus } from '../protection/extension.js'
 import { patchKeys, withNews, type Patch } from './patch.js'
+import { noteRecipients } from './sharing.js'
 import type { Snapshot } from './snapshot.js'
 
 /** How a commit or a welcome has changed the members. A later state of the group cannot tell. */
@@ -39,7 +40,10 @@ export function turnoverBetween(before: Group, after: Group, self: string, heade
   return { added, left: removed === undefined ? [] : minus(lost, [removed]), ...(removed && { removed }) }
 }
 
-export const noteTurnover = (turnover: Turnover): Patch => withNews({ turnover })
+export const noteTurnover = (turnover: Turnover): Patch => [
+  withNews({ turnover }),
+  turnover.at === undefined ? [] : noteRecipients(turnover.added, { by: turnover.by, at: Date.parse(turnover.at) }),
+]
 
 /** `listed` must be the server's list in the device's epoch. Any other list also differs by the commits in between. */
 export function noteDeparted({ group, departed: before = [] }: Snapshot, listed: string[], self: string): Patch {

@@ -86,7 +86,15 @@ export async function plan(
         order: nextOrder(row, Date.now()),
         sent: change ? undefined : Date.parse(row.source.at),
       }
-      return [composeMessage(author, { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn }, edit)]
+      const composed = composeMessage(
+        author,
+        { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn },
+        edit,
+      )
+      // A newcomer's device keeps an edit that has a proof, because it expects the message in a share.
+      const isShareable =
+        owner === history && (change ? change.shareable : (await owner.contents.read(row.source))?.proof)
+      return [isShareable ? composed : { ...composed, typed: { ...composed.typed, unshareable: true } }]
     }
     case 'delete': {
       if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))

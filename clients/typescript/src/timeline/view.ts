@@ -266,7 +266,7 @@ export class View {
       row.sender === owner.did && owner.state.current.redelivered,
       row.sender === owner.did && lackingAny(owner.state.current, versionsOf(row)),
       row.id.slice(0, 16),
-      row.source.seq === 0 && !change && (await owner.contents.read(row.source))?.votesUpTo,
+      row.allVotes,
       this.#progressOf(message),
     ])
   }

@@ -20,16 +20,20 @@ export async function hasAllSince(history: History, { owner, row, change }: Mess
         ? gap.position > row.source.position
         : gap.toSeq > seq,
     )
-    if (hasGap || (await holdsAny(later, start.at)) || (await wasAway(later, start.at))) return false
+    if (hasGap || (await holdsAny(later, start.at)) || (await wasAway(later, start.at, row.allVotes?.at))) return false
   }
   return true
 }
 
 /** Returns the entry of the log after which the device must have received everything. A copy comes without its votes. */
-async function startOf(owner: History, { source }: Message['row']): Promise<{ seq: number; at: string } | undefined> {
+async function startOf(
+  owner: History,
+  { source, allVotes }: Message['row'],
+): Promise<{ seq: number; at: string } | undefined> {
   const { firstSent, sharedBy, votesUpTo } = (await owner.contents.read(source)) ?? {}
-  if (sharedBy !== undefined) return votesUpTo === undefined ? undefined : { seq: votesUpTo, at: source.at }
-  return firstSent === undefined ? source : undefined
+  const seq = allVotes?.seq ?? votesUpTo
+  if (seq !== undefined) return { seq, at: source.at }
+  return (sharedBy ?? firstSent) === undefined ? source : undefined
 }
 
 async function holdsAny({ snapshot, records }: History, since: string): Promise<boolean> {
@@ -37,11 +41,11 @@ async function holdsAny({ snapshot, records }: History, since: string): Promise<
   return last.some(item => !item || item.createdAt >= since)
 }
 
-/** What was sent between two memberships is in no gap. */
-async function wasAway({ rows, did }: History, since: string): Promise<boolean> {
+/** What was sent between two memberships is in no gap, but a later share can have brought it. */
+async function wasAway({ rows, did }: History, since: string, sharedAt = ''): Promise<boolean> {
   for await (const { row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {
     if (row.kind === 'message' && row.source.at <= since) break
-    if (row.kind === 'left' && row.did === did) return true
+    if (row.kind === 'left' && row.did === did) return row.at > sharedAt
   }
   return false
 }

@@ -159,9 +159,21 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
     }),
   ],
   shareChangesNothingRead: [
-    ['catchup/share/store.ts', 'if (!row || isShared)', ''],
+    ['catchup/share/store.ts', 'if (await mayTake(thread))', ''],
     shares(async s => {
       const { id, data } = await readByErin(s)
+      return [await entry(s, s.alice.signer, '', { data }), await entry(s, s.alice.signer, SECRET, { edits: id })]
+    }),
+  ],
+  // A gap that the server causes is no reason to take an edit of a message that the device has read since it joined.
+  shareChangesNothingSinceJoining: [
+    ['catchup/share/store.ts', 'sentAt(first) <= joinedAt &&', ''],
+    shares(async s => {
+      const { id, data } = await readByErin(s)
+      const { members, epoch } = s.convo.trunk
+      s.convo.trunk.append({ messageType: 'app', epoch, sender: s.carol.did, message: toUtf8('noise'), members })
+      s.world.server.announce(s.erin.peer)
+      await settled(s.world, () => s.erinChat.info.gaps.length > 0)
       return [await entry(s, s.alice.signer, '', { data }), await entry(s, s.alice.signer, SECRET, { edits: id })]
     }),
   ],

@@ -7,15 +7,14 @@ import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-/** Lets an admin give members' new devices the earlier messages. */
+/** Lets an admin give the earlier messages to members' new devices, and to newcomers who have got too few. */
 export function ShareBar({ chat }: { chat: Conversation }) {
   const { toShareWith: dids } = useInfo(chat)
   const { busy, run } = useAction(toast)
   if (!dids) return null
-  const text = rich(
-    '{names} {count, plural, one {has a new device} other {have new devices}}, which may lack earlier messages and pins.',
-    { names: <NameList dids={dids} first={3} />, count: dids.length },
-  )
+  const text = rich('Earlier messages and pins may be missing for {names}.', {
+    names: <NameList dids={dids} first={3} />,
+  })
   const skip = () => void chat.skipShareHistory().catch(toast)
   return (
     <Bar kind="share" onDismiss={skip} label={t('Earlier messages')} text={<p>{text}</p>}>

@@ -181,8 +181,10 @@ function MemberItems({ chat, did, blocked, onBlocked, onCompare, onRemove }: Ite
   }
   const remove = () => removeMember(session, chat, did, onRemove)
   const share = async () => {
-    await chat.shareHistory([did])
-    toast(t('The earlier messages are shared.'))
+    const isShared = await chat.shareHistory([did])
+    toast(
+      isShared ? t('The earlier messages are shared.') : t('This device has no earlier messages that it can share.'),
+    )
   }
   const block = async () => {
     if (await askToBlock(session, chat, did)) onBlocked([...blocked, did])

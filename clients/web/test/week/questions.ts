@@ -114,7 +114,7 @@ const PROMPTS: Question[] = [
         .some(({ device }) => device.person !== person && truth.members(chat).includes(device.person)),
   },
   {
-    pattern: /which may lack earlier messages and pins/,
+    pattern: /Earlier messages and pins may be missing for/,
     isCalledFor: (viewer, chat) =>
       !!chat?.shares &&
       viewer.truth.laterDevices().some(({ device: { person }, end }) => {

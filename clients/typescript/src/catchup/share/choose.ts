@@ -18,7 +18,7 @@ async function signedAt({ contents }: History, source: Source): Promise<Signed |
   if (!item?.proof || !mayHaveProof(meaningOf(item, 0))) return undefined
   const { sender: did, deviceId, proof, data } = item
   const position = source.offset === undefined ? source.position : undefined
-  return { author: { did, deviceId, signatureKey: proof.key }, proof: proof.bytes, data, position }
+  return { author: { did, deviceId, signatureKey: proof.key }, proof: proof.bytes, data, position, seq: source.seq }
 }
 
 /** Returns the first version of a message and its latest edit, or undefined if a share cannot have it. */
@@ -62,7 +62,7 @@ export async function isShared(history: History, row: MessageRow): Promise<boole
   return true
 }
 
-async function isPoll({ contents }: History, row: MessageRow): Promise<boolean> {
+export async function isPoll({ contents }: History, row: MessageRow): Promise<boolean> {
   const item = row.erased ? undefined : await contents.read(row.source)
   return item?.proof !== undefined && readPoll(meaningOf(item)) !== undefined
 }

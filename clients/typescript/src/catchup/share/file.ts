@@ -14,8 +14,9 @@ export interface Signed {
   author: DeviceKey
   proof: Uint8Array
   data: Uint8Array
-  /** Where the sharer has stored it. It is not in the file. */
+  /** Where the sharer has stored it, and where the log has it. Neither is in the file. */
   position?: number
+  seq?: number
 }
 
 /** A message, followed by its latest edit and its reactions. `hasAllVotes` is only the sharer's word. */
@@ -34,6 +35,10 @@ export interface Share {
 /** Returns an upper bound for what an entry adds to the file. */
 export const sizeOf = ({ author, proof, data }: Signed) =>
   64 + 3 * (author.did.length + author.deviceId.length) + author.signatureKey.length + proof.length + data.length
+
+/** Counts the entries that are not from after `upTo` in the log. */
+export const countEntries = ({ threads }: Share, upTo = Infinity) =>
+  threads.flatMap(({ entries }) => entries).filter(({ seq = 0 }) => seq <= upTo).length
 
 export async function sealShare({ seq, threads }: Share): Promise<{ bytes: Uint8Array; key: Uint8Array }> {
   const [keys, indexes] = [[] as unknown[], new Map<string, number>()]
