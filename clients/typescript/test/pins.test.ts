@@ -1,10 +1,11 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { mayPost } from '@catbird/client'
+import { mayPost, newPoll } from '@catbird/client'
 import { decodeCbor, encodeCbor } from '../src/content/cbor.js'
 import { changeExtras, decodeExtras } from '../src/protection/extras.js'
 import { joined, open, pair, texts, until } from './support/clients.js'
+import { entryWhere } from './support/files.js'
 
 test('the map of a profile keeps unknown keys and five pins, and a malformed one is empty', () => {
   const ids = Array.from('123456', digit => digit.repeat(64))
@@ -46,6 +47,28 @@ test('simultaneous pins both hold, and reach newcomers and a successor', async t
   const direct = await alice.direct(bob.did)
   await direct.pin(await direct.post('key'))
   assert.equal(direct.info.pins?.length, 1)
+})
+
+test('posting a poll anew never leaves two open ones', async t => {
+  const { aliceChat, bobChat } = await pair(t)
+  const draft = newPoll({ question: 'Day?', options: ['Fri', 'Sat'] })
+  const [own, other] = [await aliceChat.post(draft), await bobChat.post(draft)]
+  await entryWhere(aliceChat, entry => entry.id === other)
+  for (const id of [own, other]) await aliceChat.pin(id)
+  await assert.rejects(aliceChat.postAnew(other), { code: 'NotAuthorized' })
+  await aliceChat.vote(own, 1)
+  const anew = await aliceChat.postAnew(own)
+  const pollOf = async (id: string) => (await aliceChat.entry(id))?.poll
+  assert.deepEqual(
+    [(await pollOf(own))?.closed?.totals, aliceChat.info.pins],
+    [
+      [0, 1],
+      [other, anew],
+    ],
+  )
+  assert.equal((await pollOf(anew))?.question, 'Day?')
+  const result = await aliceChat.entry(await aliceChat.postAnew(own))
+  assert.deepEqual([result?.custom, result?.text], [undefined, `${draft.text}\n\n1 × Sat\n0 × Fri`])
 })
 
 test('a pin that is posted anew gives a late joiner only its present text', async t => {

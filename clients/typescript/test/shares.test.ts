@@ -19,6 +19,7 @@ import { cluster, identity, joined, methodOf, newDid, open, recordsOf, unreachab
 import type { Client } from './support/clients.js'
 import { assertContent, entryWhere, photo } from './support/files.js'
 import { engine } from './support/mls.js'
+import { eventually } from './support/pushservice.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { long } from './support/tier.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
@@ -115,7 +116,7 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   await bobChat.vote(poll, 1)
   await aliceChat.remove(fred.did)
   assert.deepEqual(await aliceChat.unsharedPins(), [early])
-  await aliceChat.postAnew(early)
+  assert.equal((await aliceChat.entry(await aliceChat.postAnew(early)))?.forwarded, true)
   assert.deepEqual(await aliceChat.unsharedPins(), [])
 
   await aliceChat.add(carol.did)
@@ -124,6 +125,8 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   assert.deepEqual([await bobChat.newcomers(code), await bobChat.newcomers(early)], [[], [carol.did]])
   await bobChat.edit(code, 'code 3333')
   await bobChat.edit(early, 'not for newcomers')
+  let wasLoading = false
+  carol.on('change', ({ info }) => (wasLoading ||= info.loading === true))
   const carolChat = await joined(carol, id)
   const shown = ['code 3333 (edited)', 'the wall', 'Day?\n1️⃣ Fri\n2️⃣ Sat 1️⃣1 2️⃣1', 'before the setting']
   const timeline = await showsMessages(carolChat, ...shown)
@@ -133,6 +136,7 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   for (const pin of carolChat.info.pins ?? []) assert.ok(await carolChat.entry(pin))
   await assertContent(carolChat, messagesIn(timeline)[1]?.files[0], picture)
   await hasTotals(carolChat, poll, [1, 1])
+  await until(carol, 'change', () => wasLoading && !carolChat.info.loading)
   await carolChat.vote(poll, 1)
   await hasTotals(bobChat, poll, [1, 2])
 
@@ -264,6 +268,28 @@ test('an admin is asked if the adder stays away, and the adder renews the expire
   await back.close()
   await open(t, { ...bob.options, fetch: aheadBy(15 * 86_400_000) })
   assert.deepEqual(await pointers(laterChat, 2), [[carol.did], [carol.did]])
+})
+
+test('a pin whose key was deleted counts as unshared, and one whose key was retired does not', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await club(t)
+  const tablet = await open(t, { did: bob.did, deviceId: 'tablet' })
+  const tabletChat = await joined(tablet, id)
+  await until(bob, 'change', () => bobChat.info.history)
+  await until(tablet, 'change', () => tabletChat.info.history)
+  const pins = [await bobChat.post('stolen'), await tabletChat.post('lost')]
+  await has(aliceChat, 'lost')
+  for (const pin of pins) await aliceChat.pin(pin)
+  assert.deepEqual(await aliceChat.unsharedPins(), [])
+  await Promise.all([bob.close(), tablet.close()])
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  await phone.removeDevice('laptop')
+  await phone.removeDevice('tablet', { retire: true })
+  await (await joined(phone, id)).post('new phone')
+  await has(aliceChat, 'new phone')
+  // A sender notes in the background that the keys have left the group. No event says when.
+  await aliceChat.post('welcome back')
+  await eventually(async () => assert.deepEqual(await aliceChat.unsharedPins(), pins.slice(0, 1)))
+  assert.deepEqual(alice.errors, [])
 })
 
 test('with the setting off, nothing has a proof, nothing is shared, and an earlier edit stays hidden', async t => {

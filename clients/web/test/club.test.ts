@@ -133,9 +133,9 @@ test('what a club does', async t => {
     await option(bob, 'Any day').click()
     await becomes(() => option(bob, 'Any day').isChecked(), true)
     await press(alice, 'Close poll')
+    await dialog(alice, 'Close this poll?').getByText('members who joined later').waitFor()
     await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
-    await button(alice, 'Edit anyway').click()
-    await message(alice, 'Tap it for the result').locator('time').waitFor()
+    await message(alice, 'The poll is closed.').locator('time').waitFor()
     await bob.context().setOffline(false)
     await bob.getByText('Your last change came too late').waitFor()
     for (const page of [alice, bob]) {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { press } from './actions.js'
-import { box, button, choose, drawPicture, log, message, say, show } from './chat-support.js'
+import { box, button, choose, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 import { becomes } from './worker-support.js'
 
@@ -29,6 +29,7 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
 
   await press(alice, 'Details')
   await setting(alice).check()
+  await alice.getByText('They will be able to read earlier messages, but not 1 of the pins.').click()
   await alice.getByRole('dialog').getByText('New members do not get this pin: The door code').waitFor()
   await screenshots(alice, 'share-details')
   await alice.keyboard.press('Escape')
@@ -42,7 +43,6 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
     poll: newPoll({ question: 'Which day?', options: ['Friday', 'Saturday'] }),
   })
   await press(alice, 'Details')
-  await alice.getByText('They will be able to read earlier messages and pins.').waitFor()
   await alice.getByRole('textbox', { name: 'Add people' }).fill('bob')
   await button(alice, 'Add').click()
   await show(bob, id)
@@ -57,6 +57,7 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
   await becomes(() => bob.evaluate(async id => (await me.conversation(id).fileUsage()).files, id), 1)
   await log(bob).getByText('you see only what a member has shared').waitFor()
   await pins(bob).getByText('1 pinned message is not on this device.').waitFor()
+  assert.equal(await bob.getByText('New message from').count(), 0)
   await screenshots(bob, 'share-newcomer')
   await choose(alice, 'north wall', 'Edit')
   await box(alice).fill('The north wall, at six')
@@ -66,7 +67,14 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
   assert.deepEqual([await setting(bob).isChecked(), await setting(bob).isDisabled()], [true, true])
   await screenshots(alice, 'share-pin')
   await button(pins(alice), 'Post as new').click()
+  const question = dialog(alice, 'Post as new')
+  await question.getByText(/bob.* joined later, and would read it too/).waitFor()
+  await screenshots(alice, 'share-anew')
+  await button(question, 'Post as new').click()
   await becomes(() => pins(bob).innerText(), 'The door code is 1234')
+  await press(alice, 'Details')
+  await alice.getByText('They will be able to read earlier messages and pins.').waitFor()
+  await alice.keyboard.press('Escape')
 
   const phone = await demo.open('bob', { device: 'phone', size: 'phone' })
   await show(phone, id)

@@ -283,14 +283,20 @@ export class Conversation {
     return (await this.newcomers(id).catch(ignore('MessageNotFound'))) ?? []
   }
 
-  /** Posts one of your messages, or a pinned one, as a new message of yours, and returns its id. Its pin moves too, if you may change the profile. */
+  /**
+   * Posts one of your messages, or forwards a pinned one, as a new message, and returns its id. Its pin moves too, if
+   * you may change the profile. An open poll must be yours: it is closed, and the new one starts without votes.
+   */
   async postAnew(id: string): Promise<string> {
     const old = checkMessageId(id)
     const entry = await this.entry(old)
     const mayMovePin = this.#info.pins?.includes(old) && maySetTimer(this.#info, this.#owner.did)
-    if (entry && !entry.own && !mayMovePin)
+    const isOpenPoll = entry?.poll && !entry.poll.closed
+    if (entry && !entry.own && (!mayMovePin || isOpenPoll))
       throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
-    const pin = await this.post(await toPostAnew(entry, file => this.downloadBytes(file)))
+    const draft = await toPostAnew(entry, file => this.downloadBytes(file))
+    if (isOpenPoll && mayPost(this.#info, this.#owner.did)) await this.closePoll(old) // Otherwise post() refuses.
+    const pin = await this.post(draft)
     if (this.#info.pins?.includes(old))
       await this.#change(this.#profileChange({ pin, unpin: [old] })).catch(ignore('NotAuthorized'))
     return pin

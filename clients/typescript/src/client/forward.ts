@@ -51,7 +51,16 @@ export async function toPostAnew(
   }
   if (!entry.text && files.length === 0) throw gone
   const expiresIn = entry.expiresAt ? Math.max(1, (Date.parse(entry.expiresAt) - Date.now()) / 1000) : undefined
-  return { ...pickContent(entry), files, mentions: undefined, expiresIn }
+  // A closed poll becomes a text with its result.
+  const custom = entry.poll?.closed ? undefined : entry.custom
+  return {
+    ...pickContent(entry),
+    ...(!entry.own && { forwarded: true }),
+    files,
+    custom,
+    mentions: undefined,
+    expiresIn,
+  }
 }
 
 /**

@@ -5,7 +5,7 @@ import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { settleLacks } from '../catchup/audience.js'
 import { checkThreads, isEdit, type Receiver } from '../catchup/share/check.js'
-import { chooseShare, unsharedPins } from '../catchup/share/choose.js'
+import { chooseShare, signedPins } from '../catchup/share/choose.js'
 import { countEntries, MAX_BYTES, openShare, sealShare, type Share, type Thread } from '../catchup/share/file.js'
 import { itemsOf, noteAllVotes, threadsToTake } from '../catchup/share/store.js'
 import type { MessageRow } from '../content/fold.js'
@@ -111,9 +111,17 @@ export class Shares {
     return isSent
   }
 
-  unsharedPins(convoId: string): Promise<string[]> {
+  /** A newcomer's device also drops a pin whose key was deleted, so this looks up the keys as that device would. */
+  async unsharedPins(convoId: string): Promise<string[]> {
     const history = this.follower.historyOf(convoId)
-    return this.follower.read(history, () => (sharesHistory(history.snapshot.info) ? unsharedPins(history) : []))
+    const { info } = history.snapshot
+    const pins =
+      sharesHistory(info) && info.accepted ? await this.follower.read(history, () => signedPins(history)) : []
+    const unshared = pins.map(async ({ id, versions }) => {
+      const answers = versions && (await Promise.all(versions.map(({ author }) => this.#lookUp(author))))
+      return !answers || answers.includes(false) ? id : []
+    })
+    return (await Promise.all(unshared)).flat()
   }
 
   #jobOf(convoId: string): Job {
@@ -236,7 +244,9 @@ export class Shares {
         task.wakeWithin(at - performance.now())
         continue
       }
+      state.noteLoading('share', attempts === 0)
       const isDecided = await this.#unlessRefused(actor, () => this.#fetch(actor, position))
+      state.noteLoading('share', false)
       if (isDecided === false && attempts + 1 < MAX_ATTEMPTS) {
         retries.set(position, {
           attempts: attempts + 1,

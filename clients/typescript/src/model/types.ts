@@ -360,7 +360,7 @@ export interface ConversationInfo extends Profile {
   messageCount: number
   /** The number of messages that appear once their sender's device can be verified, and its account is a proven member. */
   held: number
-  /** Set while the device reads more than 20 missed entries. */
+  /** Set while the device reads more than 20 missed entries, or a share of the history. */
   loading?: true
   /** The latest 100 gaps, oldest first. */
   gaps: Gap[]

@@ -229,7 +229,7 @@ export class Log {
     try {
       await this.#readPages(canApply, end, ahead)
     } finally {
-      this.state.summarize({ loading: undefined })
+      this.state.noteLoading('log', false)
     }
   }
 
@@ -241,7 +241,7 @@ export class Log {
       // An announcement that the server does not confirm is from a log that has been lost.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
       if (page.messages.length > SHORT_BACKLOG) {
-        state.summarize({ loading: true })
+        state.noteLoading('log', true)
         this.trust.prefetchSenders(page.messages.map(({ sender }) => sender))
       }
       if (!(await state.batch(() => this.#applyPage(page, canApply, end)))) return

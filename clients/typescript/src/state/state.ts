@@ -27,7 +27,7 @@ export interface Watcher {
 /** What code outside the conversation's task can use. */
 export type StateView = Pick<
   State,
-  'id' | 'self' | 'now' | 'current' | 'stored' | 'nextStored' | 'announce' | 'summarize'
+  'id' | 'self' | 'now' | 'current' | 'stored' | 'nextStored' | 'announce' | 'summarize' | 'noteLoading'
 >
 
 /** The stored state of one conversation. Only the work that its mailbox runs can change it. */
@@ -41,6 +41,7 @@ export class State {
   #deferred = false
   /** The fields of `info` that follow from the messages. They are never stored, so that no preview is left behind. */
   #summary: Partial<Summary> = {}
+  readonly #loading = { log: false, share: false }
   #stored?: Snapshot
   #nextStored?: Deferred
   #encoded?: { group: Group; parts: Record<string, Uint8Array> }
@@ -196,6 +197,12 @@ export class State {
     if (JSON.stringify(next) === JSON.stringify(this.#summary)) return
     this.#summary = next
     if (this.#stored) this.announce(this.#stored)
+  }
+
+  /** `info.loading` is set while either source has messages on their way. */
+  noteLoading(source: 'log' | 'share', isLoading: boolean): void {
+    this.#loading[source] = isLoading
+    this.summarize({ loading: this.#loading.log || this.#loading.share || undefined })
   }
 
   /** Puts this conversation's requests and writes before those of the others until the user's `work` has settled. */

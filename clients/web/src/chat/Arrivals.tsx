@@ -22,7 +22,7 @@ function useArrivals(chat: Conversation): MessageEntry[] {
         const since = known.at(-1)?.at ?? ''
         timeline.subscribe(() => {
           const isKnown = ({ key }: MessageEntry) => known.some(other => other.key === key)
-          const added = messagesIn(timeline).filter(entry => !isKnown(entry) && entry.at >= since)
+          const added = messagesIn(timeline).filter(entry => !isKnown(entry) && !entry.sharedBy && entry.at >= since)
           known = messagesIn(timeline)
           setArrivals(before => (added.length > 0 ? added : before.filter(isKnown)))
         })

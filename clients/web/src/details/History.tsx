@@ -1,6 +1,5 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
-import { UnsharedPins } from '../message/UnsharedPins.js'
 import { may } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
@@ -38,7 +37,6 @@ export function History({ chat }: { chat: Conversation }) {
       <small>
         {t('They get the pins, the open polls and the recent messages that were written while this was on.')}
       </small>
-      <UnsharedPins chat={chat} />
     </>
   )
 }

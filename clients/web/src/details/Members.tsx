@@ -19,6 +19,7 @@ import { PENDING } from '../text/unknown.js'
 import { useLoaded } from '../ui/hooks.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
+import { WhatTheyRead } from './UnsharedPins.js'
 
 /** A longer list starts short, because it pushes the group's controls down. */
 const WHOLE_LIST = 30
@@ -128,7 +129,7 @@ export function Members({ chat }: { chat: Conversation }) {
           {t('Show more members')}
         </button>
       )}
-      {may(info, me.did, 'add') && <AddForm chat={chat} />}
+      {may(info, me.did, 'add') && <AddForm chat={chat} note={info.history && <WhatTheyRead chat={chat} />} />}
       {menu && (
         <Menu
           label={t('Actions for {name}', { name: shortNameOf(menu.did) })}

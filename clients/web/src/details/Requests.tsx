@@ -10,6 +10,7 @@ import { formatList } from '../text/format.js'
 import { t } from '../text/translate.js'
 import { useAction, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
+import { WhatTheyRead } from './UnsharedPins.js'
 
 const MAX_WAITING = 100
 
@@ -65,7 +66,7 @@ export function Requests({ chat }: { chat: Conversation }) {
     <div class="join-panel">
       <p>{t('{count, plural, one {# person asks} other {# people ask}} to join.', { count: requests.length })}</p>
       {!mayAdd && <small>{onlyAdminsAdd()}</small>}
-      {mayAdd && info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
+      {mayAdd && info.history && <WhatTheyRead chat={chat} />}
       {mayAdd && requests.length >= MAX_WAITING && <small>{linkIsFull()}</small>}
       {(field || newcomers.length > 1) && (
         <div class="join-all">

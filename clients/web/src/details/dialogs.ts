@@ -2,3 +2,4 @@
 export { Details } from './Details.js'
 export { NewDirect, NewGroup } from './NewChat.js'
 export { Requests } from './Requests.js'
+export { UnsharedPins } from './UnsharedPins.js'

@@ -18,7 +18,7 @@ const answers = () => [
     retire: false,
     title: t('Somebody else can use it'),
     text: t(
-      'It was stolen while unlocked, or is not yours. People who have been offline may miss its messages, and its invitation links stop working.',
+      'It was stolen while unlocked, or is not yours. New members and people who have been offline may miss its messages, and its invitation links stop working.',
     ),
   },
 ]

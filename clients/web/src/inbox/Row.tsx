@@ -22,6 +22,7 @@ function statusOf(info: ConversationInfo, { nameOf }: Session): string {
     if (info.direct) return t('Wants to chat with you')
     return info.invitedBy ? t('Invited by {name}', { name: nameOf(info.invitedBy) }) : t('You are invited')
   }
+  if (info.loading) return t('Loading…')
   if (info.gaps.length > 0) return t('Earlier messages are not on this device')
   return info.status === 'joining' ? t('Joining…') : t('No messages yet')
 }

@@ -1,4 +1,5 @@
 import type { Conversation, Departure } from '@catbird/client'
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { AccountsInput } from '../people/AccountsInput.js'
 import { barredAmong } from '../people/removal.js'
@@ -12,7 +13,7 @@ import { inviteTyped, wereMembers, wereRemoved } from './invite.js'
 import { LinkDialog } from './LinkDialog.js'
 
 /** Adds people to a group, by their handles or with a link. */
-export function AddForm({ chat }: { chat: Conversation }) {
+export function AddForm({ chat, note }: { chat: Conversation; note: ComponentChildren }) {
   const session = useSession()
   const { me, nameOf } = session
   const { show } = useShell()
@@ -47,7 +48,7 @@ export function AddForm({ chat }: { chat: Conversation }) {
         <AccountsInput label={t('Add people')} value={accounts} members={chat.info.members} onChange={setAccounts} />
         <button aria-disabled={busy || accounts.length === 0}>{t('Add')}</button>
       </form>
-      {chat.info.history && <small>{t('They will be able to read earlier messages and pins.')}</small>}
+      {note}
       <button
         onClick={() => {
           show(<LinkDialog chat={chat} />)

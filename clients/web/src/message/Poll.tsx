@@ -1,10 +1,9 @@
 import { mayPost, totalsOf, type Conversation, type MessageEntry, type Poll as Content } from '@catbird/client'
-import { mayEdit } from '../drafts/newcomers.js'
 import { NameList } from '../people/NameList.js'
 import { canWrite } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
 import { plain } from '../text/text.js'
-import { t } from '../text/translate.js'
+import { sentences, t } from '../text/translate.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { confirm, toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
@@ -32,13 +31,16 @@ export function Poll({ chat, entry, poll, query }: Props) {
   const silent = info.members.filter(did => !voted.has(did))
   const isOpen = !closed && canWrite(info) && entry.status !== 'failed'
   const close = async () => {
-    const text = t('Voting ends for everybody. You cannot undo this.')
+    const hasNewcomers = (await chat.newcomers(entry.id)).length > 0
+    const text = sentences(
+      t('Voting ends for everybody. You cannot undo this.'),
+      hasNewcomers && t('Another app could show the result to members who joined later.'),
+    )
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
-    if (!(await mayEdit(chat, { entry, text: '' }))) return
     await chat.closePoll(entry.id, t('Result:'))
     if (!mayPost(chat.info, me.did)) return
     // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
-    await chat.post({ text: t('The poll is closed. Tap it for the result.'), replyTo: entry.id })
+    await chat.post({ text: t('The poll is closed.'), replyTo: entry.id })
   }
   return (
     <div class="poll" role="group" aria-label={t('Poll: {question}', { question: plain(poll.question) })}>

@@ -35,16 +35,16 @@ async function versionsOf(history: History, row: MessageRow, members: Set<string
   return versions
 }
 
-/** Returns the pins that the device shows, and that no share of it can have. */
-export async function unsharedPins(history: History): Promise<string[]> {
+/** Returns the pins that the device shows. A pin has no `versions` if no share of the device can have it. */
+export async function signedPins(history: History): Promise<{ id: string; versions?: Signed[] }[]> {
   const { pins = [], members } = history.state.current.info
-  const unshared: string[] = []
+  const shown = []
   for (const id of pins) {
     const { owner, row } = (await locate(history, id)) ?? {}
     if (row?.kind !== 'message' || row.erased) continue
-    if (owner !== history || !(await versionsOf(history, row, new Set(members)))) unshared.push(id)
+    shown.push({ id, versions: owner === history ? await versionsOf(history, row, new Set(members)) : undefined })
   }
-  return unshared
+  return shown
 }
 
 /**

@@ -1,0 +1,82 @@
+// Says which pins new members do not get, and posts them as new messages.
+import { mayPost, summarize, type Conversation, type MessageEntry } from '@catbird/client'
+import { Summary } from '../message/Summary.js'
+import { useEntries } from '../session/entries.js'
+import { mayPin } from '../session/rights.js'
+import { useInfo, useSession } from '../session/session.js'
+import { countOthers, formatList } from '../text/format.js'
+import { sentences, t } from '../text/translate.js'
+import { useAction, useLoaded } from '../ui/hooks.js'
+import { confirm, toast } from '../ui/index.js'
+import { rich } from '../ui/rich.js'
+
+const MAX_NAMES = 8
+
+function useUnshared(chat: Conversation): MessageEntry[] {
+  const { history, pins, members } = useInfo(chat)
+  const pinned = useEntries(chat, history ? pins : []) ?? []
+  // The answer can cost lookups, so an unrelated message must not repeat the call.
+  const inputs = [pinned.map(({ id, text }) => id + text).join(), members.join()]
+  const { value: ids } = useLoaded<string[]>(async () => (pinned.length > 0 ? chat.unsharedPins() : []), inputs)
+  return pinned.filter(({ id }) => ids?.includes(id))
+}
+
+function UnsharedPin({ chat, entry }: { chat: Conversation; entry: MessageEntry }) {
+  const { me, nameOf } = useSession()
+  const info = useInfo(chat)
+  const { busy, run } = useAction(toast)
+  const { value: late } = useLoaded(() => chat.newcomers(entry.id), [info.members.join()])
+  const isOpenPoll = entry.poll && !entry.poll.closed
+  const mayMend = mayPin(info, me.did) && mayPost(info, me.did)
+  const names = late?.slice(0, MAX_NAMES).map(nameOf) ?? []
+  if (late && late.length > MAX_NAMES) names.push(countOthers(late.length - MAX_NAMES))
+  const postAnew = async () => {
+    const text = sentences(
+      isOpenPoll && t('This closes the poll, and the votes start over in a new one.'),
+      names.length > 0 && t('{names} joined later, and would read it too.', { names: formatList(names) }),
+    )
+    if (!text || (await confirm({ title: t('Post as new'), text, action: t('Post as new') })))
+      await chat.postAnew(entry.id)
+  }
+  const text = (
+    <bdi>
+      <Summary of={summarize(entry)} />
+    </bdi>
+  )
+  return (
+    <p class="unshared-pin">
+      <small>{rich('New members do not get this pin: {text}', { text })}</small>
+      {/* No share has a message that disappears, and only its author can close a poll. */}
+      {late && mayMend && !entry.expiresAt && !info.timer && (entry.own || !isOpenPoll) && (
+        <button
+          aria-disabled={busy}
+          onClick={() => {
+            run(postAnew)
+          }}
+        >
+          {t('Post as new')}
+        </button>
+      )}
+    </p>
+  )
+}
+
+const listOf = (chat: Conversation, entries: MessageEntry[]) =>
+  entries.map(entry => <UnsharedPin key={entry.id} chat={chat} entry={entry} />)
+
+export const UnsharedPins = ({ chat }: { chat: Conversation }) => <>{listOf(chat, useUnshared(chat))}</>
+
+/** Tells whoever adds people to a group that shares its history what they will read. */
+export function WhatTheyRead({ chat }: { chat: Conversation }) {
+  const unshared = useUnshared(chat)
+  const count = unshared.length
+  if (count === 0) return <small>{t('They will be able to read earlier messages and pins.')}</small>
+  return (
+    <details class="unshared-pins">
+      <summary>
+        {t('They will be able to read earlier messages, but not {count, number} of the pins.', { count })}
+      </summary>
+      {listOf(chat, unshared)}
+    </details>
+  )
+}
