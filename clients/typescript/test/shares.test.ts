@@ -223,7 +223,7 @@ test('a share updates what a restored phone and a returning member have', async 
   assert.deepEqual([alice.errors, phone.errors, carol.errors], [[], [], []])
 })
 
-test("a device that has more than the adder has shared gives it unasked, or as another admin's offers to", async t => {
+test('a device of the adder or of an admin asks its user if it has more than the adder has shared', async t => {
   const [{ alice, bob, aliceChat, bobChat, id }, carol, dave] = await Promise.all([club(t), open(t), open(t)])
   await aliceChat.setPolicy({ add: 'members' })
   await aliceChat.post('earlier')
@@ -239,9 +239,13 @@ test("a device that has more than the adder has shared gives it unasked, or as a
   await aliceChat.skipShareHistory()
   assert.equal(await alicePhone!.shareHistory([bob.did]), false)
 
-  // Bob's laptop helps out, although he is no admin.
+  // Bob's laptop can help out, although he is no admin. It asks first, because his PDS could have added the phone.
   await bobPhone!.post('recent')
   await bobPhone!.add(carol.did)
+  await until(bob, 'change', () => bobChat.info.toShareWith?.join() === carol.did)
+  assert.deepEqual(await pointers(bobChat, 1), [[carol.did]])
+  await assert.rejects(bobChat.shareHistory([carol.did, alice.did]), { code: 'NotAuthorized' })
+  assert.equal(await bobChat.shareHistory(), true)
   assert.equal((await has(await joined(carol, id), 'earlier')).sharedBy, bob.did)
   await bob.close()
   await bobPhone!.add(dave.did)
@@ -252,7 +256,7 @@ test("a device that has more than the adder has shared gives it unasked, or as a
   assert.equal(aliceChat.info.toShareWith, undefined)
 })
 
-test('an admin is asked if the adder stays away, and the adder renews the expired share of an invitee', async t => {
+test('an admin is asked if the adder stays away, and the adder if the share of an invitee has expired', async t => {
   const [{ alice, bob, aliceChat, bobChat, id }, carol] = await Promise.all([club(t), open(t)])
   await aliceChat.setPolicy({ add: 'members' })
   await aliceChat.post('earlier')
@@ -266,7 +270,9 @@ test('an admin is asked if the adder stays away, and the adder renews the expire
   await until(later, 'change', () => !laterChat.info.toShareWith)
   await pointers(back.conversation(id), 1)
   await back.close()
-  await open(t, { ...bob.options, fetch: aheadBy(15 * 86_400_000) })
+  const last = await open(t, { ...bob.options, fetch: aheadBy(15 * 86_400_000) })
+  await until(last, 'change', () => last.conversation(id).info.toShareWith?.join() === carol.did)
+  await last.conversation(id).shareHistory()
   assert.deepEqual(await pointers(laterChat, 2), [[carol.did], [carol.did]])
 })
 

@@ -391,7 +391,7 @@ export class Conversation {
   /**
    * As an admin, gives the devices of these members the pins, the open polls and the newest messages, by default those
    * of `info.toShareWith`. The group must have `history` set. It needs the network. add() and letIn() do it unasked.
-   * Resolves to false if this device has nothing to share.
+   * Other members can name only those of `info.toShareWith`. Resolves to false if this device has nothing to share.
    */
   async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<boolean> {
     if (!Array.isArray(dids)) throw new CatbirdError('InvalidRequest', 'shareHistory() needs a list of accounts')

@@ -19,7 +19,7 @@ import type { DeviceKey } from '../mls/engine.js'
 import { both, minus } from '../protection/extension.js'
 import { notSharing, sharesHistory } from '../protection/extras.js'
 import { membersIn } from '../protection/grants.js'
-import { changeRecipients, noteFetched, oweShare, settleShare, skipRecipients } from '../state/sharing.js'
+import { changeRecipients, noteFetched, settleShare, skipRecipients } from '../state/sharing.js'
 import type { Item, Recipient } from '../state/snapshot.js'
 import { rosterIn, shownInfo } from '../state/standing.js'
 import { inviteesOf } from '../timeline/listed.js'
@@ -95,13 +95,13 @@ export class Shares {
     }
   }
 
-  /** Sends a share to members, as an admin. Returns false if the device has nothing to share. */
+  /** Sends a share to members, as an admin or as their adder. Returns false if the device has nothing to share. */
   async shareWith(convoId: string, dids: string[]): Promise<boolean> {
     const actor = this.actors.get(convoId)
     await this.#readToEnd(actor)
     const { info } = actor.state.current
     if (!sharesHistory(info)) throw notSharing()
-    if (!info.admins.includes(actor.state.self))
+    if (!info.admins.includes(actor.state.self) && minus(dids, info.toShareWith ?? []).length > 0)
       throw new CatbirdError('NotAuthorized', 'only an admin can share the history with a member')
     const strangers = minus(dids, info.members)
     if (strangers.length > 0)
@@ -166,8 +166,8 @@ export class Shares {
   }
 
   /**
-   * Finds the members who have got less than this device has. It shares with those whom its account has added, and
-   * suggests the others to its user. A new device gets no share unasked, because a PDS can add one.
+   * Finds the members who have got less than this device has, and suggests them to its user. It never shares with them
+   * unasked, because a PDS can add a device, and that device can add a member.
    */
   async #checkRecipients(actor: Actor, { task }: Job): Promise<void> {
     const { state } = actor
@@ -186,22 +186,15 @@ export class Shares {
     const hasExpired = due.some(({ step }) => step === 'served')
     const invitees = hasExpired ? await inviteesOf(this.context, this.follower.historyOf(actor.id)) : []
     const share = await this.#choose(actor)
-    const owed: string[] = []
     const advance = (recipient: Recipient): Recipient[] => {
-      const { did, by, seq, count, step } = recipient
+      const { did, seq, count, step } = recipient
       if (!due.includes(recipient)) return [recipient]
       if (!(step === 'served' ? invitees : state.current.info.members).includes(did)) return []
       if (countEntries(share, seq) <= (step === 'served' ? 0 : count))
         return step === 'due' && count > 0 ? [{ ...recipient, step: 'served' }] : []
-      if (by !== state.self) return [{ ...recipient, count: 0, step: 'offered' }]
-      owed.push(did)
-      // The device renews an expired share only once, so that an invitee who never comes causes no endless uploads.
-      return [{ did, seq, count: 0, step: 'served', at: state.now(), ...(step !== 'served' && { by }) }]
+      return [{ ...recipient, count: 0, step: 'offered' }]
     }
-    await actor.update(current => {
-      const next = current.recipients?.flatMap(advance) ?? []
-      return [changeRecipients(() => next), oweShare(current, owed)]
-    })
+    await actor.update(() => changeRecipients(recipients => recipients.flatMap(advance)))
     task.wake()
   }
 

@@ -313,7 +313,7 @@ export interface ConversationInfo extends Profile {
   announce?: true
   /** Set if new members can read earlier messages. Whoever adds a member then shares them. */
   history?: true
-  /** For an admin of such a group, the members who may lack messages that this device can share. See `shareHistory()`. */
+  /** For an admin or their adder, the members who may lack messages that this device can share. See `shareHistory()`. */
   toShareWith?: string[]
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number

@@ -55,8 +55,10 @@ export function deriveInfo(
   const peers = next.group?.peers.filter(leaf => !unlisted.includes(nameOf(leaf)))
   const unreachable = peers ? leaflessIn(peers, members, self) : []
   const { directWith } = info
-  const offered = next.recipients?.flatMap(({ did, step }) => (step === 'offered' ? did : [])) ?? []
-  const mayShare = offered.length > 0 && admins.includes(self) && profile && decodeExtras(extrasOf(profile)).history
+  const isAdmin = admins.includes(self)
+  const offered =
+    next.recipients?.flatMap(({ did, by, step }) => (step === 'offered' && (isAdmin || by === self) ? did : [])) ?? []
+  const mayShare = offered.length > 0 && profile && decodeExtras(extrasOf(profile)).history
   const toShareWith = mayShare ? both(offered, members) : []
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {

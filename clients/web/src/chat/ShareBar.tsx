@@ -7,7 +7,7 @@ import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-/** Lets an admin give the earlier messages to members' new devices, and to newcomers who have got too few. */
+/** Offers to give the earlier messages to members' new devices, and to newcomers who have got too few. */
 export function ShareBar({ chat }: { chat: Conversation }) {
   const { toShareWith: dids } = useInfo(chat)
   const { busy, run } = useAction(toast)
