@@ -91,7 +91,7 @@ test('the bars of a club of 13', async t => {
     await alice.waitForFunction(id => me.conversation(id).info.toShareWith, club)
     await showsOnly(alice, 'no device in this conversation') // An offer does not hide the warning.
     await dismiss(alice)
-    await showsOnly(alice, 'has a new device')
+    await showsOnly(alice, 'may be missing for')
     await dismiss(alice)
     await bars(alice).waitFor({ state: 'detached' })
     await alice.reload()

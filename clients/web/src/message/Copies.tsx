@@ -79,9 +79,11 @@ export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEnt
   )
 }
 
+/** A share that is due comes first, because it usually has the same messages, and those of the other members too. */
 export function CopiesBar({ chat }: { chat: Conversation }) {
-  const [isDue, dismiss] = useReminder(useInfo(chat))
-  return isDue ? <Offer chat={chat} dismiss={dismiss} /> : null
+  const info = useInfo(chat)
+  const [isDue, dismiss] = useReminder(info)
+  return isDue && !info.toShareWith ? <Offer chat={chat} dismiss={dismiss} /> : null
 }
 
 function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
