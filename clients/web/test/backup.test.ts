@@ -90,7 +90,7 @@ test('the automatic backup', async t => {
 
   await t.test('is said to be out of date at a sign-out without a connection', async () => {
     await openSettings(alice)
-    await alice.route('**/xrpc/**', route => route.abort())
+    await alice.context().setOffline(true)
     await alice.evaluate(() => {
       me.reconnect()
     })
@@ -102,7 +102,7 @@ test('the automatic backup', async t => {
       .waitFor()
     await screenshots(alice, 'backup-sign-out-offline')
     await press(alice, 'Cancel')
-    await alice.unrouteAll()
+    await alice.context().setOffline(false)
     await alice.reload()
     await alice.waitForFunction(() => 'me' in window && me.online)
   })
