@@ -87,6 +87,7 @@ test('the bars of a club of 13', async t => {
     }
     assert.equal(await bars(bob).count(), 0)
     await alice.evaluate(id => me.conversation(id).setProfile({ history: true }), club)
+    await alice.evaluate(id => me.conversation(id).post('Something to share'), club)
     await demo.open('bob', { device: 'tablet' })
     await alice.waitForFunction(id => me.conversation(id).info.toShareWith, club)
     await showsOnly(alice, 'no device in this conversation') // An offer does not hide the warning.
