@@ -117,6 +117,13 @@ func TestAccessToOtherConversations(t *testing.T) {
 	})
 }
 
+// inputFor returns a valid input that names a conversation, even if the method does not require one.
+func inputFor(m method, convo string) map[string]any {
+	in := m.input.value(nil, "", "", validValues(convo)).(map[string]any)
+	in["convoId"] = convo
+	return in
+}
+
 func (e *fixture) checkNonMember() {
 	e.t.Helper()
 	for _, id := range []string{e.victimConvo, strings.ToUpper(e.victimConvo), "00ff00ff"} {
@@ -133,12 +140,12 @@ func (e *fixture) checkNonMember() {
 		}
 		tried++
 		for _, id := range []string{e.victimConvo, strings.ToUpper(e.victimConvo)} {
-			in := m.input.value(nil, "", "", validValues(id)).(map[string]any)
+			in := inputFor(m, id)
 			e.mustFail(mallory, name, in, "NotMember")
 			in["expectedEpoch"], in["idempotencyKey"] = 0, "alice's key" // must not reveal that the epoch has changed
 			e.mustFail(mallory, name, in, "NotMember")
 		}
-		in := m.input.value(nil, "", "", validValues("00ff00ff")).(map[string]any)
+		in := inputFor(m, "00ff00ff")
 		e.mustFail(mallory, name, in, "ConvoNotFound")
 	}
 	if tried < 9 {
@@ -167,7 +174,7 @@ func (e *fixture) checkFormerMember() {
 		case name == "reportMessage":
 			e.mustFail(carol, name, map[string]any{"convoId": e.victimConvo, "seq": 4, "content": b64("after carol has left")}, "InvalidReport")
 		default:
-			e.mustFail(carol, name, m.input.value(nil, "", "", validValues(e.victimConvo)).(map[string]any), "NotMember")
+			e.mustFail(carol, name, inputFor(m, e.victimConvo), "NotMember")
 		}
 	}
 	for _, since := range []map[string]any{{}, {"sinceSeq": 0}, {"sinceSeq": 3}, {"sinceMessage": e.message}} {
