@@ -116,7 +116,7 @@ test('an hour with the app takes few requests, and the benchmark has every kind 
   const counts = new Map<string, number>()
   for (const method of methods) counts.set(method, (counts.get(method) ?? 0) + 1)
   t.diagnostic(JSON.stringify(Object.fromEntries(counts)))
-  for (const method of ['subscribeEvents', 'getMessages', 'updateRead', 'sendEphemeral', 'sendMessage'])
+  for (const method of ['subscribeEvents', 'getUpdates', 'updateRead', 'sendEphemeral', 'sendMessage'])
     assert((counts.get(method) ?? 0) >= OPENINGS, `${method} was not counted`)
   const omitted = [...counts].filter(
     ([method, n]) => !benchmarked.includes(method) && n > MAX_OMITTED_SHARE * methods.length,
