@@ -81,9 +81,12 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
       ? ['Disappearing message']
       : truth.versionsOf(said).map(text => withNames(text, truth))
     ).includes(body.replace(/^\(\d+ new\) /, ''))
-  /** The push about a deletion has taken the text away. */
+  /** The push about the deletion of an unseen message has taken the text away, and no message has come since. */
   const isReplaced = ({ route, body }: Notice) =>
-    truth.all('deleted').some(({ chat }) => chat.route === route) &&
+    truth
+      .all('deleted')
+      .filter(({ chat, message }) => chat.route === route && message.end > lastOpen(chat))
+      .some(({ chat, end }) => !unseen(chat, viewer, lastOpen).some(({ start }) => start > end)) &&
     /^(This message was deleted\.|New message|\d+ new messages)$/.test(body)
 
   for (const notice of notices.filter(notice => !isReplaced(notice))) {
