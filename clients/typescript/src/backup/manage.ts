@@ -6,7 +6,7 @@ import { abortable } from '../archive/streams.js'
 import { equal, randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
-import { fetchBackup, openedBy, secretFor } from './manifest.js'
+import { fetchBackup, fetchBackups, openedBy, secretFor } from './manifest.js'
 import { BACKUP, readOwn, saveOwn, type Own, type Revision } from './own.js'
 import { Room } from './room.js'
 import type { BackupList } from './types.js'
@@ -108,7 +108,7 @@ export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: Abort
 async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void> {
   // In this order, the last revision of a removed device is among the backups.
   const writers = own.replaces?.length ? (await me.devices()).filter(deviceId => deviceId !== me.deviceId) : []
-  const { backups, quota } = await me.link.call('getBackups', {})
+  const { backups, quota } = await fetchBackups(me)
   const matches = (view: BackupView, { id, revision }: Revision) => view.backupId === id && view.revision <= revision
   own.replaces = own.replaces?.filter(old => backups.some(view => matches(view, old)))
   const replaced = backups.filter(

@@ -58,6 +58,9 @@ export async function sealManifest(me: Catbird, secret: Uint8Array, contents: Co
   return concat([container.header, await container.writeFrame(0, manifest, false)])
 }
 
+/** Lists the backups. The empty id bypasses the list from the last connect, which lacks what other devices have done since. */
+export const fetchBackups = (me: Catbird) => me.link.call('getBackups', { backupId: '' })
+
 /** Returns a backup with its manifest and uploads, unless the server lacks it. */
 export const fetchBackup = async (me: Catbird, backupId: string): Promise<BackupView | undefined> =>
   (await me.link.call('getBackups', { backupId })).backups[0]
@@ -72,7 +75,7 @@ export async function openManifest(me: Catbird, secret: Uint8Array, view?: Backu
 /** Returns the backups that a code opens, oldest first. */
 export async function openedBy(me: Catbird, code: string) {
   const opened = []
-  for (const { backupId: id } of (await me.link.call('getBackups', {})).backups.toReversed()) {
+  for (const { backupId: id } of (await fetchBackups(me)).backups.toReversed()) {
     const [secret, view] = [secretFor(code, id), await fetchBackup(me, id)]
     const manifest = await openManifest(me, secret, view)
     if (view && manifest) opened.push({ id, revision: view.revision, secret, manifest })
