@@ -1,4 +1,5 @@
 import type { Conversation } from '@catbird/client'
+import { useReminder } from '../message/Copies.js'
 import { NameList } from '../people/NameList.js'
 import { useInfo } from '../session/session.js'
 import { t } from '../text/translate.js'
@@ -9,13 +10,18 @@ import { rich } from '../ui/rich.js'
 
 /** Offers to give the earlier messages to members' new devices, and to newcomers who have got too few. */
 export function ShareBar({ chat }: { chat: Conversation }) {
-  const { toShareWith: dids } = useInfo(chat)
+  const info = useInfo(chat)
+  const dids = info.toShareWith
+  const [, dismissCopies] = useReminder(info)
   const { busy, run } = useAction(toast)
   if (!dids) return null
   const text = rich('Earlier messages and pins may be missing for {names}.', {
     names: <NameList dids={dids} first={3} />,
   })
-  const skip = () => void chat.skipShareHistory().catch(toast)
+  const skip = () => {
+    dismissCopies() // Otherwise the next bar would be about the same device.
+    chat.skipShareHistory().catch(toast)
+  }
   return (
     <Bar kind="share" onDismiss={skip} label={t('Earlier messages')} text={<p>{text}</p>}>
       <button
