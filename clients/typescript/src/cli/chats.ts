@@ -12,19 +12,19 @@ const fold = (name: string) =>
 /** Returns the handle of an account if it can be verified now, and otherwise its DID. */
 export const nameOf = async (me: Catbird, did: string) => (await me.handleOf(did).catch(() => undefined)) ?? did
 
-/** Returns the chat in which this one continues, as far as the account has joined it. */
+/** Follows a chat's successors, and returns the last one that the account has accepted, or else the chat itself. */
 export function latestOf(me: Catbird, chat: Conversation, seen = new Set<Conversation>()): Conversation {
   const next = me.conversations().find(({ id, info }) => id === chat.info.replacedBy && info.replaces === chat.id)
   return next?.info.accepted && !seen.has(next) ? latestOf(me, next, seen.add(chat)) : chat
 }
 
-/** Returns the chat itself if the account was left out of its successor. */
+/** Waits for the successor of a replaced chat. Returns the chat itself if the account was left out of the successor. */
 export async function awaitSuccessor(me: Catbird, chat: Conversation): Promise<Conversation> {
   for (let i = 0; i < SUCCESSOR_LOOKS && latestOf(me, chat) === chat; i++) await sleep(RETRY_MS)
   return latestOf(me, chat)
 }
 
-/** Waits out an outage, until the command gives up. */
+/** Catches up with the server, and retries after temporary errors until `signal` is aborted. */
 async function catchUp(me: Catbird, signal: AbortSignal): Promise<void> {
   await me.catchUp().catch(async (error: unknown) => {
     if (!(error instanceof CatbirdError && error.temporary)) throw error
@@ -61,7 +61,7 @@ function unlessUnknown(error: unknown): undefined {
   if (!(error instanceof CatbirdError && ['HandleNotFound', 'InvalidRequest'].includes(error.code))) throw error
 }
 
-/** direct() would accept an invitation. */
+/** Looks in the inbox first, because me.direct() would accept a pending invitation from the account. */
 async function directChat(me: Catbird, did: string, mayInvite: boolean): Promise<Conversation> {
   if (did === me.did) throw new Error('this is the account of the command itself')
   const known = me.inbox().find(({ info }) => info.directWith === did && !(mayInvite && info.accepted))

@@ -18,7 +18,7 @@ export interface LoginOptions {
 
 const noSession = () => Promise.reject(new CatbirdError('SignedOut', 'the device is signed out: run catbird login'))
 
-/** Only a sign-in has a session at the PDS, with which it publishes the device's key. */
+/** Only `catbird login` passes `fetchHandler`, because it needs a PDS session to publish the device's key. */
 export function openDevice(
   { did, ...settings }: Settings,
   fetchHandler: AtprotoAgent['fetchHandler'] = noSession,
@@ -36,7 +36,7 @@ export function openDevice(
   )
 }
 
-/** Signs in, and returns the account's DID. A directory that has a device of the account keeps it. */
+/** Signs in, and returns the account's DID. If the directory already has a device of the account, it is reused. */
 export async function logIn(account: string, options: LoginOptions, password: () => Promise<string>): Promise<string> {
   const { serviceDid, plc: plcDirectory, allowPrivate } = options
   const address = options.service.trim()

@@ -1,4 +1,4 @@
-// Only one process can open the store. It runs the operations of all commands, which reach it through a socket.
+// Only one process, the holder, can open the store. It runs the operations of all commands, which use a socket.
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
@@ -10,12 +10,13 @@ import { readSettings, SOCKET } from './home.js'
 import { operations, type Context, type Operations, type Progress } from './operations.js'
 import { clearRefused } from './refused.js'
 
-/** How long a process that is done goes on working for other commands. They then open the store themselves. */
+/** How long a holder whose own command is done still serves other commands. They then open the store themselves. */
 const LINGER_MS = 5000
 
 /**
- * A connection has a greeting, one request, and then replies until a result or an error. Each is a line of JSON. Without
- * the greeting, a paused process would later run the requests that have already been reported as failed.
+ * On each connection, the holder sends a greeting, the command sends one request, and the holder sends replies until a
+ * result or an error. Each is a line of JSON. Without the greeting, a paused holder would later run requests that their
+ * commands have already reported as failed.
  */
 export type Request = [name: keyof Operations, ...args: unknown[]]
 export type Reply = Progress & {
@@ -66,7 +67,7 @@ export class Holder {
     })
     if (!me) return undefined
     const holder = new Holder(me)
-    rmSync(SOCKET, { force: true }) // of a process that was killed
+    rmSync(SOCKET, { force: true }) // A process that was killed leaves its socket file behind.
     await once(holder.#server.listen(SOCKET), 'listening')
     return holder
   }

@@ -9,7 +9,7 @@ export const STORE = 'catbird-store'
 export const SETTINGS = 'catbird-login.json'
 export const HOOKS = 'catbird-hooks'
 
-/** What `catbird login` has found out. It has no password or token: the device signs in with its own key. */
+/** The settings that `catbird login` stores. They include no password or token: the device signs in with its key. */
 export interface Settings {
   did: string
   service: string
@@ -19,7 +19,7 @@ export interface Settings {
   allowPrivate?: boolean
 }
 
-/** Makes the directory the current one. All files that the process creates from now on are private to its user. */
+/** Changes to the device's directory. All files that the process creates from now on are private to its user. */
 export function enterHome(given?: string): void {
   const home = given || join(process.env.XDG_DATA_HOME || join(homedir(), '.local/share'), 'catbird')
   process.umask(0o077)

@@ -1,4 +1,4 @@
-// The files of the webhooks: a secret for each chat, the address of `catbird serve`, and the keys that it has seen.
+// The files of the webhooks: a secret for each chat, the address of `catbird serve`, and the used idempotency keys.
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { appendFileSync, mkdirSync } from 'node:fs'
 import { HOOKS, readIfPresent, replaceFile } from './home.js'

@@ -32,12 +32,14 @@ interface Holding {
 }
 
 export class Link {
-  /** With `apart`, a child process opens the store, and works for other commands while a terminal pauses this one. */
+  /**
+   * With `apart`, a child process opens the store, so that it can serve other commands while this process is paused.
+   */
   mode: 'brief' | 'lasting' | 'apart' = 'brief'
   #holder?: Promise<Holding | undefined>
   #isClosed = false
 
-  /** If the other process ends before the operation, the call repeats the operation, with what `args` then has. */
+  /** Runs an operation. If the process that runs it ends early, the request is sent again with the current `args`. */
   async call<N extends keyof Operations>(
     name: N,
     args: Arguments<N>,
@@ -74,7 +76,7 @@ export class Link {
     await (await this.#holder?.catch(() => undefined))?.close()
   }
 
-  /** Reports whether this process has just opened the store. */
+  /** Tries to open the store. Returns false if another process has the store, or this process already had it. */
   async #open(): Promise<boolean> {
     if (this.#isClosed) await new Promise(() => undefined) // The process is about to exit.
     if (await this.#holder) return false
@@ -84,7 +86,7 @@ export class Link {
     return holder !== undefined
   }
 
-  /** Only this loads the library, which takes several times as long as a call to another process. */
+  /** Imports the library only now, because loading it takes several times as long as a call to another process. */
   async #openHere(): Promise<Holding | undefined> {
     if (this.mode === 'brief') {
       // In a process that ends within seconds, the optimizing compiler only adds a third to the CPU time.

@@ -27,7 +27,8 @@ function wholeNumber(min: number, max: number) {
 }
 
 function lineOf({ at, from, text, files }: ShownMessage): string {
-  const time = new Date(at).toLocaleString('sv', { dateStyle: 'short', timeStyle: 'short' }) // as in ISO 8601
+  // Swedish dates look like ISO 8601.
+  const time = new Date(at).toLocaleString('sv', { dateStyle: 'short', timeStyle: 'short' })
   const parts = [indented(text), ...files.map(({ name }) => `[${oneLine(name) || 'file'}]`)]
   return `${time} ${oneLine(from)}: ${parts.filter(Boolean).join(' ')}`
 }
@@ -64,7 +65,7 @@ program
     const password = (await import('./password.js')).passwordFrom(options.passwordFile)
     enter()
     const did = await (await import('./device.js')).logIn(account, options, password)
-    await link.call('chats', []) // shows that the device works without the password
+    await link.call('chats', []) // This checks that the device works without the password.
     await print(`Signed in as ${oneLine(did)}. Next, run catbird join LINK, or let somebody add this account.`)
   })
 
@@ -100,7 +101,7 @@ program
 program
   .command('send')
   .description('post a message, and wait until the server has it')
-  .helpOption('--help') // A text with -h is an error, and not a success that sends nothing.
+  .helpOption('--help') // Without this, a text that contains -h would print the help, send nothing, and succeed.
   .showHelpAfterError()
   .argument('<chat>', CHAT)
   .argument('[text...]', 'the message, in which a final - stands for the input (default: -)')
@@ -174,7 +175,7 @@ program
     await (await import('./device.js')).logOut(force)
   })
 
-// The reader of the output has ended, as head does.
+// Writing fails once the program that reads the output, such as head, has exited.
 process.stdout.on('error', () => void exit(0))
 try {
   await program.parseAsync()

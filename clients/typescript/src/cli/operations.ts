@@ -1,4 +1,4 @@
-// What commands ask of the process that has opened the device.
+// The operations that commands request from the process that has opened the device.
 import { readJoinLink, type Attachment, type Catbird, type Conversation, type Message } from '@catbird/client'
 import mime from 'mime'
 import { awaitSuccessor, checkAccepted, checkWritable, findChat, latestOf, nameOf } from './chats.js'
@@ -39,10 +39,10 @@ export interface Progress {
 
 export interface Context {
   me: Catbird
-  /** Aborted when the command has gone. */
+  /** Aborted when the command's connection closes. */
   signal: AbortSignal
   report: (progress: Progress) => Promise<void>
-  /** Moves or drops the failed messages of a chat, in the background. */
+  /** Starts clearRefused() for a chat in the background. */
   onRefused: (chat: Conversation) => void
 }
 
@@ -102,7 +102,7 @@ export const operations = {
       const options = { name, type: mime.getType(name) ?? undefined, signal, onProgress }
       files.push(await chat.upload(Buffer.from(base64, 'base64'), options))
     }
-    signal.throwIfAborted() // The command has reported that nothing was sent.
+    signal.throwIfAborted() // A command that has given up has already reported that nothing was sent.
     const options = { id: post.id, onStored: () => void report({ stored: true }) }
     await chat.post({ text: post.text, files }, options).catch((error: unknown) => {
       onRefused(chat)
@@ -110,7 +110,7 @@ export const operations = {
     })
   },
 
-  /** Resolves once the message is in the outbox, also offline. `post.chat` is an id. */
+  /** Resolves once the message is in the outbox, even if the device is offline. `post.chat` is the id of a chat. */
   async enqueue({ me, onRefused }: Context, { chat: convoId, id, text }: Post) {
     const chat = latestOf(me, me.conversation(convoId))
     checkWritable(me, chat)
@@ -153,7 +153,7 @@ export const operations = {
 
 export type Operations = typeof operations
 
-/** Returns the index of the first of the `last` messages. */
+/** Returns the index at which the chat's `last` most recent text messages begin. */
 async function startOf(chat: Conversation, last: number): Promise<number> {
   const end = chat.info.messageCount
   if (last === 0 || end === 0) return end
@@ -167,7 +167,7 @@ async function startOf(chat: Conversation, last: number): Promise<number> {
 
 async function show(me: Catbird, chat: Conversation, message: Message): Promise<ShownMessage> {
   const { id, index, createdAt: at, sender, typed } = message
-  const [convoId, { text }] = [chat.id, (await chat.entry(id)) ?? message] // with its latest edit
+  const [convoId, { text }] = [chat.id, (await chat.entry(id)) ?? message] // The entry has the latest edit.
   const files = (typed?.files ?? []).map(({ name, type, size }) => ({ name, type, size }))
   return { convoId, index, id, at, sender, from: await nameOf(me, sender), text, replyTo: typed?.replyTo, files }
 }

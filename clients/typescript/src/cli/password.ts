@@ -11,7 +11,7 @@ export function passwordFrom(file?: string): () => Promise<string> {
 
 async function ask(): Promise<string> {
   if (!process.stdin.isTTY) throw new Error('without a terminal, set CATBIRD_PASSWORD or pass --password-file')
-  // Without an output, the typed characters do not show.
+  // The reader has no output stream, so the typed characters are not echoed.
   const reader = createInterface({ input: process.stdin, terminal: true })
   process.stderr.write('App password: ')
   try {

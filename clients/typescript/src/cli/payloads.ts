@@ -8,7 +8,7 @@ const listOf = (value: unknown) => (Array.isArray(value) ? value.map(objectOf) :
 const join = (separator: string, parts: unknown[]) =>
   [...new Set(parts)].filter(part => typeof part === 'string' && part !== '').join(separator)
 
-/** Returns '' if the body has no text. Senders often label JSON as plain text, and both as a form, as curl does. */
+/** Returns '' if the body has no text. Senders often label JSON as plain text, and curl labels any body as a form. */
 export function textOf(body: string, type = ''): string {
   const form = type.includes('urlencoded') && /^(payload|text)=/.test(body) ? new URLSearchParams(body) : undefined
   const json = parse(form?.get('payload') ?? body)

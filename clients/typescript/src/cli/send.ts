@@ -8,7 +8,7 @@ import { oneLine, plainText, readUpTo, warn } from './terminal.js'
 const MIB = 1024 * 1024
 /** Longer texts are hard to read in a chat, and slow down every device that shows them. */
 const MAX_TEXT_BYTES = MIB
-/** A longer input becomes a file, and the text shows this much of its end. */
+/** An input over MAX_TEXT_BYTES is sent as a file, and the message's text shows this many of its last bytes. */
 const END_BYTES = 2000
 /** All files of a message are in memory at once. */
 const MAX_FILE_BYTES = 256 * MIB
@@ -18,7 +18,10 @@ export interface Input {
   files: { name: string; base64: string }[]
 }
 
-/** A final `-` stands for the standard input. So do no `words` at all, unless that is a terminal and there are files. */
+/**
+ * Reads the text and the files of a message. The standard input is read if the last word is `-`. It is also read if
+ * there are no words, unless the input is a terminal and files are attached.
+ */
 export async function readInput(words: string[], paths: string[]): Promise<Input> {
   const files = []
   let room = MAX_FILE_BYTES

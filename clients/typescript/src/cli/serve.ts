@@ -24,7 +24,7 @@ const STATUS_OF_ERROR: Record<string, number | undefined> = {
   ERR_ENCODING_NOT_SUPPORTED: 415,
 }
 
-/** Listens on `address`, and returns the address that it got. */
+/** Listens on `address`, and returns the bound address with the actual port. */
 export async function serve(link: Link, address: string): Promise<string> {
   const [, host = '127.0.0.1', port] = /^(?:\[?(.+?)\]?:|:)?(\d{1,5})$/.exec(address.trim()) ?? []
   if (!port) throw new Error('--listen needs a port, or an address and a port, such as 127.0.0.1:8477')
@@ -59,7 +59,7 @@ export async function serve(link: Link, address: string): Promise<string> {
       return [400, 'the body has no text: send plain text, or valid JSON in the format of Slack or Alertmanager']
     await link.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
     if (key) stored.add(id)
-    return [200, 'ok'] // Senders for Slack expect this text.
+    return [200, 'ok'] // Programs that are written for Slack's webhooks expect this text.
   }
 
   function refusalOf(error: unknown): [status: number, text: string] {

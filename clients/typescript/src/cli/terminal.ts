@@ -37,7 +37,7 @@ export function warn(message: string): void {
   process.stderr.write(`catbird: ${indented(message)}\n`)
 }
 
-/** Reads a stream to its end. It returns undefined as soon as that has more than `maxBytes`. */
+/** Reads a stream to its end. Returns undefined as soon as the stream exceeds `maxBytes`. */
 export async function readUpTo(stream: AsyncIterable<Buffer>, maxBytes: number): Promise<Buffer | undefined> {
   const chunks: Buffer[] = []
   let size = 0
