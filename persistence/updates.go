@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Updates answers the request with which an app opens.
+// Updates reads the data for getUpdates, the request that an app makes when it opens.
 type Updates interface {
 	// ReadUpdates returns a range of the caller's active conversations, with the new entries of their logs.
 	ReadUpdates(ctx context.Context, q UpdatesQuery) (UpdatesPage, error)
@@ -13,7 +13,8 @@ type Updates interface {
 
 // The limits of an [UpdatesPage].
 const (
-	// MaxUpdatedBytes is the size of the entries at which a page ends. Each counts as its ciphertext plus UpdatedEntrySize.
+	// MaxUpdatedBytes is the total size of entries at which a page ends. An entry's size is the length of its ciphertext
+	// plus UpdatedEntrySize.
 	MaxUpdatedBytes  = 1 << 20
 	UpdatedEntrySize = 256
 	// MaxUpdatedCiphertext is the size of the largest ciphertext in a page. A log's entries end before a larger one.
@@ -25,7 +26,7 @@ type UpdatesQuery struct {
 	Caller       string
 	After, Until string // an empty Until sets no end
 	Limit        int    // the maximum number of conversations
-	// Positions are the ends of the logs that the device has. They must be in the range, and in its order.
+	// Positions has the device's last entry of each log. The positions must be in the range, ordered by conversation id.
 	Positions []LogPosition
 	// Device is the device whose records are read, or nil.
 	Device *string
@@ -64,23 +65,23 @@ func ReadDeviceRecords(ctx context.Context, s DeviceReader, did, device string) 
 
 // UpdatesPage is the result of an [UpdatesQuery].
 type UpdatesPage struct {
-	// Convos are in the order of their ids, and have no Members. Of an entry without a RosterState, only the ID is valid,
-	// and the conversation may be hidden from the caller. Read it with Convos.
+	// Convos are ordered by id, and have no Members. If a view has no RosterState, only its ID is valid, and the
+	// conversation may be hidden from the caller. Read such a conversation with the store's method Convos.
 	Convos []ConvoView
-	// Logs has a page with tombstones for each log that goes beyond its position. The page starts with the entry at that
-	// position, and has no Unread. A store leaves it out unless the caller has accepted the conversation, and has been a
-	// member since that entry.
+	// Logs has a page, including tombstones, for each log with entries after the device's position. The page starts with
+	// the entry at that position, and has no Unread. A store omits the page unless the caller has accepted the
+	// conversation, and has been a member since that entry.
 	Logs map[string]MessagesPage
 	// Cursor is the id at which the page ends, or "" if the page covers the whole range.
 	Cursor string
 	Device DeviceRecords
 
 	size int
-	cut  string // the last conversation whose entries have ended before a large one
+	cut  string // the last conversation whose page was ended by an oversized entry
 }
 
-// AddEntry adds the next entry of a log in which the caller may read period. It reports whether that log may get
-// another one. A store passes a nil Ciphertext for an entry that it has found too large to read.
+// AddEntry adds the next entry of a log. period is the part of the log that the caller may read. AddEntry reports
+// whether the page accepts more entries of this log. For an entry that is too large to read, pass a nil Ciphertext.
 func (p *UpdatesPage) AddEntry(convo string, period Period, m *Message) bool {
 	if p.size += len(m.Ciphertext) + UpdatedEntrySize; p.IsFull() {
 		p.EndAt(convo)

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// connectTurns is how many requests of connecting clients run at a time. They are too few to be a backlog.
+	// connectTurns is how many requests of connecting clients run at a time. So few cannot cause a database backlog.
 	connectTurns = 32
 	// turnTime is how long a request keeps its turn, so that slow ones do not block the others.
 	turnTime = time.Second

@@ -13,12 +13,12 @@ import (
 type class int
 
 const (
-	// classHint is what nobody waits for: typing indicators, and the requests of a worker that shows a notification.
+	// classHint has the requests that no user waits for: typing indicators, and those that show a notification.
 	classHint class = iota
-	// classOpening starts further work. Refusing that work instead would waste what is already done.
+	// classOpening has the requests that lead to further ones. Refusing the later requests would waste finished work.
 	classOpening
 	classOrdinary
-	// classSend also has the queries that a device needs before it can send.
+	// classSend has sendMessage, and the queries that a device needs before it can send.
 	classSend
 	classRemoval
 	classes
@@ -35,7 +35,7 @@ var classByName = map[string]class{
 
 	"leaveConvo": classRemoval, "removeDevice": classRemoval, "blockAccount": classRemoval, "deleteLink": classRemoval,
 	"deleteMessages": classRemoval, "deleteSession": classRemoval, "deleteAccount": classRemoval,
-	"commit": classRemoval, // until its body shows a mere key update
+	"commit": classRemoval, // the handler treats a mere key update as classOrdinary
 }
 
 // class returns the class of a request whose body has not been read.
@@ -50,18 +50,21 @@ func (r *request) class() class {
 }
 
 const (
-	// backlogLimit is the wait for a database connection from which a node is under pressure. Each doubling of the wait
-	// costs one class.
+	// A node is under pressure once the wait for a database connection exceeds backlogLimit. With each doubling of the
+	// wait, it refuses one more class.
 	backlogLimit = 50 * time.Millisecond
-	// crowdedShare is the share of MaxInFlight from which a node is under pressure. The rest is kept for classSend.
+	// A node is under pressure once more than crowdedShare of MaxInFlight is in use. The rest is reserved for classSend
+	// and above.
 	crowdedShare = .75
-	// burstTolerance is how long pressure may last before a node refuses anything. It ends after calmPeriod without any.
+	// burstTolerance is how long pressure may last before a node refuses anything. That time starts again after a
+	// calmPeriod without pressure.
 	burstTolerance = 500 * time.Millisecond
 	calmPeriod     = time.Second
 )
 
-// pressureOf returns how many classes a node must refuse. At 1.25, that is all of the first and a quarter of the second.
-// It depends only on the present, so refusals end with the queues. inFlight is a share of the limit.
+// pressureOf returns how many classes a node must refuse: 1.25 means all of the first class and a quarter of the
+// second. It uses only current values, so refusals stop as soon as the queues are short. inFlight is a share of the
+// limit.
 func pressureOf(backlog time.Duration, inFlight float64) float64 {
 	crowding := float64(classSend) * (min(inFlight, 1) - crowdedShare) / (1 - crowdedShare)
 	return max(0, crowding, math.Log2(float64(backlog)/float64(backlogLimit)))
@@ -72,8 +75,9 @@ var errOverload = conversation.NewError(conversation.Overloaded, "this node is o
 // overload decides which requests a node refuses while the pressure lasts.
 type overload struct {
 	mu          sync.Mutex
-	first, last time.Time        // when the current pressure was observed
-	credit      [classes]float64 // each request adds its class's share, and an admitted one takes 1
+	first, last time.Time // when the current pressure was first and last observed
+	// Each request adds the share of its class that is admitted. Admitting a request takes a credit of 1.
+	credit [classes]float64
 }
 
 func (o *overload) admits(c class, now time.Time, pressure float64) bool {
@@ -95,8 +99,8 @@ func (o *overload) admits(c class, now time.Time, pressure float64) bool {
 	return true
 }
 
-// shed returns Overloaded if a request of this class must be refused. The request must not have changed anything. One that
-// waits for a handoff or a takeover waits for no connection, and is not part of the backlog.
+// shed returns Overloaded if a request of this class must be refused. Call it before the request changes anything.
+// Requests that wait for a handoff or a takeover do not wait for a database connection, so they add no backlog.
 func (rt *Router) shed(c class) error {
 	inFlight := float64(rt.inFlight.requests.Load()) / float64(rt.inFlight.maxRequests)
 	if pressure := pressureOf(rt.config.Store.Backlog(), inFlight); !rt.overload.admits(c, rt.config.Clock(), pressure) {

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// MaxKnown is the maximum number of conversations that one getUpdates names, and that it examines.
+	// MaxKnown limits the conversations that one getUpdates request may list, and those that the server examines for it.
 	MaxKnown = 1000
-	// maxUpdatedMembers is the number of members from which a response of getUpdates gets no further lists of members.
+	// Once a response of getUpdates has maxUpdatedMembers members, no further lists of members are added to it.
 	maxUpdatedMembers = 10_000
 )
 
@@ -31,8 +31,8 @@ type knownConvo struct {
 	ExceptMentions bool   `json:"exceptMentions"`
 }
 
-// hasMembersOf reports whether the device has the members of v, and so needs no list of them. The other fields say
-// nothing about invitations and replaced conversations, so those always come in full.
+// hasMembersOf reports whether the device has the members of v, so that the response can omit them. It is always false
+// for an invitation or a replaced conversation, because a knownConvo has no field that shows these states.
 func (k *knownConvo) hasMembersOf(v *persistence.ConvoView) bool {
 	return k.MembersTag != "" && k.MembersTag == membersTag(v) && !v.Invited && v.ReplacedBy == ""
 }
@@ -44,7 +44,7 @@ func (k *knownConvo) matches(v *persistence.ConvoView) bool {
 		namesTime(k.LateDeletionAt, v.LateDeletionAt) && namesTime(k.ArchivedAt, v.ArchivedAt)
 }
 
-// namesTime reports whether text is t as a response shows it. A response leaves the zero time out.
+// namesTime reports whether text represents t. The empty text represents the zero time, which responses omit.
 func namesTime(text string, t time.Time) bool {
 	if text == "" {
 		return t.IsZero()
@@ -136,7 +136,7 @@ func (rt *Router) getUpdates(r *request, in *getUpdatesInput) (out getUpdatesOut
 		if !isUsual {
 			v = full[v.ID]
 		}
-		if v == nil { // it is hidden, or the caller has just left
+		if v == nil { // the conversation is hidden, or the caller has just left it
 			continue
 		}
 		delete(known, v.ID)
@@ -163,8 +163,8 @@ func (rt *Router) getUpdates(r *request, in *getUpdatesInput) (out getUpdatesOut
 	return out, err
 }
 
-// readWithMembers returns by id those conversations of a page whose members the device lacks. It ends the page early if
-// they have too many members.
+// readWithMembers reads the page's conversations whose members the device lacks, and returns them by id. It ends the
+// page early if they have too many members.
 func (rt *Router) readWithMembers(r *request, page *persistence.UpdatesPage, known map[string]knownConvo) (map[string]*persistence.ConvoView, error) {
 	var ids []string
 	for i := range page.Convos {

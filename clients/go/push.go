@@ -36,7 +36,7 @@ func (a *Caller) PutPushSubscription(ctx context.Context, s PushSubscription) er
 }
 
 // RegisterPushSubscription is like PutPushSubscription, but also reports whether the push service has ended this
-// endpoint. Get a new one then.
+// endpoint. If it has, subscribe at the push service again.
 func (a *Caller) RegisterPushSubscription(ctx context.Context, s PushSubscription) (ended bool, err error) {
 	var out struct {
 		Ended bool `json:"ended"`

@@ -29,7 +29,8 @@ type GetUpdates struct {
 
 // Updates is a page of what has changed for a device.
 type Updates struct {
-	// Conversations are the new and the changed ones. One whose MembersTag is known may come without its Members.
+	// Conversations are the new and the changed conversations. Members may be omitted if the request had the current
+	// MembersTag.
 	Conversations []Convo `json:"conversations"`
 	Logs          []Log   `json:"logs"`
 	// Unlisted are the known conversations that GetConvos no longer lists.

@@ -22,7 +22,7 @@ type deletions struct{ first, last time.Time }
 func NotifiedBefore() time.Time { return time.Now().Add(-readDelay) }
 
 // AddDeletion records that messages of a conversation were deleted. It needs [Config.TakeRetractions], and never waits
-// for the database. No [Recovery] can find the deletion again.
+// for the database. The record is only in memory, and a [Recovery] cannot restore it.
 func (n *Notifier) AddDeletion(convoID string) {
 	now := time.Now()
 	n.mu.Lock()
@@ -35,7 +35,8 @@ func (n *Notifier) AddDeletion(convoID string) {
 	n.deletions[convoID] = deletions{earliest(d.first, now), now}
 }
 
-// dueDeletions returns at most readBatch conversations, so that the messages of the others wait only briefly.
+// dueDeletions returns the conversations whose deletions must now be reported. It returns at most readBatch, so that
+// notifications of new messages are delayed only briefly.
 func (n *Notifier) dueDeletions(now time.Time) map[string]deletions {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,7 +73,7 @@ func (n *Notifier) takeRetractions(ctx context.Context, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	for id, d := range n.dueDeletions(now) {
-		// If another node has made a later deletion, the members are left to that node.
+		// If another node has made a later deletion, that node notifies the members.
 		age := time.Since(d.last)
 		if now.Sub(d.first) >= maxDeletionDelay {
 			age = 0

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// One message in filesEvery has a file of fileBytes, or in the everyday load of photoBytes.
+	// One message in filesEvery has a file. Its size is fileBytes, or photoBytes in the everyday load.
 	filesEvery = 50
 	fileBytes  = 16 << 10
-	// chatDevice is the device of all accounts.
+	// chatDevice is the device id that all accounts use.
 	chatDevice = "load"
-	// sentAtBytes is the length of the time that precedes the identity in a message.
+	// sentAtBytes is the length of the send time, which precedes the identity at the end of a message.
 	sentAtBytes = 8
 	// minChatMessageBytes leaves room for the MLS header, the time and the identity.
 	minChatMessageBytes = 64
@@ -34,7 +34,7 @@ type chat struct {
 	unsubscribe context.CancelFunc  // nil before the accounts have subscribed
 	subscribers sync.WaitGroup
 	lasting     context.Context //nolint:containedctx // the subscriptions outlast the call that opens them
-	presence    presence        // only if most accounts are away
+	presence    presence        // only in the everyday load
 	bursts      bursts
 }
 
@@ -43,19 +43,19 @@ type account struct {
 	as         *catbird.Caller
 	device     *mlstest.Client
 	lastResort *mlstest.KeyPackage
-	app        atomic.Pointer[app] // only if most accounts are away; nil while it is closed
-	kept       session             // of the app
+	app        atomic.Pointer[app] // only in the everyday load; nil while the app is closed
+	kept       session             // the session that the app keeps between openings
 	worker     worker
-	backup     *backup // nil if it keeps none
+	backup     *backup // nil if the account makes no backups
 	// deviceTokens is nil unless the device starts its sessions with its own key.
 	deviceTokens catbird.TokenSource
 
 	mu       sync.Mutex
 	received map[string]int64   // the newest seq, by conversation
-	cursors  map[string]string  // of getMembers, by conversation
+	cursors  map[string]string  // the last cursor of getMembers, by conversation
 	tags     map[string]string  // the MembersTag that preceded each cursor
 	listings map[string]listing // by conversation
-	arrival  chan struct{}      // closed by the next entry; nil if nobody waits
+	arrival  chan struct{}      // closed when the next entry arrives; nil if nobody waits
 }
 
 func newChat(client *catbird.Client, dids []string) *chat {
@@ -69,7 +69,7 @@ func newChat(client *catbird.Client, dids []string) *chat {
 	return c
 }
 
-// begin starts the time in which accounts can be subscribed.
+// begin creates the context of the subscriptions, which lasts until close is called.
 func (c *chat) begin(ctx context.Context) {
 	c.lasting, c.unsubscribe = context.WithCancel(context.WithoutCancel(ctx))
 }
@@ -127,7 +127,7 @@ func (e *Engine) subscribe(ctx context.Context) error {
 	})
 }
 
-// receive handles an event of a.
+// receive handles a live event for account a.
 func (e *Engine) receive(ctx context.Context, a *account, event *catbird.Event) {
 	if event.Kind == catbird.EventConvo {
 		limited, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
@@ -139,7 +139,7 @@ func (e *Engine) receive(ctx context.Context, a *account, event *catbird.Event) 
 	}
 }
 
-// noteMessage records that a has received an entry with its ciphertext.
+// noteMessage records that account a has received an entry. The entry must have its ciphertext.
 func (e *Engine) noteMessage(a *account, event *catbird.Event) {
 	m := event.Message
 	if sent, ok := e.sentAt(*m.Ciphertext); ok && m.Sender != a.as.DID() {
@@ -169,7 +169,7 @@ func (a *account) advance(convo string, seq int64) {
 	}
 }
 
-// errNotDelivered is the error of a mark whose message has not arrived.
+// errNotDelivered is the error of an UpdateRead operation whose message never reached the reader.
 var errNotDelivered = errors.New("the reader did not receive the message")
 
 // await waits until a has received the log of a conversation up to seq.
@@ -226,7 +226,8 @@ func (e *Engine) sentAt(entry []byte) (at time.Time, ok bool) {
 	return e.chat.started.Add(time.Duration(binary.BigEndian.Uint64(entry[n-sentAtBytes:]))), true
 }
 
-// readMessage waits until each other member has received the message of sent, and has marked it as read.
+// readMessage makes each member except the sender wait for the sent message, and mark it as read. It returns when all
+// of them have finished.
 func (e *Engine) readMessage(ctx context.Context, c *convo, sent *Operation) {
 	var readers sync.WaitGroup
 	for _, m := range c.acquireOthers(sent.DID) {

@@ -13,7 +13,7 @@ import (
 	catbird "catbird/clients/go"
 )
 
-// The daily user of docs/sizing.md.
+// These constants describe the daily user of docs/sizing.md.
 const (
 	// ConversationsPerUser is the number of conversations that each account is in.
 	ConversationsPerUser = 10
@@ -24,7 +24,7 @@ const (
 	PeakFactor     = 10
 )
 
-// The sizes of what the chat app encrypts.
+// These are the sizes of the contents that the chat app encrypts.
 const (
 	typingBytes = 34
 	textBytes   = 523 // a short text
@@ -53,7 +53,7 @@ type presence struct {
 	away []*account
 }
 
-// isEveryday reports whether most accounts are away.
+// isEveryday reports whether this is the everyday load, in which most accounts have the app closed.
 func (e *Engine) isEveryday() bool { return e.cfg.Mix[OpenApp] > 0 }
 
 // openFirstApps connects the share of the accounts that is online at any time.
@@ -104,7 +104,7 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 	return nil
 }
 
-// install gives an account's device what the configuration asks for.
+// install sets up an account's device: its app and, if configured, its device key and push subscription.
 func (e *Engine) install(ctx context.Context, a *account) error {
 	if e.cfg.DeviceKeys {
 		if err := e.storeDeviceKey(ctx, a); err != nil {
@@ -120,8 +120,8 @@ func (e *Engine) install(ctx context.Context, a *account) error {
 	return e.installWorker(ctx, a)
 }
 
-// ChatInEach sends a message to each conversation of a chat. If only other conversations have members who are online,
-// one of those gets it.
+// ChatInEach sends one message for each conversation. If a conversation has no member online, its message may go to
+// another conversation that has one.
 func (e *Engine) ChatInEach(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(min(createConcurrency, e.cfg.Clients))
@@ -139,7 +139,8 @@ func (e *Engine) ChatInEach(ctx context.Context) error {
 
 func (e *Engine) connectedAccounts() int { return max(1, len(e.cfg.DIDs)/ConnectedOneIn) }
 
-// openApp lets a random account return. It does nothing if all accounts are online or on their way.
+// openApp opens the app of a random account that is away. It does nothing if every account's app is open, opening or
+// closing.
 func (e *Engine) openApp(ctx context.Context, rng *rand.Rand, o *Operation) {
 	p := &e.chat.presence
 	o.Op, o.Convo = OpenApp, ""
@@ -192,10 +193,10 @@ func (p *presence) rotate(opened *app, limit int) (oldest *app) {
 	return oldest
 }
 
-// acquireWriter returns a member that writes next, and its conversation. If most accounts are away, it
-// looks for one that is online, first in c. The caller must release the member.
+// acquireWriter returns the member that writes next, and its conversation. In the everyday load, it looks for a member
+// who is online, first in c and then in other conversations. The caller must release the member.
 func (e *Engine) acquireWriter(rng *rand.Rand, c *convo) (*convo, *member) {
-	const attempts = 20 // nine of ten conversations have such a member
+	const attempts = 20 // nine of ten conversations have a member who is online
 	for i := 0; i < attempts && e.isEveryday(); i++ {
 		if m := c.acquireIf(rng, func(did string) bool { return e.chat.accounts[did].app.Load() != nil }); m != nil {
 			return c, m
@@ -205,7 +206,7 @@ func (e *Engine) acquireWriter(rng *rand.Rand, c *convo) (*convo, *member) {
 	return c, c.acquire(rng, false)
 }
 
-// sendTyping sends a typing indicator: over the subscription if that takes calls.
+// sendTyping sends a typing indicator. It uses the subscription if that accepts calls, and HTTP otherwise.
 func (e *Engine) sendTyping(ctx context.Context, rng *rand.Rand, c *convo, o *Operation) {
 	c, m := e.acquireWriter(rng, c)
 	defer c.release(m)
@@ -224,7 +225,7 @@ func (e *Engine) openAppOf(did string) *app {
 	return e.chat.accounts[did].app.Load()
 }
 
-// as returns the caller with the session of an account's open app, or else that of the engine.
+// as returns the caller of an account's open app. If the app is closed, it returns a caller of the engine's client.
 func (e *Engine) as(did string) *catbird.Caller {
 	if a := e.openAppOf(did); a != nil {
 		return a.as
@@ -243,7 +244,7 @@ func (e *Engine) subscription(did string) *catbird.Events {
 	return nil
 }
 
-// Subscriptions returns how many connections the daily users hold who send this many messages a second at the peak.
+// Subscriptions returns how many connections are open at the peak, when daily users send messagesPerSecond.
 func Subscriptions(messagesPerSecond float64) int {
 	return int(messagesPerSecond * (24 * time.Hour).Seconds() / (MessagesPerDay * PeakFactor * ConnectedOneIn))
 }

@@ -21,12 +21,12 @@ const appConcurrency = 4
 type app struct {
 	session
 	account *account
-	conn    *catbird.Events // nil until it has subscribed
+	conn    *catbird.Events // nil until the app has subscribed
 	reader  sync.WaitGroup
 
 	mu      sync.Mutex
 	closing bool
-	work    sync.WaitGroup // what events have caused
+	work    sync.WaitGroup // the requests that run in the background
 }
 
 // startApp opens the app of an account, with new connections.
@@ -127,7 +127,7 @@ func (e *Engine) catchUp(ctx context.Context, p *app) error {
 // conversation, which marks it as read and checks its members.
 func (e *Engine) fetchMissed(ctx context.Context, p *app, c *convo, since int64, tag string, page *receivedPage) (err error) {
 	m := c.acquireMember(p.as.DID())
-	if m == nil { // it is joining or leaving
+	if m == nil { // the account is joining or leaving
 		return nil
 	}
 	defer c.release(m)
@@ -153,8 +153,8 @@ func (e *Engine) fetchMissed(ctx context.Context, p *app, c *convo, since int64,
 	}
 }
 
-// updateMembers fetches what has changed in a conversation's members since the account last did, unless tag shows
-// that nothing has.
+// updateMembers fetches the changes to a conversation's members since the previous call. It makes no request if tag
+// shows that the members are unchanged.
 func (a *account) updateMembers(ctx context.Context, as *catbird.Caller, convo, tag string) error {
 	a.mu.Lock()
 	known, unchanged := catbird.Members{Cursor: a.cursors[convo]}, tag != "" && tag == a.tags[convo]
@@ -172,7 +172,7 @@ func (a *account) updateMembers(ctx context.Context, as *catbird.Caller, convo, 
 // markInApp marks a conversation as read in the background.
 func (e *Engine) markInApp(p *app, id string, seq int64) {
 	c := e.chat.presence.convos[id]
-	if c == nil { // from an earlier run with these accounts
+	if c == nil { // the conversation is from an earlier run with these accounts
 		return
 	}
 	e.inBackground(p, func(ctx context.Context) {

@@ -24,7 +24,7 @@ type pushKeys struct {
 	auth    [16]byte
 }
 
-// pushed is the data of a push. From release 0.6, it has only the Notification.
+// pushed is the data of a push. A server of release 0.6 sends only the Notification.
 type pushed struct {
 	catbird.Notification
 	At         int64    `json:"at"`

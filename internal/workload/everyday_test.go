@@ -28,7 +28,8 @@ func everydayConfig(urls ...string) workload.Config {
 	cfg := fullMixConfig(urls...)
 	cfg.Conversations, cfg.Members, cfg.Clients = 8, 5, 2
 	cfg.Chat, cfg.DIDs, cfg.Mix = true, workload.EverydayAccounts(3*cfg.Conversations, cfg.Members), workload.EverydayMix()
-	cfg.Mix[workload.SendEphemeral] = cfg.Mix[workload.SendMessage] / 4 // without pauses, more would exceed their limit
+	// This load has no pauses, so more typing indicators would exceed their rate limit.
+	cfg.Mix[workload.SendEphemeral] = cfg.Mix[workload.SendMessage] / 4
 	return cfg
 }
 
@@ -59,7 +60,8 @@ func testEverydayLoad(t *testing.T, awaitPushes bool) {
 	cfg.DeviceKeys, cfg.PushService, cfg.Rate, cfg.Duration = true, service.URL, 100, harness.DefaultTimeout
 	lacking := map[string]bool{"commit": true, "putBackup": true}
 	if awaitPushes {
-		cfg.Mix[workload.OpenApp] = 10 // with more openings, all would read before the pushes
+		// With more openings, the accounts would read every message before its push is sent.
+		cfg.Mix[workload.OpenApp] = 10
 	}
 	var connections atomic.Int64
 	transport := catbird.NewTransport()

@@ -11,17 +11,17 @@ import (
 	"catbird/conversation"
 )
 
-// openingsPerSession is how often a daily user opens the app at the peak, within the hour for which it keeps its session.
+// openingsPerSession is how often a daily user opens the app at the peak, during the hour that a session lasts.
 const openingsPerSession = 4
 
-// listing is what an app has stored of a conversation, besides its position.
+// listing holds what an app has stored about a conversation, apart from its position in the log.
 type listing struct {
 	membersTag string
 	seq        int64
-	entryAt    time.Time // of the entry seq
+	entryAt    time.Time // when the entry with this seq was created
 }
 
-// probeUpdates finds out whether the server has getUpdates. Without it, the load plays the app of release 0.6.
+// probeUpdates checks whether the server has getUpdates. If not, the load simulates the app of release 0.6.
 func (e *Engine) probeUpdates(ctx context.Context) error {
 	_, err := e.chat.accounts[e.cfg.DIDs[0]].as.GetUpdates(ctx, catbird.GetUpdates{})
 	if e.chat.presence.hasUpdates = err == nil; catbird.NameOf(err) == conversation.MethodNotFound {
@@ -43,7 +43,7 @@ func (e *Engine) installApp(ctx context.Context, a *account) (err error) {
 	return err
 }
 
-// appSession returns the session with which an app starts. It has no open connections.
+// appSession returns the session with which an app starts. The session has no open connections.
 func (e *Engine) appSession(rng *rand.Rand, a *account) (s session, err error) {
 	if !e.chat.presence.hasUpdates || rng.IntN(openingsPerSession) == 0 {
 		if s, err = e.newSession(a, rng.Int()); err != nil {
@@ -75,7 +75,7 @@ func (a *account) noteEntry(convo string, seq int64, at time.Time) {
 	}
 }
 
-// known returns what the app says about its conversations. Its user has read all that it has received.
+// known returns the app's conversations as it sends them to getUpdates. The user has read every received message.
 func (a *account) known() (known []catbird.KnownConvo) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -121,7 +121,8 @@ func (e *Engine) fetchUpdates(ctx context.Context, p *app) error {
 	return requests.Wait()
 }
 
-// receivedPage is a page of a log after the seq since. before is where the log was known to be when it was requested.
+// receivedPage is a page with the entries that follow the seq since. The field before is the log's position in the
+// ledger when the page was requested.
 type receivedPage struct {
 	catbird.Messages
 	since  int64

@@ -16,7 +16,8 @@ import (
 const (
 	// pushesPerSession is how many pushes of release 0.6 the TypeScript client answers with one session.
 	pushesPerSession = 10
-	// pushesPerHour is how many pushes the daily user gets at the peak while a session is valid. A run is shorter than that.
+	// pushesPerHour is how many pushes the daily user gets at the peak, during the hour that a session lasts. A run is
+	// shorter than an hour.
 	pushesPerHour = 80
 	// pushFreshness is how long the TypeScript client uses the contents of a push.
 	pushFreshness = time.Minute
@@ -30,11 +31,11 @@ type worker struct {
 	waiting []pushed // at most one for each conversation, as at a push service
 	running bool
 
-	// Only the running worker uses these.
+	// Only the goroutine that runs the worker uses the following fields.
 	session
-	pushes      int // since the session has started
+	pushes      int // pushes answered since the session started
 	shown       []catbird.Notification
-	checkpoints map[string]int64 // the seq of the last message that it has read, by conversation
+	checkpoints map[string]int64 // the seq of the last message that the worker has read, by conversation
 }
 
 // installWorker gives a worker the session that it would have if the load had run for a long time.
@@ -66,7 +67,7 @@ func (e *Engine) wakeWorker(a *account, n pushed) {
 	}
 }
 
-// pushGate limits workers to the time of a load.
+// pushGate lets workers run only while a load is running.
 type pushGate struct {
 	mu      sync.Mutex
 	open    atomic.Bool // changed under mu
@@ -82,8 +83,8 @@ func (g *pushGate) set(open bool) {
 	}
 }
 
-// next takes the oldest waiting push. If there is none, or the load has ended, the worker must stop, and
-// loses its connections.
+// next takes the oldest waiting push. If there is none, or the load has ended, it closes the worker's connections and
+// returns false. The worker must then stop.
 func (w *worker) next(load *pushGate) (n pushed, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -101,7 +102,7 @@ func (w *worker) next(load *pushGate) (n pushed, ok bool) {
 func (e *Engine) runWorker(ctx context.Context, a *account) {
 	w := &a.worker
 	for n, ok := w.next(&e.pushes); ok; n, ok = w.next(&e.pushes) {
-		// The app closes the notifications of what it has read.
+		// The app closes the notifications of messages that the user has read.
 		w.shown = slices.DeleteFunc(w.shown, func(s catbird.Notification) bool { return s.ConvoID == n.ConvoID || s.Seq <= a.position(s.ConvoID) })
 		now := time.Now()
 		o := Operation{Op: AnswerPush, Convo: n.ConvoID, DID: a.as.DID(), Seq: n.Seq, Due: now, Sent: now}
@@ -113,7 +114,8 @@ func (e *Engine) runWorker(ctx context.Context, a *account) {
 	}
 }
 
-// answerPush shows a message and checks the other notifications. It makes a request for what the push does not tell.
+// answerPush makes the requests that a worker needs to show a message and to check its other notifications. It skips a
+// request if the push has the answer.
 func (e *Engine) answerPush(ctx context.Context, a *account, p *pushed) error {
 	if p.At == 0 {
 		return e.answerBarePush(ctx, a, p.ConvoID)
@@ -146,7 +148,8 @@ func (e *Engine) answerPush(ctx context.Context, a *account, p *pushed) error {
 	return nil
 }
 
-// continuesFrom reports whether a push has its message, and every commit that a device lacks at a position of the log.
+// continuesFrom reports whether a push has its message, and every commit that a device needs to decrypt the message if
+// the device has read the log up to position.
 func (e *Engine) continuesFrom(position int64, p *pushed) bool {
 	c := e.chat.presence.convos[p.ConvoID]
 	if c == nil || len(p.Log.Entries) == 0 {
@@ -195,9 +198,11 @@ func (w *worker) closeOutdated(ctx context.Context) error {
 
 // peek reads the log from the last entry that the device has.
 func peek(ctx context.Context, as *catbird.Caller, convo string, position int64) error {
-	since := max(1, position-1) // real conversations are older than a run, so few devices are at their start
+	// Real conversations are older than a run, so real devices rarely read from the start of a log.
+	since := max(1, position-1)
 	_, err := as.GetMessages(ctx, catbird.GetMessages{ConvoID: convo, Limit: pageSize, SinceSeq: &since, KeepUnread: true, Deleted: true, WithConvo: true})
-	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted { // it has left, or has yet to accept
+	// The account has left the conversation, or has not yet accepted it.
+	if name := catbird.NameOf(err); name == conversation.NotMember || name == conversation.NotAccepted {
 		return nil
 	}
 	return err

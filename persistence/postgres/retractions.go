@@ -27,7 +27,8 @@ WITH taken AS (
 SELECT member_did FROM taken WHERE left_at IS NULL`
 )
 
-// queueRetraction must come before the statement that turns the rows with ids into tombstones, which are silent.
+// queueRetraction marks the members whose notification may show one of the messages ids. Queue it before the statement
+// that turns these messages into tombstones, because it ignores silent rows, and tombstones are silent.
 func queueRetraction(b *pgx.Batch, d persistence.Deletion, ids []string, unread *persistence.UnreadErasures) {
 	if d.NotifiedBefore.IsZero() || unread == nil || len(unread.Counts) == 0 {
 		return

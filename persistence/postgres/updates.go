@@ -25,8 +25,8 @@ FROM (
 ) m CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c`
 }
 
-// updatedEntriesSQL returns the entries from each position on, if the log goes beyond it. It ends with the entry that
-// fills the page.
+// updatedEntriesSQL returns each log's entries from the given position on, if the log has entries after that position.
+// The result ends with the entry that fills the page.
 var updatedEntriesSQL = fill(`
 SELECT convo, first, last, id, coalesce(sender_did, ''), coalesce(message_type, ''), coalesce(epoch, 0), seq, ciphertext, created_at,
 	coalesce(catbird_embed_type, ''), coalesce(catbird_embed_uri, ''), catbird_silent IS TRUE, deleted

@@ -20,7 +20,8 @@ var markRetracted = `UPDATE members AS m SET catbird_retracted_at = ?6 FROM conv
 		AND (m.catbird_retracted_at IS NOT NULL OR EXISTS (SELECT 1 FROM messages g
 			WHERE g.id IN (SELECT value FROM json_each(?4)) AND g.catbird_silent IS NULL AND +g.created_at <= ?5))`
 
-// retract marks the members in unread. It must run before rows become tombstones, which are silent.
+// retract marks the members in unread whose notification may show one of rows. It must run before the rows become
+// tombstones, because it ignores silent rows, and tombstones are silent.
 func retract(c *conn, d persistence.Deletion, rows []persistence.Erasable, unread map[string]int64) error {
 	if d.NotifiedBefore.IsZero() || len(unread) == 0 {
 		return nil

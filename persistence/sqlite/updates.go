@@ -43,7 +43,8 @@ func (s *Store) updatesPage(c *conn, q persistence.UpdatesQuery) (page persisten
 	for i := 0; i < len(joined) && !page.IsFull(); i++ {
 		convo, first := joined[i].Convo, joined[i].Seq
 		seq, isKnown := positions[convo]
-		if !isKnown { // the caller needs its members, and so reads it again anyway
+		// The caller needs the members of a new conversation, so it reads the conversation again anyway.
+		if !isKnown {
 			page.Convos = append(page.Convos, persistence.ConvoView{ID: convo})
 			continue
 		}
@@ -65,7 +66,7 @@ func (s *Store) updatesPage(c *conn, q persistence.UpdatesQuery) (page persisten
 	return page, nil
 }
 
-// addEntries adds the entries of a log from the seq from on.
+// addEntries adds a log's entries to page, starting at the seq from.
 func addEntries(c *conn, page *persistence.UpdatesPage, convo string, period persistence.Period, from int64) error {
 	return c.eachRow(func(rows *sql.Rows) error {
 		m, err := scanMessage(rows)

@@ -96,7 +96,7 @@ func updatesComeInPages(_ *testing.T, f *fixture) {
 	equal(f, ids(f.updates(q, 0)), "[0 1] until 1", "the first page")
 	equal(f, ids(f.updates(persistence.UpdatesQuery{Caller: alice, Limit: 2, After: convos[0]}, 0)), "[1 2] until -1", "the last page")
 	equal(f, ids(f.updates(persistence.UpdatesQuery{Caller: alice, Limit: 2, After: convos[0], Until: convos[1]}, 0)), "[1] until -1", "a range")
-	if f.viewOf(convos[0], alice).RosterState == "" { // no entries come while the legacy server uses the database
+	if f.viewOf(convos[0], alice).RosterState == "" { // a page has no entries while the legacy server uses the database
 		return
 	}
 

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// The search for a capacity multiplies the rate by rateStep until the side misses the limits, and then halves the last
-	// step this many times.
+	// The search for a capacity multiplies the rate by rateStep until the side misses the limits. It then halves the last
+	// step as many times as bisections specifies.
 	rateStep   = 1.4
 	bisections = 3
 	maxSteps   = 16
@@ -21,8 +21,8 @@ const (
 	databaseDelay = 2 * time.Millisecond
 )
 
-// capacityOf returns a benchmark that compares the capacity and the latency of a layout with those of the last
-// release, and with those without actors.
+// capacityOf returns a benchmark that measures the capacity and the latency of a layout with actors. It compares them
+// with the last release, and with the same layout without actors.
 func capacityOf(l layout) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
 		base, baseDir, err := s.baseline(ctx)
@@ -53,7 +53,7 @@ func capacityOf(l layout) func(*suite, context.Context) ([]result, error) {
 	}
 }
 
-// compareCapacity judges three complete searches.
+// compareCapacity compares the capacities that three finished searches have found.
 func (s *suite) compareCapacity(on, off, old *curve) ([]result, error) {
 	if !brief && min(off.capacity(), old.capacity()) == 0 {
 		return nil, errors.New("even the lowest load misses the limits; use an idle machine or a lower --rate")
@@ -70,7 +70,8 @@ func (s *suite) compareCapacity(on, off, old *curve) ([]result, error) {
 	return results, writePlot(s.Plot, on, off)
 }
 
-// withCurves starts the sides, measures them in turn at rising rates, calls then, and verifies what they have stored.
+// withCurves starts the sides, and measures them in turn at rising rates. It then calls the function then, and verifies
+// the data that the sides have stored.
 func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]result, error)) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	var setup errgroup.Group
@@ -103,7 +104,8 @@ func (s *suite) withCurves(ctx context.Context, sides []*curve, then func() ([]r
 	return results, err
 }
 
-// latency is a P95, and the most that it may be, and should be, as a share of the other side's.
+// latency selects a P95 to compare. The fields required and goal are upper limits for its ratio to the other side's
+// P95.
 type latency struct {
 	what           string
 	of             figure
@@ -133,7 +135,8 @@ func (s *suite) compareLatency(ctx context.Context, ours, other *curve, rate flo
 			}
 			c.samples = append(c.samples, p.chatSample)
 		}
-		slices.Reverse(order) // a round takes a minute, so the jobs of each minute would always meet the same side
+		// A round takes a minute. In a fixed order, jobs that run once a minute would always slow the same side.
+		slices.Reverse(order)
 	}
 	failed := slices.Max(ours.values(func(s chatSample) float64 { return float64(s.Failed) }))
 	for _, f := range figures {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// A load is within the capacity below these limits. Times are in milliseconds.
+	// A load is within the capacity if it stays below these limits. Times are in milliseconds.
 	maxSendP95    = 50
 	maxOpeningP95 = 500
 	maxErrorShare = 1e-4
@@ -34,7 +34,8 @@ func messagesPerOpening() float64 {
 	return float64(mix[workload.SendMessage]) / float64(mix[workload.OpenApp])
 }
 
-// completed returns the messages a second for which both the sends and the openings have succeeded.
+// completed returns the rate that the side has sustained, in messages a second. The openings are converted to messages,
+// and the lower of the two rates counts.
 func (p *point) completed() float64 {
 	return min(p.Messages, p.Openings*messagesPerOpening()) / p.Seconds
 }
@@ -51,13 +52,13 @@ func (p *point) isWithinLimits() bool {
 	return p.Messages > 0 && p.Openings > 0 && p.SendP95 < maxSendP95 && p.OpeningP95 < maxOpeningP95 && float64(p.Failed) < maxErrorShare*p.Operations
 }
 
-// curve is a cluster under the everyday load, and its results at several rates. Its clients make one attempt, so
-// every refusal shows.
+// curve is a cluster under the everyday load, and its results at several rates. Its clients do not retry, so every
+// refusal counts as a failure.
 type curve struct {
 	everyday
 	seeks    sought
 	points   []point
-	passed   bool // the rates have risen beyond what is sought
+	passed   bool // the rates have risen beyond the capacity or peak that the search seeks
 	bisected int
 }
 
@@ -121,7 +122,7 @@ func (c *curve) isBeyond(p *point) bool {
 	return !p.isWithinLimits()
 }
 
-// measureAt runs the load with the accounts for its rate.
+// measureAt creates as many accounts as rate needs, and measures the load at that rate.
 func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) (point, error) {
 	if err := c.grow(ctx, rate); err != nil {
 		return point{}, err

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// chatRound is a load for some time.
+// chatRound is the duration and the rate of one round of load.
 type chatRound struct {
 	duration time.Duration
 	rate     float64 // operations per second; 0: as fast as possible
@@ -22,7 +22,7 @@ type chatSample struct {
 
 	Operations, Openings, Pushes, Backups float64 // Operations includes the failed ones
 	SendP95, OpeningP95, RefusalP99       float64
-	Refused                               int // those of Failed that got 503 or 429 with Retry-After
+	Refused                               int // how many of the failed operations got 503 or 429 with Retry-After
 
 	sends, removals    requests
 	lastRefusal, ended time.Time
@@ -36,7 +36,7 @@ func (r requests) refusedShare() float64 { return r.refused / max(r.made, 1) }
 // chatCost is an amount of work. CPU times are in microseconds.
 type chatCost struct{ statements, database, nodes, redis, notifications float64 }
 
-// per returns the work since an earlier reading, for each of n messages.
+// per returns the work since an earlier reading, divided by n messages.
 func (c chatCost) per(before chatCost, n float64) chatCost {
 	n = max(n, 1)
 	return chatCost{
@@ -60,7 +60,7 @@ type chatSide struct {
 	samples []chatSample
 }
 
-// figure is a number in a round.
+// figure selects one number from the result of a round.
 type figure func(chatSample) float64
 
 func perSecond(s chatSample) float64   { return s.Messages / s.Seconds }

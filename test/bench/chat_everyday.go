@@ -24,10 +24,10 @@ const (
 	everydayWindow = 25 * time.Second
 	// heartbeatPeriod is the time over which idle subscriptions are opened, so that their heartbeats are spread.
 	heartbeatPeriod = 10 * time.Second
-	// idlePerAccount is below the limit of a node.
+	// idlePerAccount is the number of idle subscriptions per account. It is below a node's limit for one account.
 	idlePerAccount = 30
 
-	// The large installation of growth-chat.
+	// These constants size the large installation of the benchmark growth-chat.
 	largeCrowd    = 4
 	largeMessages = 5_000_000
 )
@@ -36,10 +36,10 @@ const (
 type everyday struct {
 	chatCluster
 	chatSide
-	dir      string // of the server
+	dir      string // the directory with the server's binary
 	layout   layout
-	attempts int // of a request; 0: the default
-	crowd    int // how many times the usual accounts share the load; 0: 1
+	attempts int // attempts per request; 0 means the default
+	crowd    int // multiplies the number of accounts that share the load; 0 means 1
 	stored   int // messages in other conversations
 
 	pushes  *pushService
@@ -47,7 +47,7 @@ type everyday struct {
 	readers sync.WaitGroup
 }
 
-// chatOn returns a benchmark that measures what a message costs on this many nodes, beside the last release.
+// chatOn returns a benchmark that compares the cost of a message on this many nodes with that in the last release.
 func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
 		base, baseDir, err := s.baseline(ctx)
@@ -83,7 +83,8 @@ func (s *suite) growChat(ctx context.Context) ([]result, error) {
 	), nil
 }
 
-// runEveryday measures the sides in turn, and returns their figures and the sizes of the first.
+// runEveryday measures the sides in turn. It returns their figures, and for the first side also the sizes of a commit,
+// a stored group and a node's memory.
 func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	var setup errgroup.Group
@@ -164,8 +165,8 @@ func (e *everyday) start(ctx context.Context) error {
 	return storeMessages(ctx, e.bed.postgres.URL(), e.stored)
 }
 
-// openIdle opens subscriptions that receive only heartbeats. The accounts of the load are fewer than the
-// people who would send as much, so these stand for the connections of the others.
+// openIdle opens subscriptions that receive only heartbeats. Real users would need more accounts to send as much as the
+// load does, and these subscriptions stand for the connections of those additional accounts.
 func (e *everyday) openIdle(ctx context.Context, n int) error {
 	start := time.Now()
 	for i := range n {
@@ -183,7 +184,7 @@ func (e *everyday) openIdle(ctx context.Context, n int) error {
 	return nil
 }
 
-// measure adds a round after a warmUp. It prints the most expensive statements.
+// measure warms up, measures one round, and prints the most expensive statements.
 func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
 	var load sync.WaitGroup
 	load.Go(func() { runCohorts(ctx, e.engines, rate, shortened(warmUp)+d+time.Second) })

@@ -31,7 +31,7 @@ func (s *suite) threeNodes(ctx context.Context) ([]result, error) {
 	return s.compareClusters(ctx, clusterLoad{members: 10})
 }
 
-// threeNodesWithSubscribers measures the same while every member receives live events at some node.
+// threeNodesWithSubscribers is like threeNodes, but every member receives live events from one of the nodes.
 func (s *suite) threeNodesWithSubscribers(ctx context.Context) ([]result, error) {
 	return s.compareClusters(ctx, clusterLoad{members: 3, subscribed: true})
 }
@@ -200,7 +200,7 @@ func (c *clusterSide) observe(o workload.Operation) {
 	c.latencies = append(c.latencies, millis(o.Done.Sub(o.Sent)))
 }
 
-// measure adds a round.
+// measure runs one round, and records its results.
 func (c *clusterSide) measure(ctx context.Context) error {
 	before, err := c.counters(ctx)
 	if err != nil {

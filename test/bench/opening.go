@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// openingConvos is the number of conversations with news, and openingPage how many of them the app names at once.
+	// openingConvos is the number of conversations with a new message. The app lists at most openingPage of them in one
+	// request.
 	openingConvos = 2000
 	openingPage   = 500
 	openingReader = "did:plc:returning"
@@ -50,7 +51,8 @@ func (s *suite) openingWithNews(ctx context.Context) ([]result, error) {
 	}}, err
 }
 
-// fillWithNews creates the conversations, and returns them as a device knew them before their message, ordered by id.
+// fillWithNews creates the conversations, and sends one message to each. It returns their state before that message,
+// ordered by id.
 func fillWithNews(ctx context.Context, as *catbird.Caller) ([]catbird.KnownConvo, error) {
 	known := make([]catbird.KnownConvo, reduced(openingConvos))
 	work, ctx := errgroup.WithContext(ctx)
@@ -74,7 +76,7 @@ func fillWithNews(ctx context.Context, as *catbird.Caller) ([]catbird.KnownConvo
 	return known, work.Wait()
 }
 
-// fetchNews returns the number of entries that it has received.
+// fetchNews fetches the new messages of the known conversations, and returns the number of entries received.
 type fetchNews func(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (int, error)
 
 // timeOpening starts the server in dir on the database at url, and returns how long fetch takes there.

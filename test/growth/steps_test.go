@@ -20,9 +20,10 @@ import (
 
 // step is one use of a route or a job. Steps run in order, and may rely on earlier ones.
 type step struct {
-	// name starts with that of the route or the job.
+	// name starts with the name of the route or the job.
 	name string
-	// grows has the dimensions that are the step's own work. With data, docs/performance.md must give the reason.
+	// grows has the dimensions with which the step's cost may grow. If they include data, docs/performance.md must give
+	// the reason.
 	grows dimension
 	// run prepares the step, and calls measure.
 	run func(*world)
@@ -123,7 +124,8 @@ var deviceSteps = []step{
 }
 
 var conversationSteps = []step{
-	as(alice, "createConvo", convos, func(ctx context.Context, w *world, a *catbird.Caller) error { // the quota counts them
+	// The quota counts the account's conversations.
+	as(alice, "createConvo", convos, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return errorOf(a.CreateConvo(ctx, catbird.CreateConvo{GroupID: w.id(1), CipherSuite: suite, InitialMembers: []string{bob}, IdempotencyKey: "key"}))
 	}),
 	{"replaceConvo", 0, func(w *world) {
@@ -164,7 +166,8 @@ var conversationSteps = []step{
 	as(newcomer, "putNotice", 0, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return errors.Join(a.PutNotice(ctx, live, "deletion", []byte(w.id(0))), a.PutNotice(ctx, live, "timer", []byte("timer")))
 	}),
-	as(newcomer, "getNotices", members, func(ctx context.Context, _ *world, a *catbird.Caller) error { // each has set a timer
+	// Each member has set a timer.
+	as(newcomer, "getNotices", members, func(ctx context.Context, _ *world, a *catbird.Caller) error {
 		return errorOf(a.GetNotices(ctx, live, "timer", ""))
 	}),
 	as(newcomer, "getGroupInfo", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
@@ -242,7 +245,8 @@ var logSteps = []step{
 	as(alice, "deleteMessages: as an admin", members, func(ctx context.Context, w *world, a *catbird.Caller) error {
 		return a.DeleteMessages(ctx, live, int64(7+2*w.round))
 	}),
-	{"deleteMessages: with a member of release 0.3", members, func(w *world) { // the first round finds its position
+	// The first round looks up that member's position.
+	{"deleteMessages: with a member of release 0.3", members, func(w *world) {
 		w.measure(func(ctx context.Context) error { return w.caller(alice).DeleteMessages(ctx, idle, int64(6+2*w.round)) })
 	}},
 	call("reportMessage", 0, func(ctx context.Context, w *world) (err error) {
@@ -373,7 +377,7 @@ var adminSteps = []step{
 	route("GET /reports", 0, "/reports", ""),
 	route("GET /reports/{id}", 0, "/reports/{report}", ""),
 	call("GET /reports/{id}/files/{number}", 0, func(ctx context.Context, w *world) error {
-		// The report has no file. The second call is what the route reads for one that has.
+		// The report has no file, so the second call makes the query that the route would make for a file.
 		return errors.Join(wantInvalid(errorOf(w.admin.ReportedFile(ctx, w.report, 1))), errorOf(w.store.FindKeptUpload(ctx, otherID(1)[:16], otherID(1))))
 	}),
 	route("POST /reports/{id}/close", 0, "/reports/{report}/close", `{}`),
@@ -386,7 +390,7 @@ var adminSteps = []step{
 	route("DELETE /allowed/{account}", data, "/allowed/{newcomer}", ""),
 	route("GET /decisions", data, "/decisions", ""),
 	call("POST /decisions", data, func(ctx context.Context, w *world) error {
-		return wantInvalid(errorOf(w.admin.ResolveDecisions(ctx, admin.Resolution{Repeat: 1}))) // none is waiting
+		return wantInvalid(errorOf(w.admin.ResolveDecisions(ctx, admin.Resolution{Repeat: 1}))) // no decision is pending
 	}),
 	call("POST /decisions: what it does for each", 0, func(ctx context.Context, w *world) error {
 		return w.store.ApplyDecision(ctx, persistence.Decision{Account: w.did(newcomer) + "lost", Action: persistence.ActionBan, At: time.Now()})

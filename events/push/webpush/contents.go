@@ -19,9 +19,10 @@ const (
 	// alike, a device only keeps a notification that it could have closed.
 	maxListed   = 64
 	listedChars = 6
-	// tailPatience is how long a batch waits for its entries. After that, its devices request them.
+	// tailPatience limits the wait for a batch's log entries. After it, the pushes are sent without entries, and the
+	// devices request them.
 	tailPatience = time.Second
-	// timeLayout is that of the API, because devices compare times as text.
+	// timeLayout is the API's time format. Pushes must use the same one, because devices compare times as text.
 	timeLayout = "2006-01-02T15:04:05.000Z"
 )
 
@@ -55,18 +56,20 @@ type entryView struct {
 // tail is a [persistence.Tail] that is encoded once for all recipients. It never changes.
 type tail struct {
 	view    logView
-	seqs    []int64 // of view.Entries
-	message int     // its index in view.Entries
+	seqs    []int64 // the seq of each of view.Entries
+	message int     // the index of the notified message in view.Entries
 }
 
-// newTail returns nil if no push can have the message with seq and all entries that may edit it.
+// newTail encodes the entries for the message with seq. It returns nil if a push could not carry both the message and
+// all entries that may edit it.
 func newTail(found persistence.Tail, seq int64) *tail {
 	entries := found.Entries
 	at := slices.IndexFunc(entries, func(m persistence.Message) bool { return m.Seq == seq })
 	if at < 0 || len(entries)-at >= persistence.TailFrom {
 		return nil
 	}
-	for entries[len(entries)-1].Kind == conversation.KindCommit { // only a later message needs a later commit
+	// A commit at the end is not needed to decrypt any of the entries.
+	for entries[len(entries)-1].Kind == conversation.KindCommit {
 		entries = entries[:len(entries)-1]
 	}
 	t := &tail{view: logView{Protected: found.Protected}}
@@ -88,7 +91,8 @@ func newTail(found persistence.Tail, seq int64) *tail {
 	return t
 }
 
-// within returns the newest entries of a membership that fit into room bytes, or nil if those lack the message.
+// within returns the newest entries that fit into room bytes, and that were written since the member joined. It returns
+// nil if they do not include the message.
 func (t *tail) within(room int, member *persistence.Waiting) []json.RawMessage {
 	first := len(t.seqs)
 	for ; first > 0 && t.seqs[first-1] >= member.JoinedSeq; first-- {
@@ -102,7 +106,8 @@ func (t *tail) within(room int, member *persistence.Waiting) []json.RawMessage {
 	return t.view.Entries[first:]
 }
 
-// addContents fills in the messages whose subscription has a MaxSize. It reads the entries of all of them at once.
+// addContents sets the contents of the messages whose subscription has a MaxSize. It reads all their log entries in one
+// call.
 func (s *Sender) addContents(ctx context.Context, messages []*message, totals push.Totals, at time.Time) {
 	var wanted []persistence.Shown
 	recipients := map[persistence.Shown][]*message{}

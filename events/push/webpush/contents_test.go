@@ -26,7 +26,7 @@ func commitOf(seq int64, size int) persistence.Message {
 	return m
 }
 
-// messageOf has no ciphertext if size is 0, like a large entry of a tail.
+// messageOf returns a message of size bytes. With size 0 it has no ciphertext, like an oversized entry of a tail.
 func messageOf(seq int64, size int) persistence.Message {
 	m := persistence.Message{Seq: seq, Sender: "did:plc:abcdefghijklmnopqrstuvwx", Kind: conversation.KindApp, CreatedAt: time.Now()}
 	if size > 0 {

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// maxQueued limits the pushes of all subscriptions. A host gets no more than it leaves free, so at most half.
+	// maxQueued limits the queued pushes of all subscriptions. One host may not use more places than remain free, so it
+	// gets at most half.
 	maxQueued = 1 << 18
-	// Above crowded, nothing is retried, so failing endpoints leave room for the others.
+	// While more than crowded pushes are queued, nothing is retried, so failing endpoints leave room for the others.
 	crowded = maxQueued / 4 * 3
-	// maxPerQueue limits the conversations that wait for one subscription. The oldest gives way.
+	// maxPerQueue limits the pushes that wait for one subscription. When the queue is full, the oldest is dropped.
 	maxPerQueue = 16
 
-	// The pause before a retry is about firstPause, and then four times the one before.
+	// The pause before the first retry is about firstPause. Each later pause is four times as long as the previous one.
 	maxAttempts = 6
 	firstPause  = 2 * time.Second
 )
@@ -31,11 +32,11 @@ type queue struct {
 	host    string
 	waiting []*message // guarded by Sender.mu
 
-	current  *message // it waits for a slot or a retry, or is being sent
+	current  *message // the message that is being sent, or that waits for a slot or a retry
 	failures int      // since the last success
 }
 
-// enqueue adds a message to its queue, where it replaces an earlier one with its tag.
+// enqueue adds a message to its subscription's queue. It replaces a waiting message that has the same tag.
 func (s *Sender) enqueue(m *message) {
 	to, host := address{m.DID, m.target.Device, m.target.Endpoint}, hostOf(m.target.Endpoint)
 	s.mu.Lock()
@@ -88,7 +89,7 @@ func (s *Sender) schedule(q *queue) {
 	l.run(q.host, func() { s.attempt(q) })
 }
 
-// attempt makes one request, and arranges what follows it.
+// attempt sends the current message once. It then schedules a retry, or moves on to the next message.
 func (s *Sender) attempt(q *queue) {
 	if s.stopped.Err() != nil {
 		s.giveUp(q)
@@ -114,7 +115,8 @@ func (s *Sender) attempt(q *queue) {
 	s.next(q)
 }
 
-// retry schedules the current message again after a pause, or gives the queue up.
+// retry schedules the current message again after a pause. After the last attempt, or if too many pushes are queued, it
+// drops all messages of the queue instead.
 func (s *Sender) retry(q *queue, retryAfter time.Duration) {
 	s.mu.Lock()
 	isCrowded := s.queued > crowded
@@ -175,7 +177,7 @@ func (s *Sender) clear(q *queue) int {
 	return n
 }
 
-// unsubscribe deletes a subscription that has ended. If that fails, the next push finds out again.
+// unsubscribe deletes a subscription that has ended. If the deletion fails, the next push to it causes another try.
 func (s *Sender) unsubscribe(to address) {
 	ctx, cancel := context.WithTimeout(s.stopped, requestTimeout)
 	defer cancel()

@@ -39,14 +39,14 @@ type Config struct {
 // Sender stores subscriptions and sends pushes to them. It is safe for concurrent use.
 type Sender struct {
 	cfg             Config
-	public, private http.RoundTripper // for all hosts, and for the allowed ones
+	public, private http.RoundTripper // only private may reach private addresses; it serves the allowed hosts
 	tokens          tokens
 	first, retries  *lane
 	outcomes        *prometheus.CounterVec
 	reporter        *reporter
 	warnings        rate.Sometimes
 
-	// stopping ends the pauses before retries, and stopped also the requests.
+	// Cancelling stopping ends the pauses before retries. Cancelling stopped also aborts the running requests.
 	stopping, stopped context.Context //nolint:containedctx // the queues outlast the calls of Send
 	beginStop, abort  context.CancelFunc
 	running           sync.WaitGroup
@@ -54,17 +54,17 @@ type Sender struct {
 	mu        sync.Mutex
 	queues    map[address]*queue
 	queued    int            // the current and the waiting messages of all queues
-	queuedFor map[string]int // the same by host
+	queuedFor map[string]int // queued, split by host
 }
 
 // message is one push to one subscription.
 type message struct {
 	push.Notification
-	badge                *int64 // nil if it is unknown
+	badge                *int64 // nil if the count is unknown
 	target               *persistence.PushTarget
 	withoutTopic, isTest bool
 
-	contents contents             // without Log, which payload cuts from tail
+	contents contents             // has no Log; payload builds the Log from tail
 	tail     *tail                // nil if the push carries no entries
 	member   *persistence.Waiting // set with tail
 }
@@ -129,7 +129,7 @@ func (s *Sender) Send(ctx context.Context, _ string, batch []push.Notification) 
 	return nil
 }
 
-// Stop sends the queued pushes until ctx is done, apart from those of endpoints that fail. Send must have
+// Stop sends the queued pushes until ctx is done, without retrying those that fail. All calls of Send must have
 // returned.
 func (s *Sender) Stop(ctx context.Context) {
 	s.beginStop()

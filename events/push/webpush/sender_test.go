@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// world is a database in which each DID is the endpoint of its only subscription, and all push services.
+// world simulates the database and all push services. Each account has one subscription, whose endpoint is its DID.
 type world struct {
 	Store
 	*Sender
@@ -41,7 +41,7 @@ type world struct {
 	// unanswered is used only by the goroutine of the test.
 	unanswered map[string]int
 	countErr   error
-	// maxSize is that of all subscriptions, and entries are the tail of every message.
+	// All subscriptions have the MaxSize maxSize, and every message has entries as its tail.
 	maxSize, tailReads int
 	entries            []persistence.Message
 
@@ -257,7 +257,7 @@ func TestEndpointsThatHangDelayNobody(t *testing.T) {
 		w.notify(endpoint, "aa")
 		w.after(0)
 		w.expect(sent, 2)
-		for i := range 30 { // while they are retried
+		for i := range 30 { // the slow host's pushes are retried during this time
 			w.after(time.Second)
 			w.notify(endpoint, "aa")
 			w.after(0)

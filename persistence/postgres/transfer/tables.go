@@ -24,7 +24,7 @@ type table struct {
 // computedColumn is a column of PostgreSQL, and an SQLite expression over the row t.
 type computedColumn struct{ name, expression string }
 
-// stampKeyTable has a row as soon as the target is migrated. That of the source replaces it.
+// stampKeyTable already has a row once the target is migrated. The source's row replaces that row.
 const stampKeyTable = "catbird_stamp_key"
 
 // tables are in an order that satisfies the foreign keys.
@@ -52,7 +52,7 @@ var tables = []table{
 			catbird_read_seq catbird_read_count catbird_added_by catbird_invited catbird_muted catbird_archived_at catbird_except_mentions
 			catbird_retracted_at`,
 		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}, {"catbird_declined", "nullif(catbird_declined, false)"}},
-		// They follow from member_did and the conversation's creator_did.
+		// Both columns follow from member_did and the conversation's creator_did.
 		omitted: "user_did is_admin",
 	},
 	{
@@ -94,7 +94,7 @@ var tables = []table{
 	{
 		name: "catbird_removed_devices", order: "account, did, id",
 		same: "account did id",
-		// The number is a time.
+		// In SQLite, the column number holds the time of the removal.
 		computed: []computedColumn{{"removed_at", "number"}},
 		omitted:  "number",
 	},
@@ -109,7 +109,7 @@ var tables = []table{
 	},
 	{name: "catbird_blocks", order: "account, blocked", same: "account blocked created_at"},
 	{name: "catbird_reports", order: "account, id", same: "account id sender convo_id seq sent_at created_at closed_at deliver_at reason note content unproven versions"},
-	// The decisions precede the bans and the erasures, whose triggers would add them.
+	// The decisions are copied before the bans and the erasures, whose triggers would otherwise add the same rows.
 	{name: "catbird_decisions", order: "account, subject", same: "account subject action decided_at"},
 	{name: "catbird_bans", order: "account", same: "account reason created_at"},
 	{name: "catbird_private_service", order: "id", same: "id"},
@@ -139,8 +139,8 @@ var tables = []table{
 	{name: "catbird_erasures", order: "account", same: "account requested_at due_at holder step position seq"},
 	{name: "catbird_requests", order: "id", same: "id convo_id caller endpoint key digest epoch seq at created_at response"},
 	{
-		// No node uses the source, so all its sessions are over, also that of a killed node. The
-		// next node takes their conversations at once, and sends the notifications that they owe.
+		// No node is using the source, so all its sessions have ended, even the session of a killed node. The next node
+		// takes over their conversations at once, and sends their pending notifications.
 		name: "catbird_sessions", order: "id",
 		same:     "id node address ttl_ms counter started_at push_since push_expires_at",
 		computed: []computedColumn{{"ended", "true"}, {"ended_at", "coalesce(ended_at, push_expires_at, started_at)"}},
