@@ -31,23 +31,23 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /service", a.getService)
 	// All nodes as the queried node sees them. `activeActors`, `ringVersion` and `checks` are `null` if a node does not
 	// respond within a second. `private` is `true` for a node that applies the list of allowed accounts.
-	// `checks.problems` has the problems of its `/health`, one on each line. `findings` has the cluster's verdict, each
-	// with its `kind`, `node`, `text` and `advice`, and whether it is a `problem`. `absent` has the nodes that use the
-	// same database but are not members, and those that have died. `variants` numbers the values of each hidden setting
-	// that must agree but differs, by node.
+	// `checks.problems` has the problems of a node's `/health`, one on each line. Each of the cluster's `findings` has a
+	// `kind`, `node`, `text` and `advice`, and whether it is a `problem`. `absent` has the nodes that use the same
+	// database but are not members, and those that have died. `variants` has the hidden settings that must agree but
+	// differ: nodes with the same value have the same number.
 	a.route(engine, "GET /cluster", a.getCluster)
-	// Removes the finding that this node has died.
+	// Removes the finding that the named node has died.
 	a.route(engine, "DELETE /cluster/nodes/{name}", a.deleteNode)
 	// For the parameter `convoId`, the node that `shouldOwn` the conversation, its `lease` in Redis, and its `claim` in
-	// the database. The claim is authoritative, and `null` if no node has the conversation in memory. They can differ
-	// while a conversation moves. `leaseUnknown` is `true` if Redis did not respond.
+	// the database. The claim is authoritative, and `null` if no node has the conversation in memory. The three can
+	// differ while a conversation moves. `leaseUnknown` is `true` if Redis did not respond.
 	a.route(engine, "GET /cluster/owner", a.getOwner)
 	// `actorSystem` and `rolloutPercent`. During a [rollback](operations.md#turn-actors-off), `rollback` has its time `at`,
 	// whether it has `ended` for this node, and whether it is `unsaved` in the database.
 	a.route(engine, "GET /flags", a.getFlags)
-	// Changes the given flags. Returns when the node has released the conversations that actors no longer serve.
-	// With the parameter `all`, `actorSystem` also starts or ends a rollback. Pass the current time in RFC 3339, the
-	// same to every node.
+	// Changes the given flags. Returns when the node has released the conversations that actors no longer serve. With the
+	// parameter `all`, `actorSystem` also starts or ends a rollback. Set `all` to the current time in RFC 3339, and pass
+	// the same value to every node.
 	a.route(engine, "PUT /flags", a.putFlags)
 	// The conversations in the node's memory. Each has the number of requests in its `mailbox`, and is `trusted` if the
 	// node may answer from memory. Parameters: `limit` (1 to 1000, default 100), `cursor`.
@@ -58,7 +58,7 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /traffic", a.getTraffic)
 	// The settings that apply now, by name, without secrets.
 	a.route(engine, "GET /settings", a.getSettings)
-	// The current `level`, the `configured` one, and `until` when they differ.
+	// The current `level` and the `configured` one. If they differ, `until` is when the configured level returns.
 	a.route(engine, "GET /log-level", a.getLogLevel)
 	// Applies the body's `level` for its `duration` (default `15m`, at most `24h`). An empty `level` restores the
 	// configured one.
@@ -78,11 +78,12 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /conversations/{convoId}", a.getConversation)
 	// A page of what is stored about the account. Parameter: `cursor`.
 	a.route(engine, "GET /exports/{did}", a.forAccount(a.getExport))
-	// `erasing`, with `step` and `requestedAt`. After the erasure, `erasing` is `false`.
+	// Whether the server is `erasing` the account, with the `step` and `requestedAt`. After the erasure, `erasing` is
+	// `false`.
 	a.route(engine, "GET /erasures/{did}", a.forAccount(a.getErasure))
 	// Starts the erasure of the account, which cannot be undone.
 	a.route(engine, "PUT /erasures/{did}", a.forAccount(a.putErasure))
-	// A page of open reports, or with `closed=true` of all. Pass `cursor` for the next one.
+	// A page of open reports, or of all reports with `closed=true`. Pass `cursor` for the next page.
 	a.route(engine, "GET /reports", limited(a.getReports))
 	// A report with its decoded and its encoded content.
 	a.route(engine, "GET /reports/{id}", limited(a.getReport))
@@ -92,29 +93,31 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "POST /reports/{id}/close", limited(a.closeReport))
 	// The `accounts` of up to 100 parameters `did`, with their handles as in `GET /allowed`.
 	a.route(engine, "GET /handles", limited(a.getHandles))
-	// A page of bans. Pass `cursor` for the next one.
+	// A page of bans. Pass `cursor` for the next page.
 	a.route(engine, "GET /bans", limited(a.getBans))
-	// Bans a DID with all its fragments. The body can have a `note`. As for an unban and an erasure, `warnings` says if
-	// a restore could undo it.
+	// Bans a DID with all its fragments. The body can have a `note`. `warnings` reports if a restore could undo the ban.
+	// An unban and an erasure return such `warnings` too.
 	a.route(engine, "PUT /bans/{account}", limited(a.putBan))
 	// Ends a ban.
 	a.route(engine, "DELETE /bans/{account}", limited(a.deleteBan))
 	// Whether the node is `private`, and a page of the allowed `accounts`, each with its `did` and, if it can be
 	// verified, its `handle`. A handle that the account only declares is in `unverifiedHandle`. `mayInvite` is true if
-	// its links let visitors in, and `invitedBy` is the DID whose link has let it in. Pass `cursor` for the next page.
+	// the account's links let visitors in, and `invitedBy` is the DID whose link let the account in. Pass `cursor` for
+	// the next page.
 	a.route(engine, "GET /allowed", limited(a.getAllowed))
-	// Allows an account. The parameter `mayInvite`, `true` or `false`, changes that right. `warnings` says if that may have no effect.
+	// Allows an account. The parameter `mayInvite` (`true` or `false`) sets whether its links let visitors in. `warnings`
+	// reports if the change may have no effect.
 	a.route(engine, "PUT /allowed/{account}", limited(a.setAccess(persistence.ActionAllow)))
 	// Disallows an account. `wasAllowed` says whether it was on the list.
 	a.route(engine, "DELETE /allowed/{account}", limited(a.setAccess(persistence.ActionDisallow)))
-	// The bans and erasures of another database that wait for you, with `did`, `action` and `at`.
+	// The bans and erasures of another database that you must repeat or discard, with `did`, `action` and `at`.
 	a.route(engine, "GET /decisions", a.getDecisions)
 	// Repeats or discards those bans and erasures. The body has their number as `repeat` or as `discard`.
 	a.route(engine, "POST /decisions", a.resolveDecisions)
 	// `state`, `problems` and `lastSweep` of the store for files.
 	a.route(engine, "GET /files", a.getFiles)
-	// Makes the node's database the owner of that store. With a bucket, it takes up to 90 seconds, unless the body has
-	// `force`.
+	// Makes the node's database the owner of the store for files. With a bucket, this takes up to 90 seconds, unless the
+	// body has `force`.
 	a.route(engine, "POST /files/take", a.takeFiles)
 	// Counts the files that the database does not list. With their number as `delete` in the body, it deletes them.
 	a.route(engine, "POST /files/sweep", a.sweepFiles)
