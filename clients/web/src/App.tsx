@@ -12,7 +12,8 @@ import { Join } from './join/Join.js'
 import { RequestsContext, useLoadedRequests } from './join/requests.js'
 import { WaitingPane } from './join/Waiting.js'
 import { loadMessageDialogs } from './message/load.js'
-// Two parts that load on demand use it. Without this import, it would be a third file, which they could not retry.
+// Two on-demand parts use this file. Without this import, the build would put it in a separate chunk, whose download
+// they could not retry.
 import './people/PeopleSearch.js'
 import { StartChat } from './people/StartChat.js'
 import { LIST, navigate, routeOf, SETTINGS, WAITING } from './platform/route.js'
@@ -29,7 +30,7 @@ import { PartProblem, usePart } from './ui/Part.js'
 
 interface Props extends Omit<Shell, 'show' | 'hide'> {
   me: Catbird
-  /** A banner that goes before all others. */
+  /** A banner that takes priority over all others. */
   notice?: ComponentChildren
   /** A further dialog. */
   children?: ComponentChildren
@@ -46,7 +47,7 @@ export function App({ me, notice, children, ...actions }: Props) {
   useEffect(() => {
     resumeSending(me)
   }, [me])
-  // The service worker keeps these for use without a connection.
+  // Loading these parts now lets the service worker cache them for offline use.
   usePart(loadDetails)
   usePart(loadMessageDialogs)
   usePart(loadHelp)

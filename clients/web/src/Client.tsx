@@ -20,7 +20,8 @@ import { codeOf, describe } from './text/errors.js'
 import { t } from './text/translate.js'
 import { Overlays, toast } from './ui/index.js'
 import { Waiting } from './ui/Screen.js'
-// Several parts that load on demand use this file. They could not retry the download of a file that only they share.
+// Several on-demand parts use this file. Without this import, the build would put it in a separate chunk, whose
+// download they could not retry.
 import './media/FileSpace.js'
 
 type State = { waiting: string } | ClientState
@@ -33,7 +34,8 @@ interface Props extends Outcome {
 /** Opens the account's client, and shows the app or the reason why the client is not running. */
 export function Client({ account, problem, pending, onOpen }: Props) {
   useLocale()
-  useMemo(followHistory, []) // It must hear of Back before the components do.
+  // The router must register its listener for Back before the components register theirs.
+  useMemo(followHistory, [])
   const [state, setState] = useState<State>({ waiting: t('Opening your messages…') })
   const trouble = 'me' in state ? state.trouble : undefined
   /** The code of the trouble whose explanation the user has closed. */
@@ -49,7 +51,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
     setState({ error: new CatbirdError('AppFailed', describe(cause), { cause }) })
   })
 
-  /** Runs one step at a time, because each needs the store for itself. */
+  /** Runs one step at a time, because each step needs exclusive access to the store. */
   function enqueue(step: () => Promise<void>, waiting?: string) {
     if (waiting) setState({ waiting })
     queue.current = queue.current.then(step).catch((error: unknown) => {
@@ -70,7 +72,8 @@ export function Client({ account, problem, pending, onOpen }: Props) {
     current.current?.unwatch()
     // Offline, the device stays listed, and the next sign-in suggests removing it.
     if (current.current?.me.online) forgetDevice(account, current.current.me.deviceId)
-    await current.current?.me.signOut().catch(console.warn) // The next line also erases a store that has failed.
+    // If signOut() fails, eraseLocalData() still erases the store.
+    await current.current?.me.signOut().catch(console.warn)
     await eraseLocalData(account)
     current.current = undefined
   }

@@ -126,7 +126,7 @@ const askToDeleteEarlier = () =>
     decline: t('Keep it'),
   })
 
-/** Imports the account's backups, and puts that of this device under the same code. */
+/** Imports the account's backups, and encrypts this device's backup with the same code. */
 export function EnterCode() {
   const { me } = useSession()
   const { account, show, hide } = useShell()

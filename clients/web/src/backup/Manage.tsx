@@ -10,7 +10,7 @@ import { BackupList } from './BackupList.js'
 import { EnterCode, NewCode } from './Code.js'
 import { describeStatus, useStatus } from './status.js'
 
-/** An item of the settings, unless the server neither has nor accepts backups. */
+/** The settings item for backups. It is hidden if the server neither has nor accepts any. */
 export function BackupItem() {
   const session = useSession()
   const { me } = session
@@ -55,7 +55,7 @@ export function Manage() {
     if (own) setPreference(account, 'backupOffered', 'done')
     await deleteBackup(me, id)
     reload()
-    // There may be room now. The status shows another failure.
+    // The deletion may have freed enough space, so retry. If the backup fails again, the status shows the error.
     if (status !== 'off' && status?.error) await backUp(me).catch(() => undefined)
   }
   return (

@@ -17,7 +17,7 @@ import { OtherDevices } from './OtherDevices.js'
 import { describeLeftOut, describeProblem, useStatus } from './status.js'
 import { ReceiveHistory } from './Transfer.js'
 
-/** Returns the account's backups, as long as this device has none and its user has not decided against one. */
+/** Returns the account's backups, unless this device has a backup or its user has declined one. */
 function useUndecided(status?: BackupStatus | 'off') {
   const { me } = useSession()
   const isOpen = usePreference(useShell().account, 'backupOffered') !== 'done' && status === 'off'
@@ -41,7 +41,7 @@ function useAtRisk(): number {
   return chats.length - others.length
 }
 
-/** Asks about other devices, offers the earlier messages, and reports that the device's backup has stopped. */
+/** The banners about other devices, about getting the earlier messages, and about a backup that has stopped. */
 export function Notices({ devices }: { devices?: OwnDevices }) {
   const status = useStatus()
   useBackupOnLeaving(typeof status === 'object')
@@ -54,7 +54,7 @@ export function Notices({ devices }: { devices?: OwnDevices }) {
   )
 }
 
-/** Offers both ways to get the earlier messages: a backup, and a transfer, which may have been interrupted. */
+/** Suggests the ways to get the earlier messages: restoring a backup, and starting or resuming a transfer. */
 function EarlierMessages({ hasBackup, hasOlderDevice }: { hasBackup: boolean; hasOlderDevice: boolean }) {
   const { me } = useSession()
   const { account, show } = useShell()
@@ -105,7 +105,10 @@ function Stopped({ status }: { status?: BackupStatus | 'off' }) {
   )
 }
 
-/** Offers a backup unless one of the other `devices` has one. If the server accepts none, it shows `children` instead. */
+/**
+ * Suggests a backup unless one of the other `devices` has one. If the server accepts no backups, it shows `children`
+ * instead.
+ */
 export function Offer({ devices, children }: { devices?: DeviceInfo[]; children: ComponentChildren }) {
   const list = useUndecided(useStatus())
   if (!list || !devices) return null
@@ -113,7 +116,7 @@ export function Offer({ devices, children }: { devices?: DeviceInfo[]; children:
   return list.quota === 0 ? <>{children}</> : <Risk />
 }
 
-/** Dismissing it is no decision, so it returns with the next start. */
+/** Warns that chats can be lost. A dismissed warning returns at the next start; only “No backup” ends it. */
 function Risk() {
   const { account, show } = useShell()
   const count = useAtRisk()

@@ -1,4 +1,4 @@
-// The banners about the account's other devices: whether the user has one, and that one asks for the history.
+// The banners that ask whether another device is the user's, and that show its request for the history.
 import { watchHistoryRequests, type HistoryRequest } from '@catbird/client/archive'
 import { useEffect, useState } from 'preact/hooks'
 import { RemoveDeviceDialog } from '../devices/RemoveDeviceDialog.js'
@@ -19,7 +19,7 @@ export function OtherDevices({ devices }: { devices?: OwnDevices }) {
   const [answered, setAnswered] = useState<string>()
   useEffect(() => watchHistoryRequests(me, setRequests, console.warn), [me])
   useEffect(() => {
-    if (requests.length > 0) devicesChanged() // The requester may be new.
+    if (requests.length > 0) devicesChanged() // The request may come from a device that is not listed yet.
   }, [requests])
   const unanswered = useUnanswered(devices?.all)
   const waiting = requests

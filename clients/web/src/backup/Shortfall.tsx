@@ -2,7 +2,7 @@ import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
 import { Dialog } from '../ui/index.js'
 
-/** Says what a restore or a transfer has not brought. Unlike a toast, it stays until the user has read it. */
+/** Lists what is still missing after a restore or a transfer. Unlike a toast, it stays until the user has read it. */
 export function Shortfall({ texts }: { texts: string[] }) {
   const { hide } = useShell()
   return (

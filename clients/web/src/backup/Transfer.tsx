@@ -30,7 +30,7 @@ interface Props {
   instruction: string
   /** Waits for the code. It returns nothing if the user has already compared it. */
   code: (signal: AbortSignal) => Promise<{ code: string; deviceId: string } | undefined>
-  /** Returns the text that reports success, and then those that say what is missing. */
+  /** Runs the transfer. It returns the success text, followed by texts that describe what is missing. */
   transfer: (options: HistoryOptions) => Promise<string[]>
   end: () => Promise<void>
   /** What the user can choose beside the code. */
@@ -125,7 +125,7 @@ function describeMissing(ids: string[], session: Session): string[] {
   ].filter(text => text !== false)
 }
 
-/** The side of the new device. */
+/** The new device's side of a transfer. */
 export function ReceiveHistory() {
   const session = useSession()
   const { me } = session
@@ -175,7 +175,7 @@ export function ReceiveHistory() {
   )
 }
 
-/** The side of the device that has the messages. It calls `onUnfinished` if it is closed before they are sent. */
+/** The sending side of a transfer. It calls `onUnfinished` if it is closed before the messages are sent. */
 export function SendHistory({ request, onUnfinished }: { request: HistoryRequest; onUnfinished: () => void }) {
   const session = useSession()
   const { deviceId, status } = request

@@ -1,4 +1,4 @@
-// What load.tsx fetches.
+// The entry point of the code that load.tsx loads on demand.
 export { CreateBackup, RestoreBackup } from './FileBackup.js'
 export { BackupItem } from './Manage.js'
 export { Notices, Offer } from './Notices.js'

@@ -6,23 +6,26 @@ import { preference, setPreference } from '../session/preferences.js'
 import { useSession } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 
-/** What happens this soon after leaving belongs to the visit, such as a message that was still being sent. */
+/** Changes within this time after the user leaves still belong to the visit, such as a message that was being sent. */
 const AFTERMATH_MS = 30_000
 
-/** The browser can end a hidden page at any time. So an update stays due, also for the next visit, until it has ended. */
+/**
+ * Updates the backup when the user leaves. The browser can end a hidden page at any time, so the update stays due until
+ * it has finished, even across visits.
+ */
 export function useBackupOnLeaving(isOn: boolean): void {
   const { me } = useSession()
   const { account } = useShell()
   useEffect(() => {
     if (!isOn) return undefined
-    let hasNews = true // The client has caught up while this code was loading.
+    let hasNews = true // Messages may have arrived while this code was loading.
     let isRunning = false
     let leftAt = -Infinity
     async function update() {
       const due = preference(account, 'backupDue')
       if (!due || isRunning || !me.online) return
       isRunning = true
-      // The status has a lasting error.
+      // A permanent error also ends the update. The backup's status shows that error.
       const hasEnded = await backUp(me).then(
         () => true,
         (error: unknown) => error instanceof CatbirdError && !error.temporary && error.code !== 'Closed',

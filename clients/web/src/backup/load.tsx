@@ -1,4 +1,4 @@
-// What backup.ts exports is downloaded only after a sign-in, so no other folder may import its files.
+// The code behind backup.ts is downloaded only after a sign-in, so other folders must not import its files directly.
 import { useSession, type Session } from '../session/session.js'
 import { useShell } from '../session/shell.js'
 import { t } from '../text/translate.js'
@@ -7,13 +7,13 @@ import { PartDialog, usePart } from '../ui/Part.js'
 
 const loadBackup = () => import('./backup.js')
 
-/** Returns the app's part of the automatic backup and of transfers, or why it is missing. */
+/** Loads the code for the automatic backup and for transfers. The result has that code, or the download's error. */
 export function useBackupPart() {
   useEvents(useSession().me, 'online')
   return usePart(loadBackup)
 }
 
-/** Returns that part, once it has arrived. */
+/** Returns the components for backups and transfers, once their code has loaded. */
 export const useBackupComponents = () => useBackupPart().value
 
 export const CreateBackup = () => (
@@ -28,7 +28,7 @@ export const RestoreBackup = () => (
   </PartDialog>
 )
 
-/** Updates the backup before the device is erased, and returns what the user must know about it, unless it is off. */
+/** Updates the backup before the device is erased. Returns a text about its state, or undefined if it is off. */
 export const backUpBeforeSignOut = (session: Session): Promise<string | undefined> =>
   loadBackup().then(
     backup => backup.backUpBeforeSignOut(session),

@@ -28,7 +28,7 @@ export function useStatus(): BackupStatus | 'off' | undefined {
   return status
 }
 
-/** Updates the backup, and returns what the user must know about it, unless it is off. */
+/** Updates the backup. Returns a text about its state for the user, or undefined if the backup is off. */
 export async function backUpBeforeSignOut(session: Session): Promise<string | undefined> {
   const { me } = session
   const signal = AbortSignal.timeout(me.online ? PATIENCE_MS : OFFLINE_PATIENCE_MS)
@@ -55,7 +55,7 @@ export function describeStatus(status: BackupStatus | 'off', session: Session): 
   return sentences(describeAge(status), error && describeProblem(error), describeLeftOut(status, session))
 }
 
-/** Names the conversations that the backup does not have whole, if there are any. */
+/** Names the conversations that are incomplete in the backup, if there are any. */
 export function describeLeftOut({ incomplete = [] }: BackupStatus, session: Session): string {
   const chats = session.me.conversations().filter(({ id }) => incomplete.includes(id))
   if (chats.length === 0) return ''

@@ -28,7 +28,7 @@ function useArrivals(chat: Conversation): MessageEntry[] {
         })
       },
       () => undefined,
-    ) // The conversation shows the error.
+    ) // The conversation's own timeline shows the error.
     return () =>
       void opened.then(
         timeline => {
@@ -40,7 +40,7 @@ function useArrivals(chat: Conversation): MessageEntry[] {
   return arrivals
 }
 
-/** Keeps its first words, because a screen reader would announce each change. */
+/** Announces one message. The text ignores later changes, because a screen reader would announce each of them. */
 function Arrival({ entry, name }: { entry: MessageEntry; name: string }) {
   const { withNames } = useSession()
   const text = useMemo(() => {

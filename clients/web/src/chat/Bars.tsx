@@ -15,7 +15,7 @@ import { useAction, useEvents } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-/** Takes the composer's place in a conversation whose members are only the server's word. */
+/** Replaces the composer in a conversation that is not protected, where the device cannot verify the members. */
 export function UnprotectedBar() {
   const text = (
     <>

@@ -8,7 +8,7 @@ import { sentences, t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 
-/** The button in a conversation's header that mutes and archives it, and blocks. */
+/** The menu in a conversation's header, with which the user mutes, archives or blocks. */
 export function ChatMenu({
   chat,
   onDetails,

@@ -36,7 +36,7 @@ function subtitleOf(info: ConversationInfo, hasName: boolean): string {
   if (!info.accepted && !info.acceptedElsewhere)
     return info.direct ? t('Invitation') : `${t('Invitation')} · ${countMembers(info.members.length)}`
   if (!info.direct) return countMembers(info.members.length)
-  return hasName ? '' : t('Direct chat') // The handle needs the room.
+  return hasName ? '' : t('Direct chat') // A name is shown with its handle, which takes the subtitle's place.
 }
 
 /** One conversation. Give it the conversation's id as its key. Below a width of 45rem, it shows a back button. */

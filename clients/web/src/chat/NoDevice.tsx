@@ -9,10 +9,13 @@ import { Bar } from '../ui/Bar.js'
 import { rich } from '../ui/rich.js'
 
 const MAX_NAMED = 3
-/** Their dismissals must not displace all others. */
+/** The bar reports at most this many people, so that their stored dismissals do not displace all other dismissals. */
 const MAX_REPORTED = 50
 
-/** Says who has no device. Groups report each person until that is dismissed in one, and then only in their member lists. */
+/**
+ * Names the members who have no device. Once the user dismisses a person in one group, all groups show that person's
+ * state only in their member lists.
+ */
 export function NoDeviceBar({ chat }: { chat: Conversation }) {
   const { me, shortNameOf } = useSession()
   const { account } = useShell()

@@ -17,7 +17,7 @@ async function countMissing(chat: Conversation): Promise<number> {
   return found.filter(entry => !entry).length
 }
 
-/** The newest pinned message that the device has, and on request the others. It says if the device lacks any. */
+/** Shows the newest pinned message on this device, and the other pins on request. It reports missing pins. */
 export function Pins({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const entries = useEntries(chat, chat.info.pins)

@@ -54,7 +54,7 @@ function Question({ choices, children, ...bar }: QuestionProps) {
   )
 }
 
-/** A question about who belongs has no `max`, because a stranger could hide among many members. */
+/** Lists up to `max` names. A question about membership must pass no `max`, or a stranger could stay unnamed. */
 function Names({ dids, max = Infinity }: { dids: string[]; max?: number }) {
   const session = useSession()
   const names = byName(dids.slice(0, max), session).map(did => <bdi key={did}>{session.nameOf(did)}</bdi>)
@@ -68,7 +68,10 @@ async function leave(chat: Conversation, onLeft: () => void): Promise<void> {
   onLeft()
 }
 
-/** A device that is newer than its invitation has only the server's word, and perhaps the link. */
+/**
+ * Shows the inviter and the group's name on a device that is newer than the invitation. The device cannot verify them,
+ * because they come from the server or from the link.
+ */
 function Claims({ chat, needsLink }: { chat: Conversation; needsLink?: boolean }) {
   const { inviter, name } = useLoaded(() => chat.claims(), [chat]).value ?? {}
   if (needsLink && !name) return null
@@ -216,7 +219,7 @@ export function UnconfirmedBar({ chat, unconfirmed }: { chat: Conversation; unco
   )
 }
 
-/** Reports whether the inviter is an admin of `shared`, and that has all the members of the new group. */
+/** Reports whether the inviter is an admin of `shared`, and every member of the new group is also in `shared`. */
 const isAdminOfShared = (did: string, { members }: ConversationInfo, shared: ConversationInfo) =>
   canWrite(shared) &&
   !shared.direct &&
@@ -224,13 +227,17 @@ const isAdminOfShared = (did: string, { members }: ConversationInfo, shared: Con
   !shared.unconfirmed?.admins.includes(did) &&
   members.every(member => shared.members.includes(member))
 
-/** Says who has added the user to a group that needed no answer, unless an admin has. Writing there ends it too. */
+/**
+ * Names who added the user to a group that was accepted automatically. The bar is skipped if that person is an admin of
+ * a group with all these members, and is dismissed when the user writes in the new group.
+ */
 export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => void }) {
   const { me, nameOf } = useSession()
   const { acceptedFrom: did, lastMessage } = useInfo(chat)
   const [isDismissed, dismiss] = useDismissed('added', chat.id)
   const hasStayedIn = useDismissals('added')
-  // Anybody can become an admin by making a subgroup, so such a group counts only once the user has stayed in it.
+  // Anybody can become an admin by creating a subgroup. An automatically accepted group therefore counts only after the
+  // user has chosen to stay in it.
   const isChosen = ({ id, acceptedFrom }: ConversationInfo) => !acceptedFrom || hasStayedIn(id)
   const isOpen = did !== undefined && !isDismissed
   const isNeedless =
@@ -260,7 +267,10 @@ export function AddedBar({ chat, onLeft }: { chat: Conversation; onLeft: () => v
   )
 }
 
-/** A timer outlasts the right of whoever has set it. Keeping it sets it anew, which answers for all admins. */
+/**
+ * Asks about a timer that was set by somebody who may no longer change it. “Keep” sets the timer again, which ends the
+ * question for all admins.
+ */
 export function TimerBar({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const info = useInfo(chat)

@@ -8,7 +8,7 @@ import { useAction } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-/** Offers to give the earlier messages to members' new devices, and to newcomers who have got too few. */
+/** Suggests sharing the earlier messages with members' new devices, and with new members who received too few. */
 export function ShareBar({ chat }: { chat: Conversation }) {
   const info = useInfo(chat)
   const dids = info.toShareWith
@@ -19,7 +19,7 @@ export function ShareBar({ chat }: { chat: Conversation }) {
     names: <NameList dids={dids} first={3} />,
   })
   const skip = () => {
-    dismissCopies() // Otherwise the next bar would be about the same device.
+    dismissCopies() // Otherwise CopiesBar would appear next, about the same device.
     chat.skipShareHistory().catch(toast)
   }
   return (

@@ -22,7 +22,7 @@ function statusOf(attached: Attached): string {
     : t('{size}, no metadata', { size: formatSize(size) })
 }
 
-/** A file in the composer, with what will be sent of it. */
+/** A file in the composer, shown in the form in which it will be sent. */
 export function AttachedFile({ draft, attached }: { draft: Draft; attached: Attached }) {
   const url = usePreviewUrl(attached.prepared?.preview)
   const isRecording = attached.kind === 'other' && isVoice(attached.file)

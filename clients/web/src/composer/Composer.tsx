@@ -25,7 +25,7 @@ import { TimerButton } from './Timer.js'
 /** The message that is being answered can be outside the timeline's window, so no event reports its changes. */
 const QUOTE_CHECK_MS = 1000
 
-/** The microphone takes the place of Send, where a second tap would land on it. */
+/** After a send, the microphone button replaces Send. It ignores taps for this long, in case of a double tap. */
 const SECOND_TAP_MS = 1000
 
 const loadTools = () => import('./tools.js')
@@ -62,7 +62,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
     const isCatchingUp = replyTo !== undefined && viewport.away && chat.info.unread > 0
     if (draft.submit(mentions) && !editing && !isCatchingUp) {
       viewport.toNewest()
-      // The client repeats it when it reconnects.
+      // If marking fails, the client retries when it reconnects.
       if (chat.info.unread > 0) chat.markRead(undefined, { seenMentions: [] }).catch(() => undefined)
     }
     input.current?.focus()
@@ -210,7 +210,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
             aria-disabled={draft.isEmpty || draft.fileProblem !== undefined}
             onMouseDown={event => {
               event.preventDefault()
-            }} // An on-screen keyboard stays open.
+            }} // This keeps an on-screen keyboard open.
             onClick={({ timeStamp }) => (sentAt.current = timeStamp)}
           >
             <Icon name={editing ? 'check' : 'send'} />
@@ -221,7 +221,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   )
 }
 
-/** Says what the user must do for the files to be sent, or else how many there are. */
+/** Returns what the user must do to get the files sent, or otherwise the number of files. */
 function noteOn({ files, shownFiles }: Draft): string {
   const isScaling = shownFiles.some(file => file.progress !== undefined)
   return (

@@ -10,7 +10,7 @@ import { useAction } from '../ui/hooks.js'
 import { Dialog } from '../ui/index.js'
 import { isComposing } from './keys.js'
 
-/** It names no time zone, and so means the same on every screen. */
+/** Formats a date as a poll's answer. The text has no time zone, so every member sees the same date and time. */
 const wordDate = (day: string, time: string) =>
   new Intl.DateTimeFormat(dateLocale(), {
     ...{ timeZone: 'UTC', weekday: 'short', day: 'numeric', month: 'short', year: 'numeric' },

@@ -9,7 +9,7 @@ import { Menu, MenuItem } from '../ui/Menu.js'
 
 const CHOICES = [0, 30, 300, 3600, 86_400, 604_800]
 
-/** Another app can set any time. */
+/** Adds the current timer to the choices, because another app can set any duration. */
 const choicesWith = (timer: number) => [...new Set([...CHOICES, timer])].sort((a, b) => a - b)
 
 /** The timer in a group's details. */
@@ -36,7 +36,7 @@ export function TimerField({ chat }: { chat: Conversation }) {
   )
 }
 
-/** Shows and sets the timer for disappearing messages. A group has it here only while it runs. */
+/** Shows and sets the timer for disappearing messages. In a group, the button appears only while a timer is set. */
 export function TimerButton({ chat, disabled }: { chat: Conversation; disabled: boolean }) {
   const [anchor, setAnchor] = useState<Element>()
   const { me } = useSession()

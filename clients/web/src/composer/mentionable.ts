@@ -2,7 +2,7 @@ import { findMentions, type Conversation, type Person } from '@catbird/client'
 import { byName } from '../people/find.js'
 import type { Session } from '../session/session.js'
 
-/** Returns the other members whose handles are known, by name, and looks up the rest. */
+/** Returns the other members whose handles are known, sorted by name. It starts lookups for the unknown handles. */
 export function mentionable({ info }: Conversation, session: Session): Person[] {
   return byName(info.members, session)
     .map(did => session.personOf(did))
@@ -10,8 +10,8 @@ export function mentionable({ info }: Conversation, session: Session): Person[] 
 }
 
 /**
- * The text alone decides, so a typed or pasted handle counts like a picked one. An edit keeps those of its `earlier`
- * mentions whose handles are unknown, as they can be offline.
+ * Returns the DIDs that a text mentions. A typed or pasted handle counts like a picked one. An edit keeps the `earlier`
+ * mentions whose handles are unknown, which can happen while the device is offline.
  */
 export function mentionsIn(text: string, chat: Conversation, session: Session, earlier: string[] = []): string[] {
   if (!/(?<![a-zA-Z\d/])[@＠]/.test(text)) return []

@@ -1,4 +1,4 @@
-// Whom the text before the cursor may be about to mention.
+// Suggests people for the mention that the user is typing.
 import { findMatches, type Person } from '@catbird/client'
 import { search } from '../text/words.js'
 
@@ -8,14 +8,20 @@ const TYPED = /(?<![a-zA-Z\d/@])[@＠]([^\s@＠]{0,64}|[^\s@＠]{1,32}(?:\p{Zs}[
 /** Returns what follows the last @, if it can be a name. */
 export const typedName = (before: string): string | undefined => TYPED.exec(before)?.[1]
 
-/** A script without capitals may have no spaces either, so its words can start anywhere. */
+/**
+ * Reports whether `word` starts a word of `name`. Scripts without capitals may lack spaces, so there any position
+ * counts.
+ */
 const startsWordIn = (name: string, word: string) =>
   findMatches(name, word).some(({ start }) => !/\p{LC}/u.test(name.charAt(start - 1)))
 
-/** Such a name is also typed without its space. */
+/** Removes the spaces between letters of a script without capitals, because people also type such names unspaced. */
 const joined = (name: string) => name.replace(/(?<=\p{Lo})\s(?=\p{Lo})/gu, '')
 
-/** Several words must each start a word of the name. Otherwise they are the sentence that follows a mention. */
+/**
+ * Returns the people who match the typed text. If it has several words, each must start a word of the name. Otherwise
+ * the words are probably the sentence that follows a mention.
+ */
 export function suggest(people: Person[], typed: string): Person[] {
   const words = typed.split(/\s/)
   if (people.some(({ handle = '' }) => typed === `${handle} `)) return [] // The mention is complete.

@@ -5,7 +5,7 @@ import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
 import { toast } from '../ui/index.js'
 
-/** The setting that makes a group one for announcements. */
+/** The setting that turns a group into an announcement group. */
 export function Announcements({ chat }: { chat: Conversation }) {
   const { me } = useSession()
   const { announce = false, policy } = chat.info

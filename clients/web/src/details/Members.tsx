@@ -21,12 +21,12 @@ import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
 import { WhatTheyRead } from './UnsharedPins.js'
 
-/** A longer list starts short, because it pushes the group's controls down. */
+/** A list with more members than this starts collapsed, because it would push the group's controls down. */
 const WHOLE_LIST = 30
-/** No event says that somebody has accepted, so the open list asks this often. */
+/** No event reports that somebody has accepted an invitation, so an open list polls at this interval. */
 const INVITEES_MS = 30_000
 
-/** The client looks people up in the order of the calls, so the last call waits for the others. */
+/** Waits for the lookups of `dids`. The client runs lookups in order, so the final one ends after all the others. */
 async function awaitNames(me: Catbird, dids: string[]): Promise<true> {
   await Promise.allSettled(dids.map(did => me.person(did)))
   await Promise.allSettled([me.person(me.did, { refresh: true })])
@@ -44,9 +44,10 @@ export function Members({ chat }: { chat: Conversation }) {
   const [compared, setCompared] = useState<string>()
   const [blocked, setBlocked] = useState<string[]>([])
   const [invitees, setInvitees] = useState<string[]>([])
-  const heading = useRef<HTMLHeadingElement>(null) // It takes the focus from a row that is removed.
+  const heading = useRef<HTMLHeadingElement>(null) // The heading gets the focus when a row is removed.
   useEffect(() => {
-    me.blocks().then(setBlocked, () => undefined) // Offline, the menu has “Block”, which does no harm.
+    // Offline, the menu shows “Block” even for blocked accounts, which does no harm.
+    me.blocks().then(setBlocked, () => undefined)
   }, [me])
   useEffect(() => {
     const load = () => void chat.invitees().then(setInvitees, () => undefined)

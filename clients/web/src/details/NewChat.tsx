@@ -67,7 +67,8 @@ export function NewGroup() {
   async function submit(signal: AbortSignal, withLink = false) {
     let chat: Conversation | undefined
     const create = async (members: string[]) => (chat = await me.create({ name: name.trim(), members, history }))
-    // The first members get no line, so one about the rest would read as if only those were added.
+    // The timeline has no line for the founding members, so a line about the rest would suggest that only they were
+    // added. If not everybody can be a founder, the group therefore starts empty.
     const fits = accounts.length <= MAX_FOUNDERS
     const invite = async (dids: string[]) => (!chat && fits ? create(dids) : (chat ?? (await create([]))).add(...dids))
     const { foundAny, reasons } = await inviteTyped(session, accounts, invite, fits ? MAX_FOUNDERS : undefined)

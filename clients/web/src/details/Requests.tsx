@@ -16,7 +16,7 @@ const MAX_WAITING = 100
 
 const onlyAdminsAdd = () => t('Only admins can add people to this group now. Ask one of them for a link.')
 
-/** Lists who asks to join by the user's or another admin's link. */
+/** Lists the people who ask to join through the link of the user or of another admin. */
 export function Requests({ chat }: { chat: Conversation }) {
   const { me, nameOf } = useSession()
   const info = useInfo(chat)

@@ -63,7 +63,7 @@ export function SharedDialog({ onClose, ...props }: Props & { onClose: () => voi
   )
 }
 
-/** It keeps only ids, and reads their messages again, so that what is deleted or expires leaves the screen. */
+/** Lists a tab's messages. It keeps only their ids and rereads them, so deleted and expired messages disappear. */
 function useShared(chat: Conversation, tab: Tab) {
   const closing = useMemo(() => new AbortController(), [])
   const finder = useMemo(() => findShared(chat, tab, closing.signal), [])

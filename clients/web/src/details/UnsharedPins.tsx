@@ -15,7 +15,7 @@ const MAX_NAMES = 8
 function useUnshared(chat: Conversation): MessageEntry[] {
   const { history, pins, members } = useInfo(chat)
   const pinned = useEntries(chat, history ? pins : []) ?? []
-  // The answer can cost lookups, so an unrelated message must not repeat the call.
+  // unsharedPins() can cause lookups, so it is called again only when the pins or the members change.
   const inputs = [pinned.map(({ id, text }) => id + text).join(), members.join()]
   const { value: ids } = useLoaded<string[]>(async () => (pinned.length > 0 ? chat.unsharedPins() : []), inputs)
   return pinned.filter(({ id }) => ids?.includes(id))
@@ -46,7 +46,7 @@ function UnsharedPin({ chat, entry }: { chat: Conversation; entry: MessageEntry 
   return (
     <p class="unshared-pin">
       <small>{rich('New members do not get this pin: {text}', { text })}</small>
-      {/* No share has a message that disappears, and only its author can close a poll. */}
+      {/* Shares never include a disappearing message, and only the author of a poll can close it. */}
       {late && mayMend && !entry.expiresAt && !info.timer && (entry.own || !isOpenPoll) && (
         <button
           aria-disabled={busy}
@@ -66,7 +66,7 @@ const listOf = (chat: Conversation, entries: MessageEntry[]) =>
 
 export const UnsharedPins = ({ chat }: { chat: Conversation }) => <>{listOf(chat, useUnshared(chat))}</>
 
-/** Tells whoever adds people to a group that shares its history what they will read. */
+/** Tells a user who is adding people to a group which earlier messages and pins the new members will get. */
 export function WhatTheyRead({ chat }: { chat: Conversation }) {
   const unshared = useUnshared(chat)
   const count = unshared.length

@@ -25,13 +25,13 @@ const answers = () => [
 
 interface Props {
   deviceId: string
-  /** The user has just said that it is not theirs. */
+  /** The user has just answered that the device is not theirs. */
   isForeign?: boolean
   onRemove: (retire: boolean) => void
   onClose: () => void
 }
 
-/** The removal ends the device's key, but its browser may still be signed in at the account's own server. */
+/** Links to the account's PDS. Removal revokes the device's key, but its browser may still be signed in there. */
 function LockOut() {
   const account = useContext(ShellContext)?.account
   const { value: page } = useLoaded(async () => account?.securityPage?.(), [])
@@ -55,7 +55,10 @@ function LockOut() {
   )
 }
 
-/** The requests of the device's links end with them, so this is the last chance to see who has asked. */
+/**
+ * Names the people who ask to join. Removing a device ends its links and their requests, so this is the last chance to
+ * see the names.
+ */
 function Waiting({ dids }: { dids: string[] }) {
   const { shortNameOf } = useSession()
   return (
@@ -67,7 +70,10 @@ function Waiting({ dids }: { dids: string[] }) {
   )
 }
 
-/** Asks whether a device was stolen. Deleting a key makes other people's devices ask questions, so it is not preselected. */
+/**
+ * Asks whether somebody else can use a device. That answer deletes the device's key, which makes other people's devices
+ * ask questions, so it is preselected only for a device that is not the user's.
+ */
 export function RemoveDeviceDialog({ deviceId, isForeign, onRemove, onClose }: Props) {
   const [retire, setRetire] = useState(!isForeign)
   const waiting = [...new Set(useRequests().incoming.map(({ did }) => did))]

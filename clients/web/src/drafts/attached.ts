@@ -10,10 +10,10 @@ import { explainTooLarge, maxFileBytes } from './filelimit.js'
 
 type Kind = MediaKind | 'other'
 
-/** Some systems state no type for these. */
+/** Recognizes pictures by their extension, because some systems report no MIME type for them. */
 const PICTURE_NAME = /\.(a?png|avif|bmp|gif|hei[cf]|jfif|jpe?g|jxl|tiff?|webp|dng|arw|cr[23]|nef|orf|raf|rw2)$/i
 const VIDEO_NAME = /\.(3g2|3gp|avi|flv|m2ts|m4v|mkv|mov|mp4|mpe?g|ogv|qt|webm|wmv)$/i
-/** For the types that prepareVideo() returns, besides MP4. */
+/** The file extensions for the types that prepareVideo() returns, apart from MP4. */
 const ENDINGS: Partial<Record<string, string>> = {
   'video/3gpp': '3gp',
   'video/3gpp2': '3g2',
@@ -23,7 +23,7 @@ const ENDINGS: Partial<Record<string, string>> = {
   'video/x-matroska': 'mkv',
 }
 const REWRITE_MS = 15_000
-/** Scaling a smaller video is not worth the download of its library. */
+/** A video below this size is not worth downloading the library that scales it. */
 const SMALL_VIDEO_BYTES = 4_000_000
 
 const isGone = (file: File): Promise<boolean> =>
@@ -35,20 +35,20 @@ const isGone = (file: File): Promise<boolean> =>
       () => true,
     )
 
-/** What the type and the name suggest. */
+/** Guesses the kind of a file from its MIME type and its name. */
 export function kindOf({ type, name }: File): Kind {
   if (type === 'image/svg+xml' || type.startsWith('audio/')) return 'other'
   if (type.startsWith('image/') || PICTURE_NAME.test(name)) return 'picture'
   return type.startsWith('video/') || VIDEO_NAME.test(name) ? 'video' : 'other'
 }
 
-/** The content decides. Without a type, the name does if the format is unknown. */
+/** Detects the kind of a file from its content. For an unknown format, it falls back on the type or the name. */
 async function realKindOf(file: File): Promise<Kind> {
   const suggested = { picture: 'image/*', video: 'video/*', other: file.type }[kindOf(file)]
   return (await mediaKindOf(file.slice(0, file.size, suggested))) ?? 'other'
 }
 
-/** If rewriting a recording fails or takes too long, the original is sent. */
+/** Rewrites a recording so that it states its length. If that fails or takes too long, the original is sent. */
 const withLength = (file: File) =>
   new Promise<File>(resolve => {
     setTimeout(resolve, REWRITE_MS, file)
@@ -60,14 +60,14 @@ const withLength = (file: File) =>
 
 export class Attached {
   kind: Kind
-  /** Whether the user has sent it, and the client has not stored its message yet. */
+  /** Whether the user has sent the file, and the client has not stored its message yet. */
   isSending = false
-  /** Whether it is from before the page was loaded. The user may believe that it was sent. */
+  /** Whether the file was attached before the page was loaded. The user may believe that it was sent. */
   isLeftOver = false
   prepared?: PreparedFile
-  /** From 0 to 1, while a video is scaled down or waits for that. */
+  /** The progress from 0 to 1, while a video is being scaled down or waits for its turn. */
   progress?: number
-  /** Why the code that scales it is missing, while a video waits for that. */
+  /** Why the code for scaling videos could not be loaded, while this video waits for that code. */
   obstacle?: string
   #asFile = false
   #failed = false
@@ -95,7 +95,7 @@ export class Attached {
     else if (this.#preparing.signal.aborted && !this.prepared) this.#ready = this.#prepare()
   }
 
-  /** Whether it would keep its metadata, which the user has not chosen. */
+  /** Whether the file's metadata cannot be removed, and the user has not chosen to send the file unchanged. */
   get isUnreadable(): boolean {
     return this.#failed && !this.asFile
   }
@@ -109,7 +109,7 @@ export class Attached {
     return (this.size ?? 0) > maxFileBytes
   }
 
-  /** Says why it cannot be sent. */
+  /** Why the file cannot be sent. */
   get problem(): string | undefined {
     const { name } = this.file
     const advice =
@@ -137,7 +137,7 @@ export class Attached {
     if (!this.asFile) await this.#ready
     if (this.asFile || this.kind !== 'picture') this.#isGone = await isGone(this.file)
     if (this.problem) throw new Error(this.problem)
-    // Without its type, no app shows it as a picture, which would download all of it.
+    // The type is hidden, because apps would otherwise download the whole file to show it as a picture.
     if (this.asFile) return { data: this.file, type: 'application/octet-stream' }
     if (this.prepared) return this.prepared
     throw new Error(t('The message was not sent, because you have canceled its video.'))
@@ -155,7 +155,7 @@ export class Attached {
         const video = await this.#shrink(signal)
         if (signal.aborted) return
         const prepared = await prepareVideo(video)
-        // Cameras put the time into the name.
+        // The name is replaced, because cameras put the time of recording into it.
         this.prepared = { ...prepared, name: `video.${ENDINGS[prepared.data.type] ?? 'mp4'}` }
       }
     } catch {
@@ -165,7 +165,7 @@ export class Attached {
     this.onChange()
   }
 
-  /** A video that is too large waits for the code. One that fits goes out as it is. */
+  /** Loads the code for scaling. If that fails, an oversized video waits, and a video that fits is sent unscaled. */
   async #loadScaler(signal: AbortSignal) {
     for (;;) {
       try {

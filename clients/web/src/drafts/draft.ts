@@ -50,7 +50,7 @@ addEventListener('beforeunload', event => {
   if ([...shared.values()].some(draft => !draft.isSaved)) event.preventDefault()
 })
 
-/** Returns the text of each of the account's drafts, or else the number of its files, by the id of its conversation. */
+/** Returns a preview of each draft by conversation id: its text, or otherwise the number of its files. */
 export async function listDrafts(did: string): Promise<Map<string, string>> {
   const prefix = prefixOf(did)
   const files = await draftsWithFiles(prefix)
@@ -71,7 +71,7 @@ export async function listDrafts(did: string): Promise<Map<string, string>> {
 export const isBeingSent = (did: string, convoId: string): boolean =>
   sentFrom(prefixOf(did) + convoId).some(({ files }) => files.length > 0)
 
-/** Reports each conversation whose draft any tab has stored anew. It returns a function that stops. */
+/** Calls `listener` whenever any tab stores a conversation's draft. Returns a function that stops watching. */
 export function watchDrafts(did: string, listener: (convoId: string) => void): () => void {
   const watcher = (key: string) => {
     if (key.startsWith(prefixOf(did))) listener(key.slice(prefixOf(did).length))
@@ -106,9 +106,9 @@ export class Draft {
   #text = ''
   #replyId?: string
   #poll?: PollDraft
-  /** The message with that id, once it has been read. */
+  /** The message that the draft replies to, once it has been loaded. */
   #quoted?: MessageEntry
-  /** While a message is edited, the text of the new message waits. */
+  /** The edit in progress. The text of the new message is kept until the edit ends. */
   editing?: Edit
   /** A recording is stored only when it ends. */
   isRecording = false
@@ -134,13 +134,13 @@ export class Draft {
     this.reload()
     this.#resumeEdit().catch(() => undefined)
     for (const sent of sentFrom(this.#key)) void this.#deliver(sent)
-    // Release 0.3 has stored a timer here.
+    // Release 0.3 stored a timer in the draft.
     if (!load(this.#key).expiresIn) return
     toast(t('The timer is now a setting of the whole conversation. Set it again to make messages disappear.'))
     this.#save()
   }
 
-  /** Takes what is stored in the browser. */
+  /** Loads the draft from the browser's storage. */
   reload(): void {
     const { text, replyTo, poll } = load(this.#key)
     this.#poll = toPollDraft(poll)
@@ -194,7 +194,7 @@ export class Draft {
     return this.editing?.text ?? this.#text
   }
 
-  /** A poll waits beside the text, and is sent by itself. */
+  /** The poll that the user has begun. It is kept apart from the text, and is sent as its own message. */
   get poll(): PollDraft | undefined {
     return this.#poll
   }
@@ -209,7 +209,7 @@ export class Draft {
     return this.#files.unsent
   }
 
-  /** Also has the files of messages that the client is about to store. */
+  /** Like `files`, but includes the files of messages that the client is about to store. */
   get shownFiles(): Attached[] {
     return this.#files.all
   }
@@ -218,7 +218,7 @@ export class Draft {
     return this.text.trim() === '' && (this.editing?.entry.files ?? this.files).length === 0
   }
 
-  /** Says why a file keeps the message from being sent, until the user decides. */
+  /** Why a file blocks the sending of the message until the user decides what to do with it. */
   get fileProblem(): string | undefined {
     return this.editing ? undefined : this.files.find(file => file.problem)?.problem
   }
@@ -254,7 +254,7 @@ export class Draft {
     this.#save()
   }
 
-  /** Reads the message that is being answered or edited again. If it is gone, the text becomes a plain message. */
+  /** Reloads the message that is being answered or edited. If it is gone, the draft becomes an ordinary message. */
   async updateQuote(): Promise<void> {
     const edited = this.editing?.entry
     const isGone = edited && ((await this.chat.entry(edited.id))?.deleted ?? true)
@@ -368,7 +368,7 @@ export class Draft {
     settle()
   }
 
-  /** Brings back an edit that has failed. It does not take the field from somebody who has typed on. */
+  /** Reopens an edit that has failed. If the user has typed something else since, the field keeps that text. */
   #resume(failed: Edit): void {
     if (this.editing ?? this.#text) this.#keepEdit(failed.text)
     else this.editing = failed
@@ -407,9 +407,10 @@ export class Draft {
       const turn = this.#lastTurn.then(prepare)
       this.#lastTurn = turn.catch(() => undefined)
       await this.chat.post({ text: tidy(text), replyTo, mentions, files: await turn }, { id, onStored })
-      onStored() // Another tab may have stored it.
+      onStored() // Another tab may have stored the message.
     } catch (error) {
-      // The next client sends it, or the timeline has it.
+      // After Closed, the next client sends the message. If dropSent() finds nothing, this or another tab has already
+      // handled it.
       if (codeOf(error) === 'Closed' || !dropSent(this.#key, sent)) return
       toast(
         explainFiles(
@@ -460,7 +461,10 @@ function findDraft(chat: Conversation, did: string): Draft {
   return draft
 }
 
-/** Returns a conversation's draft. A successor can be known before its link, so each call looks for a predecessor. */
+/**
+ * Returns a conversation's draft, and takes over the draft of its predecessor. Each call looks for a predecessor,
+ * because the device can learn of a successor before it learns which conversation was replaced.
+ */
 export function draftOf(chat: Conversation, me: Catbird): Draft {
   const draft = findDraft(chat, me.did)
   const earlier = me.conversations().find(({ id, info }) => id === chat.info.replaces || info.replacedBy === chat.id)
@@ -468,7 +472,7 @@ export function draftOf(chat: Conversation, me: Catbird): Draft {
   return draft
 }
 
-/** Sends what the user had sent when the app was closed. */
+/** Resumes sending the messages that the user had submitted when the app was closed. */
 export function resumeSending(me: Catbird): void {
   for (const chat of me.conversations()) if (sentFrom(prefixOf(me.did) + chat.id).length > 0) findDraft(chat, me.did)
 }

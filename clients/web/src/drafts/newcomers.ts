@@ -4,7 +4,7 @@ import { confirm } from '../ui/index.js'
 
 /** Asks the user before an edit goes to members who could not read the message. */
 export async function mayEdit(chat: Conversation, { entry, text }: { entry: MessageEntry; text: string }) {
-  // If the message is gone, edit() says so.
+  // If the message is gone, edit() reports the error later.
   const count = text === entry.text ? 0 : (await chat.newcomers(entry.id).catch(() => [])).length
   if (count === 0) return true
   return confirm({

@@ -5,7 +5,7 @@ export interface PollDraft {
   question: string
   options: string[]
   several: boolean
-  /** What the fields for a date hold, until it becomes an answer. */
+  /** The values of the date fields, until the user adds the date as an answer. */
   day: string
   time: string
 }
@@ -27,7 +27,7 @@ export function toPollDraft(stored: unknown): PollDraft | undefined {
   return [poll.question, ...poll.options, poll.several, poll.day, poll.time].some(Boolean) ? poll : undefined
 }
 
-/** Words a poll in short. It returns undefined while that has no text. */
+/** Returns a short description of a poll, or undefined if the poll has no text yet. */
 export function wordPoll(poll: PollDraft | undefined): string | undefined {
   const question = poll && [poll.question, ...poll.options].find(text => text.trim())
   return question && t('Poll: {question}', { question })

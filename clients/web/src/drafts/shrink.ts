@@ -24,9 +24,9 @@ export { rewriteRecording } from './rewrite.js'
 /** In bits per second. Below the minimum, a video is not worth watching. */
 const [MIN_BITRATE, MAX_BITRATE, AUDIO_BITRATE] = [200_000, 2_500_000, 128_000]
 const MAX_FRAME_RATE = 30
-/** The part of the limit to aim at in each attempt. Encoders miss their bitrate. */
+/** The share of the size limit that each attempt aims at. Encoders often exceed the requested bitrate. */
 const AIMS = [0.85, 0.6]
-/** A video that fits is left alone, unless it has this many times the bitrate that it would get. */
+/** A video within the size limit is scaled only if its bitrate is this many times the target bitrate. */
 const WORTHWHILE = 1.5
 const SAMPLED_PACKETS = 200
 const STALL_MS = 60_000
@@ -83,7 +83,10 @@ async function fit(input: Input, size: number, options: ShrinkOptions): Promise<
   return undefined
 }
 
-/** A decoder can drop frames without an error, as after a cut between the key frames of an open GOP. */
+/**
+ * Checks that the result is complete. A decoder can drop frames without an error, for example after a cut between the
+ * key frames of an open GOP.
+ */
 async function checkWhole(original: Input, result: Blob): Promise<void> {
   const converted = new Input({ source: new BlobSource(result), formats: [MP4] })
   const secondsOf = async (track: InputTrack | null) =>
@@ -100,7 +103,7 @@ async function checkWhole(original: Input, result: Blob): Promise<void> {
   }
 }
 
-/** Sound that every browser plays stays as it is, because many cannot encode AAC. */
+/** Plans the audio track. AAC and Opus are not encoded again: all browsers play them, and many cannot encode AAC. */
 async function planSound(
   track: InputAudioTrack | null,
 ): Promise<{ bitrate: number; options?: ConversionAudioOptions }> {
@@ -112,7 +115,7 @@ async function planSound(
   return { bitrate: AUDIO_BITRATE, options: { ...format, codec } }
 }
 
-/** It never enlarges. Encoders need even numbers. */
+/** Returns the dimensions for a bitrate. They never exceed the original's, and are even, as encoders require. */
 function sizeFor(width: number, height: number, bitrate: number): { width: number; height: number } {
   const shortSide = bitrate >= 1_200_000 ? 720 : bitrate >= 600_000 ? 480 : 360
   const scale = Math.min(1, shortSide / Math.min(width, height))

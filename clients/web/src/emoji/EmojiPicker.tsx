@@ -112,7 +112,7 @@ interface GridProps {
   onPick: (emoji: Emoji) => void
 }
 
-/** Is one stop for the Tab key. The arrow keys move within it. */
+/** A grid of emoji. It is one stop for the Tab key, and the arrow keys move within it. */
 function Grid({ name, emoji, textOf, onPick }: GridProps) {
   const onKeyDown = (event: KeyboardEvent & { currentTarget: HTMLElement }) => {
     const step = STEPS[event.key]

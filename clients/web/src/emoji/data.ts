@@ -5,7 +5,7 @@ import { currentLanguage, t } from '../text/translate.js'
 export interface Emoji {
   text: string
   label: string
-  /** Further words to find it by. */
+  /** Further words by which the search finds the emoji. */
   tags: string
   /** The version of Unicode Emoji that has added it. */
   version: number
@@ -30,7 +30,7 @@ async function fetchEmoji(file: string): Promise<Category[]> {
   return (await response.json()) as Category[]
 }
 
-/** After a choice of another language, the words of the browser's language still find their emoji. */
+/** Fetches the emoji, and adds the search words of the browser's language if the user has chosen another one. */
 async function fetchWithOwnWords(file: string): Promise<Category[]> {
   const ownFile = emojiFile(pickLanguage('', navigator.languages).tag)
   const [categories, own] = await Promise.all([
@@ -70,7 +70,10 @@ const wordsIn = (text: string) =>
     .split(/[\s:,_“”-]+/)
     .filter(Boolean)
 
-/** Returns the emoji in which each word of the query starts a word. Whole words, and then names, come first. */
+/**
+ * Returns the emoji that match the start of a word for each word of the query. Matches of whole words rank first, and
+ * then matches in the name.
+ */
 export function findEmoji(all: Emoji[], query: string): Emoji[] {
   const wanted = wordsIn(query)
   const hasAll = (words: string[]) => wanted.every(start => words.some(word => word.startsWith(start)))

@@ -14,7 +14,7 @@ import { Banner } from '../ui/Banner.js'
 import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 
-/** The banners about the whole device. `OneBar` has their order. */
+/** The banners about the whole device. `OneBar` defines their order. */
 export function Notices({ children }: { children?: ComponentChildren }) {
   const { me } = useSession()
   const { account } = useShell()
@@ -44,7 +44,7 @@ export function Notices({ children }: { children?: ComponentChildren }) {
   )
 }
 
-/** Until an earlier device of this browser is removed, senders take their messages for delivered. */
+/** Asks the user to remove this browser's earlier devices. Until then, senders count their messages as delivered. */
 function LostDevices({ lost = [] }: { lost?: DeviceInfo[] }) {
   const { perform } = useShell()
   if (lost.length === 0) return null

@@ -27,7 +27,7 @@ function statusOf(info: ConversationInfo, { nameOf }: Session): string {
   return info.status === 'joining' ? t('Joining…') : t('No messages yet')
 }
 
-/** The name and the text each keep their direction, and each is shortened at its own end. */
+/** A preview line. The label and the text each keep their writing direction, and are shortened separately. */
 function Line({ label, text, marked }: { label?: string; text: string; marked?: boolean }) {
   return (
     <span class="inbox-preview">
@@ -41,7 +41,7 @@ function Line({ label, text, marked }: { label?: string; text: string; marked?: 
   )
 }
 
-/** Unlike a message, what the app itself says is shown whole. */
+/** A status text from the app. Unlike a message, it is never shortened. */
 const Status = ({ text }: { text: string }) => (
   <span class="inbox-preview">
     <bdi class="inbox-status">{text}</bdi>

@@ -8,13 +8,16 @@ import { confirm } from '../ui/index.js'
 
 const isPlaying = () => [...document.querySelectorAll<HTMLMediaElement>('audio, video')].some(media => !media.paused)
 
-/** It asks rather than refuses, because the draft may be in a conversation that no longer has a message field. */
+/**
+ * Reloads the page, after a question if a draft could be damaged. It does not refuse, because the draft may be in a
+ * conversation where the user can no longer send or clear it.
+ */
 async function reload(): Promise<void> {
   const text = t('A message that you have not sent yet could lose its quote or its files. To keep them, send it first.')
   if (!hasFragileDraft() || (await confirm({ title: t('Update now?'), text, action: t('Update') }))) location.reload()
 }
 
-/** Starts a new version when the page is hidden and nothing would be lost. Until then, it shows a button for that. */
+/** Starts a new version when the page is hidden and nothing would be lost. Until then, it shows an update button. */
 export function Update() {
   const refresh = useRefresh()
   useLayoutEffect(() => {

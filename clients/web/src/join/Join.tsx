@@ -22,17 +22,17 @@ import { Screen } from '../ui/Screen.js'
 import { useRequests } from './requests.js'
 import { linkHasEnded, obstacleOf, useLinkCheck } from './status.js'
 
-/** The secret of the link for which the user has already clicked, on a page that came before the app. */
+/** The secret of the link with which the user has already agreed to ask to join, on a page before the app opened. */
 let agreed: string | undefined
 
-/** Call it when the user has signed in from a page that said what the link in the address asks for. */
+/** Records the user's consent to ask to join. Call it when the user continues from a page that explained the link. */
 export function agreeToAsk(): void {
   agreed = readJoinLink(location.hash)?.secret
 }
 
 export const GroupName = ({ name }: { name: string }) => <b>{rich('“{name}”', { name: <bdi>{plain(name)}</bdi> })}</b>
 
-/** Says whom a link asks for what. */
+/** Explains whom the link asks, and for which group. */
 function Purpose({ link, creator }: { link: JoinLink; creator?: ComponentChildren }) {
   const values = { name: <b>{creator}</b>, group: <GroupName name={link.name} /> }
   if (!creator)
@@ -47,11 +47,11 @@ function Purpose({ link, creator }: { link: JoinLink; creator?: ComponentChildre
 interface IntroductionProps {
   link: JoinLink
   identity: () => Promise<Identity>
-  /** The user's account, or the PDS that would create it. Only that host is asked for the creator's name. */
+  /** The user's account, or the PDS that would create it. The creator's name is requested only from that PDS. */
   own?: string
 }
 
-/** Says what a link is for while no client is open. The host of a did:web must not learn the visitor's address. */
+/** Explains a link while no client is open. It looks up no did:web, whose host would learn the visitor's IP address. */
 export function Introduction({ link, identity, own }: IntroductionProps) {
   const lookUp = async () =>
     link.creator.startsWith('did:plc:') ? (await identity()).handleOf?.(link.creator) : undefined
@@ -145,11 +145,11 @@ interface ScreenProps {
   account: Account
   onAdmitted: () => void
   onSignOut: () => void
-  /** What to show if the link does not admit to the service. */
+  /** What to show if the link does not admit the account to the service. */
   children: ComponentChildren
 }
 
-/** A private service refuses the account until it has asked with a link. */
+/** The screen on which an account asks to join with a link. A private service refuses the account until then. */
 export function JoinService({ link, account, onAdmitted, onSignOut, children }: ScreenProps) {
   const [isRefused, setRefused] = useState(false)
   const checked = useLinkCheck(location.hash, account.options)

@@ -1,4 +1,4 @@
-// The user's own requests to join. A refusal looks like waiting.
+// The user's own requests to join. A refused request looks the same as one that is still waiting.
 import type { OwnJoinRequest } from '@catbird/client'
 import { useEffect, useState } from 'preact/hooks'
 import { NotifyMe } from '../notifications/Notifications.js'
@@ -26,7 +26,7 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
   useEvents(me, 'conversation', 'change')
   const [before] = useState(() => me.inbox())
   const shared = useRequests()
-  // The shared list may be from before the request that has led here.
+  // The list from useRequests() may be older than the request that led to this pane.
   const { value: own, error } = useLoaded(() => me.ownJoinRequests({ ended: true }), [shared.own])
   const waiting = own?.filter(({ ended }) => !ended)
   useEffect(() => {
@@ -55,7 +55,7 @@ export function WaitingPane({ onBack }: { onBack: () => void }) {
       ))}
       {!own && <p class="muted">{error ?? t('Loading…')}</p>}
       {!!waiting?.length && (isInsideApp() ? <LeaveApp /> : <NotifyMe />)}
-      {/* Another device has asked. With the link, this one needs no further answer either. */}
+      {/* Another device made the request. With the link, this device also joins without a further question. */}
       {waiting?.some(({ name }) => !name) && <PasteLink />}
       {own?.length === 0 && (
         <p>

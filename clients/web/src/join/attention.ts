@@ -1,7 +1,7 @@
 import type { ConversationInfo } from '@catbird/client'
 import { useRequests } from './requests.js'
 
-/** Returns a function that reports whether a conversation waits for the user. The archive does not hide such a one. */
+/** Returns a function that reports whether a conversation needs the user's action. Archiving does not hide it then. */
 export function useNeedsUser(): (info: ConversationInfo) => boolean {
   const { incoming } = useRequests()
   return ({ id, members, unreadMentions, unconfirmed, held, status }) =>

@@ -7,9 +7,9 @@ import { formatList } from '../text/format.js'
 import { isolate } from '../text/text.js'
 import { t } from '../text/translate.js'
 
-/** As many as can be the first members of a group. */
+/** The maximum number of members with whom a group can be created. */
 export const MAX_FOUNDERS = 99
-/** Each costs a lookup. The DIDs of the checklist do not. */
+/** Limits the typed names, because each needs a lookup. DIDs from the checklist need none. */
 const MAX_TYPED = 99
 
 const isDid = (account: string) => account.startsWith('did:')
@@ -19,7 +19,7 @@ export interface Outcome {
   foundAny: boolean
   /** The names that were not added, as they were typed. */
   missing: string[]
-  /** Sentences that name them, and say why. */
+  /** Sentences that name the missing people, and explain why they were not added. */
   reasons: string[]
 }
 

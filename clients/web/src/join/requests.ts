@@ -7,7 +7,7 @@ import { useLoaded } from '../ui/hooks.js'
 export interface Requests {
   /** Who asks to join the user's groups. */
   incoming: JoinRequest[]
-  /** What the user waits for. It is missing until the server has answered. */
+  /** The user's own requests to join. It is undefined until the server has answered. */
   own?: OwnJoinRequest[]
   reload: () => void
 }
@@ -21,7 +21,10 @@ export function useRequestsFor({ id, members }: { id: string; members: readonly 
   return useRequests().incoming.filter(({ convoId, did }) => convoId === id && !members.includes(did))
 }
 
-/** Changes when the device has joined a conversation or gained a role, or knows other members of one that people ask to join. */
+/**
+ * Returns a key that changes when the requests must be loaded again: when the device joins a conversation, the user
+ * becomes an admin, or the number of members changes in a conversation that has requests.
+ */
 function standingOf(me: Catbird, { incoming }: Pick<Requests, 'incoming'>): string {
   const joined = me.conversations().filter(({ info }) => info.status === 'active')
   const asked = joined.filter(({ id }) => incoming.some(({ convoId }) => convoId === id))
@@ -32,7 +35,7 @@ function standingOf(me: Catbird, { incoming }: Pick<Requests, 'incoming'>): stri
 /** Keeps the requests of the account up to date. */
 export function useLoadedRequests(me: Catbird): Requests {
   const { value, reload } = useLoaded(async () => {
-    if (!me.online) throw new Error('the requests are on the server') // The last ones stay.
+    if (!me.online) throw new Error('the requests are on the server') // The previous result is kept.
     const [incoming, own] = await Promise.all([me.joinRequests({ all: true }), me.ownJoinRequests({ ended: true })])
     return { incoming, own }
   }, [me])

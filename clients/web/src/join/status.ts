@@ -1,4 +1,4 @@
-// What the server says about a link, so that nobody creates an account or waits in vain.
+// Checks a link at the server, so that nobody creates an account or waits for a link that cannot work.
 import { checkLink, readJoinLink, type LinkStatus, type Options, type PrivateService } from '@catbird/client'
 import { forgetLink } from '../platform/keptlink.js'
 import { isolate, plain } from '../text/text.js'
@@ -6,13 +6,13 @@ import { sentences, t } from '../text/translate.js'
 import { useLoaded } from '../ui/hooks.js'
 
 export interface Checked {
-  /** Whether the check has succeeded or failed. After a failure, the link counts as working. */
+  /** Whether the check has finished. If the check itself failed, the link counts as working. */
   isDone: boolean
   hasEnded: boolean
   status?: LinkStatus
 }
 
-/** Checks the link in `route`, if there is one. A link that has ended is no longer kept. */
+/** Checks the link in `route`, if there is one. If the link has ended, the browser forgets it. */
 export function useLinkCheck(route: string | undefined, options: () => Promise<Pick<Options, 'service'>>): Checked {
   async function load() {
     if (!route) return undefined
@@ -30,7 +30,7 @@ export const linkHasEnded = () => t('This link has expired or was turned off. As
 export const whomToAsk = ({ contact }: Partial<PrivateService>) =>
   contact ? t('Ask {contact}.', { contact: isolate(plain(contact)) }) : t('Ask whoever runs this chat.')
 
-/** Returns what would stop somebody who does not use the service yet. */
+/** Returns why the link will not work for somebody who does not use the service yet, or undefined if it will. */
 export function obstacleOf({ hasEnded, status }: Checked): string | undefined {
   if (hasEnded) return linkHasEnded()
   if (status?.privateService?.mayInvite === false)

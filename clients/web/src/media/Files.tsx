@@ -22,7 +22,7 @@ interface FilesProps extends Props {
 }
 
 const MAX_PER_ROW = 3
-/** The last one counts the rest, which the viewer shows. */
+/** A message shows at most this many pictures. The last tile counts the others, which the viewer shows. */
 const MAX_TILES = 6
 
 /** Spreads pictures evenly, so that none is left alone in the last row. */

@@ -8,7 +8,7 @@ import { isVoice, save, useDownload } from './downloads.js'
 import { Frame, usePreviewUrl } from './Frame.js'
 import { pauseOthers, Voice } from './Voice.js'
 
-/** The browser's controls need this much. */
+/** The browser's media controls need at least this many pixels. */
 const [MIN_WIDTH, MIN_HEIGHT] = [200, 120]
 
 interface Props {
@@ -30,10 +30,10 @@ export function Player({ chat, file, children }: Props) {
   useLayoutEffect(() => {
     // The button that had the focus is gone.
     if (document.activeElement === document.body) element.current?.focus({ preventScroll: true })
-    // Safari refuses that if the click was too long ago. The controls then start it.
+    // Safari refuses to play if the click was too long ago. The user then starts playback with the controls.
     element.current?.play().catch(() => undefined)
   }, [url])
-  // The device fetches a file of this size anyway, and only the file has the length.
+  // A voice note loads without a click. The device fetches such small files anyway, and only the file has the length.
   useLayoutEffect(() => {
     if (isVoice(file)) toggle()
   }, [])
@@ -81,7 +81,7 @@ export function Player({ chat, file, children }: Props) {
       poster={poster}
       playsInline
       onLoadedData={({ currentTarget }) => {
-        // A browser that knows only the codec of the sound plays that, and reports no error.
+        // A browser that supports only the audio codec plays the sound, and reports no error.
         if (currentTarget.videoWidth === 0) setBroken(true)
       }}
     />

@@ -9,7 +9,7 @@ import { slidesOf, type Slide } from './gallery.js'
 /** Chromium drops downloads beyond ten in a second. */
 const PAUSE_MS = 150
 
-/** As in picture-2026-05-01-143005.jpg, with the local time of the message. Its further files get a number. */
+/** Returns a name such as picture-2026-05-01-143005.jpg, with the message's local time. Later files get a number. */
 export function datedName({ entry, file, index }: Slide): string {
   const at = new Date(entry.at)
   const local = new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString()
@@ -21,7 +21,7 @@ export function datedName({ entry, file, index }: Slide): string {
   return `${stem}-${time}${index > 0 ? `-${String(index + 1)}` : ''}.${extension}`
 }
 
-/** A voice note's player has no room for a button that saves it. */
+/** Saves a voice note. Other places call this, because the voice note's player has no room for a button. */
 export async function saveVoice(chat: Conversation, entry: MessageEntry): Promise<void> {
   for (const [index, file] of entry.files.entries()) {
     if (!isVoice(file)) continue
@@ -53,7 +53,7 @@ export async function saveAll(chat: Conversation, entry: MessageEntry): Promise<
   if (failed.length === 0) toast(t('The photos are in your downloads.'))
 }
 
-/** An iPhone takes one download at a time. Its share sheet takes all, but only shortly after a tap. */
+/** Opens the share sheet. An iPhone allows one download at a time, but shares many files shortly after a tap. */
 async function shareToPhotos(files: File[]): Promise<void> {
   const question = { title: t('Save all'), text: t('The photos are ready.'), action: t('Save'), harmless: true }
   if (!navigator.userActivation.isActive && !(await confirm(question))) return

@@ -11,16 +11,16 @@ interface Props {
   entry: MessageEntry
   /** The search whose words are marked. */
   query?: string
-  /** For how many deleted messages it stands. */
+  /** The number of deleted messages that this entry stands for. */
   stubs?: number
   onEnlarge: (slide: Slide) => void
-  /** The message is about to grow. */
+  /** Called before the message expands. */
   onExpand: () => void
-  /** What follows on the last line. */
+  /** Content that is shown at the end of the last line. */
   children: ComponentChildren
 }
 
-/** What a message says. */
+/** The content of a message. */
 export function Body(props: Props) {
   const { chat, entry, query, onEnlarge, children } = props
   return (

@@ -13,11 +13,14 @@ import { rich } from '../ui/rich.js'
 
 const DAY_MS = 86_400_000
 
-/** In a large group, somebody always has a new device, so only admins are reminded of that. */
+/**
+ * Reports whether the user gets reminders about delivery. In a large group only admins do, because somebody there
+ * always has a new device.
+ */
 export const mindsDelivery = (info: ConversationInfo, did: string): boolean =>
   info.admins.includes(did) || isSmall(info)
 
-/** Reports whether to remind the user of messages that a member may lack, and returns how to stop that for a day. */
+/** Returns whether to remind the user of messages that a member may lack, and a function to dismiss that for a day. */
 export function useReminder(info: ConversationInfo): [isDue: boolean, dismiss: () => void] {
   const { me } = useSession()
   const [isDismissed, dismiss] = useDismissed('copies', info.id, DAY_MS)
@@ -25,8 +28,8 @@ export function useReminder(info: ConversationInfo): [isDue: boolean, dismiss: (
 }
 
 /**
- * Returns the offer for one message or for all, what else to know before sending it, and the button. Copies come first.
- * Posting anew takes its own tap, because those who have joined since read that too.
+ * Returns the offer for one message or for all, a note to show with it, and the button. The button sends copies first.
+ * Posting messages anew takes another tap, because members who joined later can read those too.
  */
 function useOffer(chat: Conversation, entry?: MessageEntry) {
   const { me } = useSession()
@@ -79,7 +82,7 @@ export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEnt
   )
 }
 
-/** A share that is due comes first, because it usually has the same messages, and those of the other members too. */
+/** The bar for sending copies. It waits while a share is due, because a share usually includes the same messages. */
 export function CopiesBar({ chat }: { chat: Conversation }) {
   const info = useInfo(chat)
   const [isDue, dismiss] = useReminder(info)

@@ -35,19 +35,19 @@ const queueForward = (
       .then(resolve, reject)
   })
 
-/** A conversation may be replaced while the dialog is open. */
+/** Returns the newest successor of a conversation, which may be replaced while the dialog is open. */
 function latest(me: Catbird, chat: Conversation): Conversation {
   const successor = me.conversations().find(({ id }) => id === chat.info.replacedBy)
   return successor ? latest(me, successor) : chat
 }
 
-/** Asks to which conversations a message goes, or only its file at the index `file`. */
+/** Asks where to forward a message. With `file`, it forwards only the file at that index. */
 export function ForwardDialog({ from, entry, file }: { from: Conversation; entry: MessageEntry; file?: number }) {
   const session = useSession()
   const { hide } = useShell()
   const [query, setQuery] = useState('')
   const [chosen, setChosen] = useState<Conversation[]>([])
-  // It is undefined until a file has turned out to keep its metadata.
+  // Whether to forward files unchanged. It is undefined until a file's metadata has turned out to be unremovable.
   const [asFile, setAsFile] = useState<boolean>()
   const action = useAction()
   const title = ({ info }: Conversation) => titleOf(info, session)
@@ -86,7 +86,7 @@ export function ForwardDialog({ from, entry, file }: { from: Conversation; entry
           cause,
         })
       })
-      drop(chat) // Another attempt leaves it out.
+      drop(chat) // A retry must not forward to this conversation again.
     }
     if (!signal.aborted) hide()
     toast(

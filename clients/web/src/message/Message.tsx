@@ -42,7 +42,7 @@ const explainFailure = ({ error, files }: MessageEntry): string =>
 const partlyMissed = (names: string[]) =>
   t('Sent, but not to a device of {names} that had yet to join.', { names: formatList(names) })
 
-/** An edit or a deletion that still waits makes its message look pending. */
+/** A message with an unsent edit or deletion is shown as pending. */
 const shownStatus = ({ status, pendingChange }: MessageEntry) =>
   status === 'sent' && pendingChange && pendingChange !== 'reaction' ? 'pending' : status
 
@@ -51,7 +51,7 @@ export interface MessageActions {
   openMenu: (entry: MessageEntry, anchor: Element) => void
   jumpTo: (id: string) => void
   enlarge: (slide: Slide) => void
-  /** The message is about to grow. */
+  /** Called before the message expands. */
   expand: () => void
 }
 
@@ -65,7 +65,7 @@ interface Props {
   writable: boolean
   /** The search that has led to this message. Its words are marked. */
   query?: string
-  /** For how many deleted messages it stands. */
+  /** The number of deleted messages that this entry stands for. */
   stubs?: number
   actions: MessageActions
 }

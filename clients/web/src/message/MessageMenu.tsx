@@ -145,7 +145,7 @@ export function MessageMenu({ chat, entry, anchor, onReport, onClose }: Props) {
   )
 }
 
-/** What a mouse shows as tooltips. */
+/** The details of a message that mouse users see in tooltips. */
 function Facts({ entry }: { entry: MessageEntry }) {
   const { me, shortNameOf } = useSession()
   const names = (dids: string[]) => {

@@ -16,7 +16,7 @@ interface Props {
   query?: string
 }
 
-/** An open or a closed poll, with one count at most. */
+/** An open or a closed poll. It shows one set of totals, or none if the device may lack votes and has no result. */
 export function Poll({ chat, entry, poll, query }: Props) {
   const { me, shortNameOf } = useSession()
   const info = useInfo(chat)
@@ -39,7 +39,8 @@ export function Poll({ chat, entry, poll, query }: Props) {
     if (!(await confirm({ title: t('Close this poll?'), text, action: t('Close poll') }))) return
     await chat.closePoll(entry.id, t('Result:'))
     if (!mayPost(chat.info, me.did)) return
-    // An edit notifies nobody. This has no answer's text, because it outlasts a deletion of the poll.
+    // Closing is an edit, which notifies nobody, so a reply announces it. The reply quotes no answer, because it
+    // remains if the poll is deleted.
     await chat.post({ text: t('The poll is closed.'), replyTo: entry.id })
   }
   return (
@@ -56,7 +57,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
               checked={voters.includes(me.did)}
               disabled={!isOpen}
               onClick={event => {
-                event.preventDefault() // The entry decides what is ticked.
+                event.preventDefault() // The stored entry, not the click, determines what is ticked.
                 chat.vote(entry.id, i, !voters.includes(me.did)).catch(toast)
               }}
             />

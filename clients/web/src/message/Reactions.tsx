@@ -21,7 +21,7 @@ const isSame = (a: string, b: string) => emojiKey(a) === emojiKey(b)
 const optionOf = (entry: MessageEntry, emoji: string) =>
   entry.poll?.options.findIndex(option => isSame(option.emoji, emoji)) ?? -1
 
-/** Leaves out the votes, which a poll shows itself. */
+/** Returns a message's reactions without the votes, which a poll shows itself. */
 export const reactionsTo = (entry: MessageEntry) => entry.reactions.filter(({ emoji }) => optionOf(entry, emoji) < 0)
 
 export function toggleReaction(chat: Conversation, did: string, entry: MessageEntry, emoji: string): void {
@@ -32,7 +32,7 @@ export function toggleReaction(chat: Conversation, did: string, entry: MessageEn
   else (isSet ? chat.unreact(entry.id, emoji) : chat.react(entry.id, emoji)).catch(toast)
 }
 
-/** A click adds or removes a reaction. A finger gets no tooltip, so a tap shows who has reacted instead. */
+/** A click adds or removes a reaction. Touch screens have no tooltips, so there a tap shows who has reacted. */
 export function Reactions({ chat, entry, writable }: Props & { writable: boolean }) {
   const { me, shortNameOf } = useSession()
   const { show } = useShell()

@@ -1,3 +1,3 @@
-// What load.tsx fetches.
+// The entry point of the code that load.tsx loads on demand.
 export { ForwardDialog } from './Forward.js'
 export { ReportDialog } from './ReportDialog.js'

@@ -8,7 +8,10 @@ export interface Shortfall extends Pick<MessageEntry, 'missedBy' | 'partlyMissed
   isTotal: boolean
 }
 
-/** In a large group, a message counts as delivered although some lack it. Its admins find those in the member list. */
+/**
+ * Returns who is reported to have missed a message. In a large group, a message counts as delivered although some
+ * members lack it. Admins find those members in the member list.
+ */
 export function shortfallOf(
   { missedBy, partlyMissedBy }: MessageEntry,
   info: ConversationInfo,

@@ -21,7 +21,7 @@ function useIsOn(account: Account): boolean {
   return usePreference(account, 'notifications') === 'on' && canNotify() && Notification.permission === 'granted'
 }
 
-/** Call it from a click, or the browser does not ask. */
+/** Turns notifications on. Call it from a click, or the browser does not ask for permission. */
 async function turnOn(account: Account): Promise<void> {
   const permission = await Notification.requestPermission()
   if (permission === 'denied') toast(blockedText())
@@ -116,7 +116,7 @@ export function NotificationBanner() {
   )
 }
 
-/** This button stands below the chats until the user has decided, and takes no room from them. */
+/** The button that turns notifications on. It appears below the chats until the user has decided. */
 export function NotificationOffer() {
   const { account } = useShell()
   const choice = usePreference(account, 'notifications')
@@ -129,7 +129,7 @@ export function NotificationOffer() {
   )
 }
 
-/** For somebody who waits to be let in, and may have no conversation yet. */
+/** Suggests notifications to a user who waits to be let in, and may have no conversation yet. */
 export function NotifyMe() {
   const { account, show } = useShell()
   const on = useIsOn(account)
@@ -149,7 +149,7 @@ export function NotifyMe() {
   )
 }
 
-/** For somebody who shares a link. A phone shows no banner inside a conversation. */
+/** Suggests notifications to a user who shares a link, because a phone shows no banner inside a conversation. */
 export function NotifyOfRequests() {
   const { account } = useShell()
   if (useIsOn(account) || !canNotify() || Notification.permission === 'denied') return null
@@ -168,7 +168,7 @@ function explain(on: boolean, problem: string, hasTestFailed: boolean): string {
     : t('Also when Catbird is closed.')
 }
 
-/** The section of the settings. */
+/** The section of the settings for notifications. */
 export function NotificationSettings() {
   const { me } = useSession()
   const { account } = useShell()

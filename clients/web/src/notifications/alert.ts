@@ -1,4 +1,4 @@
-// Words and shows a notification. An open page and the service worker both use it, so that a message alerts once.
+// Composes and shows a notification. An open page and the service worker both use this file, so a message alerts once.
 import type { MessageSummary, Person } from '@catbird/client'
 import { countUnread } from '../text/format.js'
 import { lookOf } from '../text/lookalike.js'
@@ -12,17 +12,20 @@ import { changeRecipients, inTurn, type Alerted, type Recipient } from './recipi
 const MAX_ALERTED = 200
 /** A push service keeps a push for this long. */
 const REMEMBER_MS = 86_400_000
-/** A lower seq is an earlier message, unless the server was restored. So it counts as one only for this long. */
+/**
+ * For this long after an alert, a lower seq counts as an earlier message. Later it may be a new message on a restored
+ * server.
+ */
 const OVERTAKEN_MS = 600_000
 
 export interface Alert {
   title: string
   body: string
-  /** The user has already read or muted it. */
+  /** The user has already read the message, or has muted the conversation. */
   settled?: boolean
-  /** It is about a whole invitation, so the later messages in that make no sound. */
+  /** The alert is about an invitation, so later messages in that conversation make no sound. */
   once?: boolean
-  /** It is a mention in a muted conversation. */
+  /** The message is a mention in a muted conversation. */
   passesMute?: boolean
 }
 
@@ -39,7 +42,7 @@ interface Content extends MessageSummary {
   name: string
   direct: boolean
   invitation: boolean
-  /** The unread messages of the conversation, of which this is the last. */
+  /** The number of unread messages in the conversation, of which this message is the last. */
   unread: number
   expiresAt?: string
   /** For a direct invitation, the name of a group that its sender is in. */
@@ -48,7 +51,7 @@ interface Content extends MessageSummary {
 
 export const countNew = (unread: number): string => (unread > 1 ? countUnread(unread) : t('New message'))
 
-/** Without the other people, any name may have a twin. */
+/** Names a person. Without `people` to compare with, any name may be ambiguous, so the handle is included. */
 function nameIn(person: Person, people?: Person[]): string {
   const look = lookOf(person.displayName ?? '')
   const hasTwin = people?.some(other => other.did !== person.did && lookOf(other.displayName ?? '') === look) ?? true
@@ -80,9 +83,9 @@ export function wordAlert(
     did => people?.find(person => person.did === did),
     person => nameIn(person, people),
   )
-  // A closed app cannot take a notification back in time.
+  // The text of a disappearing message is hidden, because a closed app cannot remove the notification in time.
   const message = expiresAt ? t('Disappearing message') : wordSummary(named)
-  // The end of a long text is cut off too.
+  // The count comes first, because the end of a long text is cut off.
   return { title, body: unread > 1 ? t('({count, number} new) {message}', { count: unread, message }) : message }
 }
 
@@ -95,8 +98,8 @@ function covers(last: Alerted, seq: number): boolean {
 }
 
 /**
- * Replaces the notification of a conversation. If the message has alerted before, a page only corrects the text.
- * A push must show something, and does that silently.
+ * Replaces the notification of a conversation. If the message has already alerted, a page only corrects the text. A
+ * push must always show a notification, so it repeats the earlier one silently.
  */
 export function showAlert(
   registration: ServiceWorkerRegistration,
@@ -115,7 +118,7 @@ export function showAlert(
       (await registration.getNotifications({ tag: convoId })).some(one => dataOf(one).kind === 'mention')
     const isNew = !keepsMention && (!last || !covers(last, seq))
     const earlier = isNew ? [] : await registration.getNotifications({ tag: convoId })
-    // Safari can have several, because it does not close one within 30 seconds.
+    // Safari can have several notifications with one tag, because it closes none in its first 30 seconds.
     const [shown] = earlier.sort((a, b) => (dataOf(b).seq ?? 0) - (dataOf(a).seq ?? 0))
     const isOutdated = shown && dataOf(shown).seq === seq && shown.body !== alert.body
     if (!isNew && source === 'page' && !isOutdated) return
@@ -131,14 +134,14 @@ export function showAlert(
   })
 }
 
-/** Lets a conversation that the account has left alert anew, as with another invitation. */
+/** Forgets the alerts of a conversation that the account has left, so that a new invitation to it alerts again. */
 export function forgetAlerts(storeName: string, convoId: string): Promise<void> {
   return changeRecipients(({ [storeName]: recipient }) => {
     if (recipient) recipient.alerted = recipient.alerted.filter(other => other.convoId !== convoId)
   })
 }
 
-/** Closes the notification of one conversation, or all of the device. */
+/** Closes the notification of one conversation, or all notifications of the device. */
 export async function closeAlerts(
   registration: ServiceWorkerRegistration | undefined,
   storeName: string,

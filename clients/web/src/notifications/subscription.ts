@@ -12,8 +12,8 @@ export const canNotify = (): boolean => 'serviceWorker' in navigator && 'Notific
 export const pushOptions = (url: string) => ({ url: url + routeOf('{convoId}'), maxSize: 4096 })
 
 /**
- * Returns the browser's subscription. Tabs take turns, or one could end what another has just made. A browser that
- * cannot reach its push service may never answer.
+ * Returns the browser's subscription. Tabs take turns, because one could otherwise end a subscription that another has
+ * just made. The call has a timeout, because a browser that cannot reach its push service may never answer.
  */
 export async function renewIn(registration: ServiceWorkerRegistration, serverKey: string, ended?: string) {
   const signal = AbortSignal.timeout(TIMEOUT_MS)

@@ -3,16 +3,16 @@ import type { Catbird } from '@catbird/client'
 import { isBeingSent, watchDrafts } from '../drafts/draft.js'
 import { t } from '../text/translate.js'
 
-/** Without an `alert`, nothing waits any more, or the user is back. */
+/** A report to the service worker. It has no `alert` if everything is sent, or if the user has returned. */
 export interface Unsent {
   storeName: string
   alert?: { convoId: string; title: string; body: string }
 }
 
-/** It returns a function that stops. */
+/** Reports unsent messages to the service worker while the page is hidden. Returns a function that stops watching. */
 export function watchUnsent(me: Catbird, storeName: string): () => void {
   let registration: ServiceWorkerRegistration | undefined
-  /** The conversations that wait, while the page is hidden. */
+  /** The conversations that have unsent messages while the page is hidden. */
   const waiting = new Set<string>()
   let reported: string | undefined
   function report() {

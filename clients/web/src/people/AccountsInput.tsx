@@ -16,7 +16,7 @@ interface Props {
   value: string[]
   onChange: (accounts: string[]) => void
   label?: string
-  /** The members of the group, who are not suggested. With them, the list waits until the field is used. */
+  /** The group's members, who are not suggested. If this is set, the list appears only once the field is used. */
   members?: readonly string[]
 }
 

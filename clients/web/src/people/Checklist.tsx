@@ -17,7 +17,7 @@ interface Props {
   onChange: (chosen: string[]) => void
 }
 
-/** Ticks people whom the app knows, one by one or a whole group at once. */
+/** A checklist of known people, in which the user selects single people or a whole group. */
 export function Checklist({ found, chosen, members, onChange }: Props) {
   const session = useSession()
   const { me } = session
@@ -71,7 +71,7 @@ export function Checklist({ found, chosen, members, onChange }: Props) {
           )}
         </div>
       )}
-      {/* It keeps its room, so that no row moves under the finger. */}
+      {/* The count always takes up its space, so that no row moves under the finger. */}
       <div class="checklist-count">
         <small role="status">
           {chosen.length > 0 && t('{count, plural, one {# person} other {# people}} chosen', { count: chosen.length })}

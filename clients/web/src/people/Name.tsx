@@ -1,7 +1,9 @@
 import { useSession } from '../session/session.js'
 import { t } from '../text/translate.js'
 
-/** The name and handle of an account, or with `short` its name. It cannot change the direction of the text around it. */
+/**
+ * An account's name and handle, or with `short` only its name. It cannot change the direction of the text around it.
+ */
 export function Name({ did, short }: { did: string; short?: boolean }) {
   const { me, nameOf, shortNameOf } = useSession()
   return <bdi>{did === me.did ? t('You') : short ? shortNameOf(did) : nameOf(did)}</bdi>

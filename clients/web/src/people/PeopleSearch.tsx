@@ -4,7 +4,7 @@ import { t } from '../text/translate.js'
 import { MAX_QUERY_LENGTH } from '../text/words.js'
 import { byName, findPeople } from './find.js'
 
-/** A longer list can be searched. */
+/** A list with more people than this gets a search field. */
 export const SHORT_LIST = 10
 
 /** Returns people in the order of their names, and for a long list a field that narrows it. */
@@ -40,7 +40,7 @@ export function SearchField({ label, value, onChange }: Props) {
         onChange(event.currentTarget.value)
       }}
       onKeyDown={event => {
-        if (event.key === 'Enter') event.preventDefault() // It would submit a form around the list.
+        if (event.key === 'Enter') event.preventDefault() // Enter would submit a form around the list.
       }}
     />
   )

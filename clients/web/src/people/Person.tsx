@@ -16,14 +16,14 @@ export function ChatFace({ info }: { info: ConversationInfo }) {
   return <Avatar name={titleOf(info, session)} picture={info.picture} />
 }
 
-/** The title of a conversation where the user chooses one. That of a direct one has the whole handle. */
+/** A conversation's title in a list to choose from. The title of a direct conversation has the whole handle. */
 export function ChatName({ info }: { info: ConversationInfo }) {
   const session = useSession()
   if (info.directWith) return <Who did={info.directWith} stacked />
   return <bdi class="ellipsis">{titleOf(info, session)}</bdi>
 }
 
-/** The display name with the handle, or only the handle. The name is shortened first, and the handle never. */
+/** The display name with the handle, or only the handle. If space is short, the name is cut off, never the handle. */
 export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
   const { handleOf, personOf } = useSession()
   const { displayName } = personOf(did)
@@ -40,7 +40,7 @@ export function Who({ did, stacked }: { did: string; stacked?: boolean }) {
   )
 }
 
-/** The handle that belongs beside a display name. Without such a name, it is already shown in its place. */
+/** The handle beside a display name. It renders nothing without a display name, because the handle then replaces it. */
 export function Handle({ did }: { did?: string }) {
   const { handleOf, personOf } = useSession()
   const { handle, displayName } = did ? personOf(did) : {}

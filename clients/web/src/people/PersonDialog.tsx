@@ -11,7 +11,7 @@ import { Dialog, toast } from '../ui/index.js'
 import { Face, Who } from './Person.js'
 import { deleteMessages, mayRemove, removeMember } from './removal.js'
 
-/** Somebody who has written in a group. */
+/** The dialog about a person who has written in a group. */
 export function PersonDialog({ chat, did }: { chat: Conversation; did: string }) {
   const session = useSession()
   const { hide } = useShell()

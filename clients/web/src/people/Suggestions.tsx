@@ -5,7 +5,7 @@ import { byName, findPeople } from './find.js'
 import { Face, Who } from './Person.js'
 
 const MAX_SHOWN = 5
-/** Each one whose name the device has yet to store costs a lookup. */
+/** Limits the known people, because each person whose name is not stored yet needs a lookup. */
 const MAX_KNOWN = 500
 
 /** Returns the people with whom the user shares a conversation, those of the most recent ones first. */

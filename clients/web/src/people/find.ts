@@ -5,7 +5,7 @@ import { MAX_QUERY_LENGTH, search } from '../text/words.js'
 
 type Names = Pick<Session, 'nameOf' | 'personOf'>
 
-/** Each person whose name the app has yet to learn costs a lookup. */
+/** Sorts DIDs by name. Each name that the app does not have yet needs a lookup. */
 export function byName(dids: readonly string[], { nameOf, personOf }: Names): string[] {
   const collator = new Intl.Collator(currentLanguage(), { numeric: true })
   return dids
@@ -14,7 +14,9 @@ export function byName(dids: readonly string[], { nameOf, personOf }: Names): st
     .map(({ did }) => did)
 }
 
-/** Keeps the words of a name, however it was typed or pasted: "Müller, Zoë", "@zoe.test", or as the app shows it. */
+/**
+ * Extracts the words from a typed or pasted name, such as "Müller, Zoë", "@zoe.test", or a name as the app shows it.
+ */
 const wordsIn = (typed: string) =>
   typed
     .replace(/^\S*\/profile\//, '')
@@ -23,10 +25,10 @@ const wordsIn = (typed: string) =>
     .replace(/[^\p{L}\p{M}\p{N}\p{So}\p{Cf}.]|\.(?![\p{L}\p{N}])/gu, ' ')
     .slice(0, MAX_QUERY_LENGTH)
 
-/** Adds the name without its gaps, as in ONeil. */
+/** Adds a spelling without spaces, hyphens and apostrophes, so that ONeil finds O'Neil. */
 const spellingsOf = (name: string) => `${name} ${name.replace(/[\s'’-]/g, '')}`
 
-/** Returns those who have every typed word in their name, handle or `more`. Equal matches keep their order. */
+/** Returns the people who have every typed word in their name, handle or `more`. Equal matches keep their order. */
 export function findPeople(
   dids: readonly string[],
   typed: string,

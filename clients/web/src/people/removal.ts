@@ -8,7 +8,7 @@ import { confirm, toast } from '../ui/index.js'
 export const mayRemove = ({ info }: Conversation, self: string, did: string): boolean =>
   may(info, self, 'remove') && info.members.includes(did) && (!info.admins.includes(did) || info.admins.includes(self))
 
-/** Asks, and removes the member. */
+/** Removes a member after the user has confirmed. */
 export async function removeMember(
   { me, nameOf }: Session,
   chat: Conversation,
@@ -39,7 +39,7 @@ export async function removeMember(
   if (confirmed) await remove()
 }
 
-/** Asks, and deletes what a former member has written. */
+/** Deletes a former member's messages after the user has confirmed. */
 export async function deleteMessages(
   { nameOf }: Session,
   chat: Conversation,
@@ -55,7 +55,10 @@ export async function deleteMessages(
   await chat.deleteMessagesOf(did)
 }
 
-/** Only an admin undoes a removal. A device that has not seen how a membership ended cannot rule a removal out. */
+/**
+ * Reports whether the user may add a former member again. Only an admin may undo a removal. If the device has not seen
+ * how the membership ended, it assumes a removal.
+ */
 export const mayBringBack = ({ admins }: ConversationInfo, self: string, { did, by }: Departure): boolean =>
   admins.includes(self) || by === did
 

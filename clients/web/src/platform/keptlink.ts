@@ -17,7 +17,7 @@ function readKept(): { link: string; age: number } {
 
 export const keepsInvitation = (): boolean => readJoinLink(readKept().link) !== undefined
 
-/** With the `secret` of an invitation, it forgets only that one. */
+/** Forgets the kept link. If `secret` is given, it forgets the link only if that is the link's secret. */
 export function forgetLink(secret?: string): void {
   if (!secret || secret === readJoinLink(readKept().link)?.secret) localStorage.removeItem(KEY)
 }
@@ -27,7 +27,7 @@ export function keepLink(): void {
   else forgetLink()
 }
 
-/** Puts the kept link back into the address, unless that has another one. */
+/** Puts the kept link back into the address, unless the address already has another link. */
 export function restoreLink(isSignedIn: boolean): void {
   const { link, age } = readKept()
   if (!link || (age > KEEP_MS && !(isSignedIn && keepsInvitation()))) forgetLink()

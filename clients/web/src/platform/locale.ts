@@ -5,7 +5,7 @@ import { catalogFile, ENGLISH, pickLanguage } from '../text/languages.js'
 import { setLanguage, type Catalog } from '../text/translate.js'
 import { useRefresh } from './refresh.js'
 
-/** It belongs to the browser, not to an account, so that the sign-in page has it too. */
+/** The language is stored for the browser, not for an account, so that the sign-in page uses it too. */
 const KEY = 'catbird/language'
 const CHANGED = 'catbird-locale'
 const TIMEOUT_MS = 10_000
@@ -28,7 +28,7 @@ async function fetchCatalog(tag: string): Promise<Catalog> {
   if (tag === ENGLISH) return {}
   const response = await fetch(catalogFile(tag), { signal: AbortSignal.timeout(TIMEOUT_MS) })
   if (!response.ok) throw new Error(`the catalog ${tag} cannot be loaded`)
-  // On a first visit, the request has not passed the service worker.
+  // On a first visit, this request bypassed the service worker, so the worker must be told to cache the catalog.
   if ('serviceWorker' in navigator)
     void navigator.serviceWorker.ready.then(({ active }) => active?.postMessage({ language: tag }))
   return (await response.json()) as Catalog
@@ -41,7 +41,7 @@ function announce(): void {
   dispatchEvent(new Event(CHANGED))
 }
 
-/** Loads and shows a new choice, or else the stored one. Calls take turns, so that the last one wins. */
+/** Loads and applies the chosen language, or else the stored one. Calls run in order, so the last choice wins. */
 function apply(choice?: string): Promise<void> {
   const turn = lastTurn.then(async () => {
     const { tag, ...locales } = pickLanguage(choice ?? chosenLanguage(), navigator.languages)

@@ -1,4 +1,4 @@
-// What the page does by itself, with any account or none.
+// The page's setup, which does not depend on an account.
 import { ownRoute } from '../text/ownlinks.js'
 import { followLocale } from './locale.js'
 import { importPart } from './parts.js'
@@ -7,7 +7,7 @@ import { repairWebCrypto } from './webkitgtk.js'
 
 declare global {
   interface Window {
-    /** Set by check.js, which has explained a refusal to the user. */
+    /** Set by check.js. If it is false, check.js has already shown the reason to the user. */
     browserIsSupported?: boolean | Promise<boolean>
     /** The build calls it in the place of import(). */
     catbirdImport?: typeof importPart
@@ -21,7 +21,7 @@ declare global {
 function followKeyboard(viewport: VisualViewport): void {
   const { style, classList } = document.documentElement
   const update = () => {
-    // A user who zooms in also sees only a part of the page, and wants to.
+    // Zooming in also hides a part of the page, but must not change the layout.
     const isCovered = Math.abs(viewport.scale - 1) < 0.01 && viewport.height < document.documentElement.clientHeight - 1
     classList.toggle('covered', isCovered)
     style.setProperty('--visible-top', isCovered ? `${String(viewport.offsetTop)}px` : '')
@@ -31,7 +31,7 @@ function followKeyboard(viewport: VisualViewport): void {
   viewport.addEventListener('scroll', update)
 }
 
-/** A new tab would be Safari's for an app on the Home Screen, where the user is not signed in. */
+/** Opens a link to the app in this page. From the Home Screen, a new tab would open Safari, which is not signed in. */
 function openOwnLinkInPlace(event: MouseEvent): void {
   const link = (event.target as Element).closest<HTMLAnchorElement>('a[target]')
   const route = link && ownRoute(link.href, location.href)
@@ -51,7 +51,7 @@ export async function preparePage(): Promise<boolean> {
   return true
 }
 
-/** Calls `onReturn` when the page is shown again or the network is back, until the result is called. */
+/** Calls `onReturn` when the page is shown again or the network is back. Returns a function that stops watching. */
 export function watchReturns(onReturn: () => void): () => void {
   const controller = new AbortController()
   const { signal } = controller

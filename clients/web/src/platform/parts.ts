@@ -50,12 +50,12 @@ export function importPart(path: string): Promise<unknown> {
   return part
 }
 
-/** Makes all that wait for a part try again now. */
+/** Retries now for every caller that waits for a part. */
 export function retryParts(): void {
   dispatchEvent(new Event(RETRY))
 }
 
-/** Calls `retry` whenever a part that has failed is worth another try. It returns a function that stops. */
+/** Calls `retry` whenever a failed part is worth another try. Returns a function that stops watching. */
 export function watchRetries(retry: () => void): () => void {
   const controller = new AbortController()
   const { signal } = controller

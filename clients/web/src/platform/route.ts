@@ -36,14 +36,14 @@ function goToList(): void {
   isGoingToList = true
 }
 
-/** Makes Back call `close` while this is the topmost layer. It returns a function that stops. */
+/** Makes Back call `close` while this is the topmost layer. Returns a function that removes the layer. */
 export function addLayer(close: () => void): () => void {
   layers.push(close)
   if (!isGoingToList) addEntries()
   return () => void layers.splice(layers.indexOf(close), 1)
 }
 
-/** Takes the route from the address. After a link or a notification, it puts the list below it. */
+/** Reads the route from the address. After a link or a notification, it adds a history entry so Back shows the list. */
 function arrive(): void {
   const state: unknown = history.state
   shown = location.hash
@@ -75,7 +75,7 @@ declare const CloseWatcher: (new (options: { signal: AbortSignal }) => EventTarg
 export const closesDialogs = (): boolean =>
   typeof CloseWatcher === 'function' && navigator.userAgent.includes('Android')
 
-/** Call it once, when the sign-in no longer needs the address. */
+/** Starts to follow the browser's history. Call it once, when the sign-in no longer needs the address. */
 export function followHistory(): void {
   arrive()
   addEventListener('popstate', event => {
@@ -84,7 +84,9 @@ export function followHistory(): void {
   catchBack()
 }
 
-/** Until the next tap, Android's Back skips the entries that a page has added by itself. */
+/**
+ * Handles Android's Back until the next tap. Before a tap, Android skips history entries that the page added itself.
+ */
 function catchBack(): void {
   untouched?.abort()
   if (location.hash === LIST || !closesDialogs() || !CloseWatcher) return

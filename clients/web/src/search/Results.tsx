@@ -15,7 +15,7 @@ import { Finder, MAX_RESULTS, type Result } from './finder.js'
 
 /** A search starts when the user has stopped typing for this long. */
 const DELAY_MS = 150
-/** The mentions of this many people are found by name. Each can cost a lookup. */
+/** The search finds mentions by name for at most this many people, because each name can need a lookup. */
 const MAX_NAMED = 500
 
 function statusOf({ state, results, failure }: Finder): string {
@@ -36,7 +36,7 @@ export function Results({ chat, query }: { chat?: Conversation; query: string })
   const refresh = useRefresh()
   const contacts = new Set((chat ? [chat] : me.inbox()).flatMap(({ info }) => contactsIn(info)))
   const people = [...contacts].slice(0, MAX_NAMED).map(session.personOf)
-  // A name that arrives late starts the search again, if the query has a part of it.
+  // A name that is looked up later restarts the search if it matches a part of the query.
   const named = people.filter(({ displayName = '' }) => matchesIn(displayName, query).length > 0)
   const namedKey = named.map(({ handle }) => handle).join()
   const finder = useMemo(() => new Finder(session, named, chat, query, refresh), [me, chat, query, namedKey])

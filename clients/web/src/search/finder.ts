@@ -14,7 +14,7 @@ export interface Result extends Pick<MessageEntry, 'id' | 'key' | 'sender' | 'at
 
 export class Finder {
   results: Result[] = []
-  /** It is `paused` when a page is full, and there may be more. */
+  /** The search is `paused` when a page of results is full and there may be more. */
   state: 'searching' | 'paused' | 'done' = 'searching'
   failure?: unknown
   readonly #controller = new AbortController()
@@ -33,7 +33,7 @@ export class Finder {
     this.#stream = (chat ?? session.me).search(query, { people, signal: this.#controller.signal })
   }
 
-  /** Returns a function that stops. */
+  /** Starts the search, and returns a function that stops it. */
   start(): () => void {
     const review = (chat: Conversation) => void this.#review(chat)
     const stops = [this.session.me.on('timeline', review), this.session.me.on('forgotten', review)]

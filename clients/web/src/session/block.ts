@@ -4,7 +4,7 @@ import { t } from '../text/translate.js'
 import { confirm } from '../ui/index.js'
 import type { Session } from './session.js'
 
-/** Asks, and blocks somebody whom the user has met in `chat`. Returns false if the user has canceled. */
+/** Blocks somebody from `chat` after the user has confirmed. Returns false if the user cancels. */
 export async function askToBlock({ me, nameOf }: Session, chat: Conversation, did: string): Promise<boolean> {
   const text = chat.info.direct
     ? t('You leave this conversation, and they cannot invite you again.')

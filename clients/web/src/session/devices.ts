@@ -1,4 +1,4 @@
-// Tells the account's other devices from those whose data this browser has lost. The server lists both.
+// Distinguishes the account's other devices from those whose data this browser has lost. The server lists both.
 import type { Catbird, DeviceInfo } from '@catbird/client'
 import { useEffect } from 'preact/hooks'
 import { noteDevices } from '../text/devicenames.js'
@@ -13,7 +13,10 @@ const MAX_UNANSWERED = 10
 const COOKIE_SECONDS = 400 * 86_400
 const CHANGED = 'catbird-devices'
 
-/** A cookie outlasts the eviction of IndexedDB and localStorage. The host receives it, so its name has no DID. */
+/**
+ * Names the cookie with this browser's device ids. A cookie survives the eviction of IndexedDB and localStorage. The
+ * host receives it, so its name contains no DID.
+ */
 function cookieName({ storeName }: Account): string {
   let hash = 0
   for (const char of storeName) hash = (hash * 31 + char.charCodeAt(0)) % 0x10000
@@ -51,7 +54,7 @@ export interface OwnDevices {
   lost: DeviceInfo[]
 }
 
-/** Returns the devices that this browser has never been. */
+/** Returns the devices that were never set up in this browser. */
 export const othersAmong = (devices: DeviceInfo[], account: Account) =>
   devices.filter(({ deviceId }) => !remembered(account).includes(deviceId))
 
@@ -89,10 +92,10 @@ export function useDevices() {
 
 const unanswered = (account: Account) => preference(account, 'newDevices').split('\n').filter(Boolean)
 
-/** Release 0.3 has stored the start of a random id. */
+/** Reports whether a stored entry refers to a device. Release 0.3 stored only the start of a random id. */
 const isEntryOf = (deviceId: string, entry: string) => [deviceId, `Device ${deviceId.slice(0, 8)}`].includes(entry)
 
-/** Makes the app ask whether the user has these devices. It stores that, because the client reports a device once. */
+/** Makes the app ask whether these devices are the user's. The ids are stored, because the client reports each once. */
 export function askAbout(account: Account, deviceIds: string[]): void {
   const all = new Set([...unanswered(account), ...deviceIds])
   setPreference(account, 'newDevices', [...all].slice(-MAX_UNANSWERED).join('\n'))
@@ -104,7 +107,7 @@ export function recognizeDevice(account: Account, deviceId: string): void {
   setPreference(account, 'newDevices', others.join('\n'))
 }
 
-/** Returns those of the devices about which the user has yet to answer. */
+/** Returns the devices that the user has been asked about, and has not answered for yet. */
 export function useUnanswered(devices: DeviceInfo[] = []): DeviceInfo[] {
   const { account } = useShell()
   usePreference(account, 'newDevices')

@@ -6,7 +6,7 @@ import { useShell } from './shell.js'
 const MAX_KEPT = 200
 
 const parse = (stored: string) => JSON.parse(stored || '[]') as [key: string, at: number][]
-/** It outlasts a deleted conversation, and so has only a part of its id. */
+/** A dismissal stays stored after its conversation is deleted, so the key has only a part of the conversation's id. */
 const keyOf = (hint: string, subject: string) => hint + (subject.startsWith('did:') ? subject : subject.slice(-10))
 
 /** Returns a function that reports whether the hint about a subject was dismissed in the last `ms`. */

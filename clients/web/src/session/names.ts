@@ -9,21 +9,23 @@ import type { Session } from './session.js'
 
 const MAX_NAMES = 10_000
 const RETRY_MS = 30_000
-/** The client decides when a lookup is due. Asking it again also repeats one that has failed. */
+/**
+ * How long until the app asks the client again. The client decides whether a lookup is due, and retries failed ones.
+ */
 const ASK_AGAIN_MS = 65_000
 
 interface Entry {
   person: Person
-  /** What its display name looks like. */
+  /** The appearance of the display name, by which look-alike names are detected. */
   look?: string
   staleAt: number
   /** The state of the lookup of its handle. */
   lookup?: 'running' | 'done'
   /** Whether a lookup has ended, with or without a result. */
   wasAsked?: boolean
-  /** Whether it is in an accepted conversation. The client looks up the profiles of only those. */
+  /** Whether the person is in an accepted conversation. The client looks up the profiles of only these people. */
   isContact?: boolean
-  /** For anybody else, the name that the user's own PDS has. It is only ever shown with the handle. */
+  /** For a person who is not a contact, the name from the user's own PDS. It is always shown with the handle. */
   stranger?: { name?: string }
 }
 
@@ -48,7 +50,7 @@ class Names {
     return this.#entry(did).person
   }
 
-  /** Looking up a stranger whom a message mentions would show it the user's address. */
+  /** Returns a mentioned person, unless they are a stranger, to whom a lookup would reveal the user's IP address. */
   mentioned(did: string): Person | undefined {
     return this.#known.has(did) || this.#isContact(did) ? this.get(did) : undefined
   }
@@ -113,9 +115,13 @@ class Names {
     return did === this.me.did || this.me.conversations().some(({ info }) => contactsIn(info).includes(did))
   }
 
-  /** The client renews the stored handle of a contact. That of anybody else serves until a lookup answers. */
+  /**
+   * Loads a stored person. The client refreshes a contact's handle. For others, the stored handle is used until a
+   * lookup succeeds.
+   */
   async #load(entry: Entry): Promise<void> {
-    const stored = await this.me.person(entry.person.did).catch(() => undefined) // The app shows what it has.
+    // On failure, the entry stays as it is.
+    const stored = await this.me.person(entry.person.did).catch(() => undefined)
     if (stored) {
       const { did, handle, displayName, picture } = stored
       this.update({ did, displayName, picture, ...(entry.lookup !== 'done' && handle && { handle }) })
@@ -131,12 +137,15 @@ class Names {
         entry.stranger = { name }
         if (name) this.onChange()
       }
-      this.me.strangerName(entry.person.did).then(show, () => undefined) // The handle serves alone.
+      this.me.strangerName(entry.person.did).then(show, () => undefined) // On failure, only the handle is shown.
     }
     return entry.stranger?.name
   }
 
-  /** Only a timer repeats it: a stranger who hosts its handle must not see when the user opens its request. */
+  /**
+   * Looks up a handle. Only a timer repeats the lookup, because a stranger who hosts their own handle could otherwise
+   * see when the user opens their invitation.
+   */
   async #lookUpHandle(entry: Entry): Promise<void> {
     const { did } = entry.person
     entry.lookup = 'running'
@@ -164,7 +173,7 @@ function isSamePicture({ picture: a }: Person, { picture: b }: Person): boolean 
   return a?.data.length === b?.data.length && (a?.data.every((byte, i) => byte === b?.data[i]) ?? true)
 }
 
-/** Returns the session of a client. It is a new object whenever a person has changed, so that its users render again. */
+/** Returns a client's session. It is a new object whenever a person changes, so that components render again. */
 export function useNamedSession(me: Catbird, account: Account): Session {
   const [version, setVersion] = useState(0)
   const names = useMemo(

@@ -7,7 +7,7 @@ import { useShell } from './shell.js'
 /** A reconnect or a message that is faster than this needs no banner. */
 const BANNER_AFTER_MS = 2000
 
-/** Reports whether a condition has held for long enough to say so. */
+/** Reports whether a condition has held for long enough to be shown to the user. */
 export function useLasting(holds: boolean): boolean {
   const [hasLasted, setLasted] = useState(false)
   useEffect(() => {
@@ -21,10 +21,10 @@ export function useLasting(holds: boolean): boolean {
   return holds && hasLasted
 }
 
-/** Returns `DeviceRemoved` or `AccountDeleted` if that was the server's last word, and otherwise ''. */
+/** Returns `DeviceRemoved` or `AccountDeleted` if the server last reported that state, and otherwise ''. */
 export const useRemoval = (): string => usePreference(useShell().account, 'removal')
 
-/** Reports whether the device has been offline for long enough to say so. */
+/** Reports whether the device has been offline for long enough to tell the user. */
 export function useOffline(): boolean {
   const { me } = useSession()
   const [networked, setNetworked] = useState(true) // A local server also works without a network.

@@ -8,7 +8,7 @@ export const isSmall = ({ members }: ConversationInfo): boolean => members.lengt
 export const isOpen = ({ accepted, status }: ConversationInfo): boolean =>
   accepted && (status === 'active' || status === 'joining')
 
-/** The app requires protection. */
+/** The app lets the user write only in protected conversations. */
 export const canWrite = (info: ConversationInfo): boolean => isOpen(info) && info.protected
 
 export const isMember = ({ status }: ConversationInfo): boolean => status !== 'removed' && status !== 'replaced'
@@ -17,7 +17,10 @@ export const isMember = ({ status }: ConversationInfo): boolean => status !== 'r
 export const isDeserted = ({ directWith, members }: ConversationInfo): boolean =>
   directWith !== undefined && !members.includes(directWith)
 
-/** The device has no keys, and may be about to learn of the account's removal. There is nothing to ask yet. */
+/**
+ * The account accepted on another device, and this device has no keys yet. The account may have been removed since, so
+ * the app asks the user nothing yet.
+ */
 export const isCatchingUp = (info: ConversationInfo): boolean =>
   info.acceptedElsewhere === true && info.status === 'joining'
 

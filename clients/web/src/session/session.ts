@@ -9,11 +9,11 @@ export interface Session {
   me: Catbird
   /** Returns the name with the handle, for strangers and for questions. It never returns the DID. */
   nameOf: (did: string) => string
-  /** Like `nameOf`, but has the handle only if the name is missing or looks like another. Use it in no question. */
+  /** Like `nameOf`, but includes the handle only if the name is missing or ambiguous. Do not use it in questions. */
   shortNameOf: (did: string) => string
-  /** Returns the handle, or words that stand in for it. */
+  /** Returns the handle, or a placeholder if the handle is unknown. */
   handleOf: (did: string) => string
-  /** Returns a message or a summary whose text has the names of those whom it mentions. */
+  /** Returns a message or a summary with names in place of the mentioned handles. */
   withNames: <T extends Mentioning>(content: T) => T
   personOf: (did: string) => Person
 }

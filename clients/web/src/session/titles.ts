@@ -5,7 +5,7 @@ import type { Session } from './session.js'
 
 const NAMED_MEMBERS = 3
 
-/** Returns the title of a conversation. That of a direct one always has the handle, which nobody can choose. */
+/** Returns a conversation's title. A direct conversation's title includes the handle, because a name can be faked. */
 export function titleOf(info: ConversationInfo, session: Session): string {
   return info.directWith ? session.nameOf(info.directWith) : shortTitleOf(info, session)
 }

@@ -18,7 +18,7 @@ async function explainOutdated(choice: string): Promise<string | undefined> {
   return undefined
 }
 
-/** Each language is named in itself, so that somebody who cannot read the current one finds theirs. */
+/** Each language is listed under its own name, so that users who cannot read the current language find theirs. */
 export function LanguageChoice() {
   const [loading, setLoading] = useState<string>()
   const [outdated, setOutdated] = useState<string>()

@@ -29,7 +29,7 @@ function explain(cause: unknown): never {
   throw new Error(text, { cause })
 }
 
-/** It saves only what the user has changed, because other apps share the profile. */
+/** The profile's form. It saves only the changed fields, because other apps share the profile. */
 function Fields({ current, ...props }: Props & { current: CurrentProfile }) {
   const [change, setChange] = useState<PublicProfileChange>({})
   const { displayName = '', picture } = { ...current, ...change }
@@ -76,7 +76,7 @@ function Fields({ current, ...props }: Props & { current: CurrentProfile }) {
   )
 }
 
-/** Shows no form until it knows what the form would replace. */
+/** Loads the current profile, and shows the form only then, so that the user sees what a change would replace. */
 function Editor({ load, ...props }: Props & { load: OwnProfileStore['get'] }) {
   const { value, error, reload } = useLoaded(load, [])
   if (value) return <Fields current={value} {...props} />
@@ -103,8 +103,8 @@ function Editor({ load, ...props }: Props & { load: OwnProfileStore['get'] }) {
 }
 
 /**
- * Follows “I am new here”, which can also end with a sign-in to an existing one. It comes before the app, because
- * other devices remember a missing name for an hour.
+ * Asks for a name after “I am new here”, which can also end with a sign-in to an existing account. This screen comes
+ * before the app, because other devices cache a missing name for an hour.
  */
 export function FirstProfile({ profile, onDone }: { profile: OwnProfileStore; onDone: () => void }) {
   return (

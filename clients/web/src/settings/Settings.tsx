@@ -21,7 +21,9 @@ import { DeleteAccount } from './DeleteAccount.js'
 import { LanguageChoice } from './LanguageChoice.js'
 import { confirmErasing, confirmSignOut } from './signout.js'
 
-/** The page for devices, history, privacy and the account. A removed device has only what needs no server. */
+/**
+ * The page for devices, history, privacy and the account. A removed device shows only what works without the server.
+ */
 export function Settings({ onBack }: { onBack: () => void }) {
   const { me } = useSession()
   const { account, show, hide, perform } = useShell()

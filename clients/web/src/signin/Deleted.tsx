@@ -1,5 +1,5 @@
-// Confirms the deletion of an account. That waits for the reload which ends the session, because a page that was
-// closed while it still had the session would start the account anew.
+// Confirms the deletion of an account. The confirmation appears only after the reload that ends the session. If the
+// user closed the page before that, the remaining session would create the account again.
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { t } from '../text/translate.js'

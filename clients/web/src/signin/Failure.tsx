@@ -165,7 +165,7 @@ export function Failure({ error, account, perform, onRestart, onSignOut, onErase
   )
 }
 
-/** An account that the service refuses keeps control of its data. */
+/** Lets an account that the service refuses export or delete its data. */
 function OwnData({ perform }: Pick<Props, 'perform'>) {
   const { busy, error, run } = useAction()
   const [deleting, setDeleting] = useState(false)

@@ -83,7 +83,7 @@ export const isEmailAddress = (text: string): boolean => EMAIL.test(accountIn(te
 
 type Resolver = Extract<BrowserOAuthClientOptions['handleResolver'], { resolve: unknown }>
 
-/** The library's own resolver takes HandleNotFound, a PDS's answer for its own domains, for a failure. */
+/** Resolves handles. The library's resolver treats HandleNotFound, a PDS's answer for its own domains, as a failure. */
 const resolverAt = (service: string): Resolver => ({
   async resolve(handle, { signal } = {}) {
     const url = new URL('/xrpc/com.atproto.identity.resolveHandle', service)
@@ -96,21 +96,21 @@ const resolverAt = (service: string): Resolver => ({
   },
 })
 
-/** Reports whether the resolver has answered that there is no such account. Any other failure may pass. */
+/** Reports whether the resolver answered that there is no such account. Any other failure may be temporary. */
 function isUnknown({ cause }: OAuthResolverError): boolean {
   return cause instanceof Error && cause.name === 'IdentityResolverError'
 }
 
 /**
- * Returns a function that yields a client whose database is open. iOS closes it in the background, and the library
- * never opens it again.
+ * Returns a function that yields a client whose database is open. iOS closes the database in the background, and the
+ * library never reopens it.
  */
 function keepOpen(options: BrowserOAuthClientOptions): () => Promise<BrowserOAuthClient> {
   let current = new BrowserOAuthClient(options)
   return async () => {
     const tested = current
     try {
-      await tested.serverFactory.dpopNonceCache.get('') // Its other stores hide their errors.
+      await tested.serverFactory.dpopNonceCache.get('') // The library's other stores hide their errors.
     } catch {
       if (current === tested) current = new BrowserOAuthClient(options)
       await tested.dispose()
@@ -119,7 +119,7 @@ function keepOpen(options: BrowserOAuthClientOptions): () => Promise<BrowserOAut
   }
 }
 
-/** What a sign-in takes along. The OAuth library keeps it in the browser, and returns it once. */
+/** The state that a sign-in carries across the redirect. The OAuth library stores it, and returns it once. */
 interface Errand {
   did?: string
   isSignUp?: boolean
@@ -129,7 +129,7 @@ interface Errand {
 export interface Outcome {
   /** Why the sign-in has failed. */
   problem?: string
-  /** What the user has signed in for. */
+  /** The action that needed this sign-in, and that continues after it. */
   pending?: Pending | undefined
   /** Whether the user comes from the sign-in page. */
   isNew?: boolean
@@ -172,7 +172,10 @@ export class OAuth {
     return new OAuth(client, config, metadata.scope?.split(' ') ?? [])
   }
 
-  /** Like signIn, for whatever the user knows. What is no handle leads to the server at which the app creates accounts. */
+  /**
+   * Like signIn, but also accepts a user name or an email address. These lead to the server at which the app creates
+   * accounts.
+   */
   async signInAs(text: string): Promise<void> {
     const account = accountIn(text)
     const server = this.config.signUpUrl
@@ -184,7 +187,8 @@ export class OAuth {
         ),
       )
     if (!server || (!isEmail && /[.:]/.test(account))) return this.signIn(text)
-    // Without a handle, the server's own page asks who the user is. It takes an email address, but not as a hint.
+    // Without a handle, the server's page asks who the user is. That page accepts an email address, but the app cannot
+    // pass one as a login hint.
     const handle = isEmail ? undefined : await this.completeHandle(account, server).catch(() => undefined)
     await this.authorize(handle ?? server, {}, handle ? {} : { fragment: SIGN_IN_FORM }).catch((cause: unknown) => {
       throw cause instanceof OAuthResolverError ? new Error(unreachable(), { cause }) : cause
@@ -238,7 +242,7 @@ export class OAuth {
     { fragment, ...options }: { prompt?: 'create'; fragment?: string } = {},
   ): Promise<void> {
     const client = await this.client()
-    // The profile's scopes add Bluesky to the consent page.
+    // The profile's scopes make the consent page mention Bluesky, so they are requested only when needed.
     const setsProfile = errand.isSignUp ?? errand.pending?.name === 'setProfile'
     const scope = this.scopes.filter(one => setsProfile || !PROFILE_SCOPES.includes(one)).join(' ')
     const url = await client
@@ -286,7 +290,7 @@ export class OAuth {
     return did === session.did ? { pending } : { isNew: did === undefined }
   }
 
-  /** It deletes the tokens even if their server is unreachable. */
+  /** Revokes the session. The stored tokens are deleted even if their server is unreachable. */
   private async revoke(did: string): Promise<void> {
     await (await this.client()).revoke(did).catch(console.warn)
   }

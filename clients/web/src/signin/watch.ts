@@ -12,14 +12,14 @@ const REMOVED = new CatbirdError('DeviceRemoved', 'this device was removed')
 const DELETED = new CatbirdError('AccountDeleted', 'the account was deleted')
 const SIGNED_OUT = new CatbirdError('SignedOut', 'the session has expired')
 
-/** Reports each state of an open client, until the result is called. */
+/** Reports each state of an open client. Returns a function that stops watching. */
 export function watch(me: Catbird, account: Account, report: (state: ClientState) => void): () => void {
   let refusal: CatbirdError | undefined
-  /** Background work, such as the repair of this device's record, waits for a sign-in. */
+  /** Whether background work, such as the repair of this device's record, is waiting for a sign-in. */
   let isSignInDue = false
   const reportSession = () => {
     const needsSignIn = me.signedOut || isSignInDue
-    // The server's last word holds until it says otherwise, also after a start without a connection.
+    // A removal stays stored until the server reports otherwise, so the app also shows it after an offline start.
     const known = preference(account, 'removal')
     const code = me.deviceRemoved ? (me.accountDeleted ? DELETED : REMOVED).code : me.online ? '' : known
     if (code !== known) setPreference(account, 'removal', code)

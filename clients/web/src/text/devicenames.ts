@@ -13,7 +13,7 @@ function translated(name: string): string {
   return parts ? t('{browser} on {system}', { browser: parts.browser, system: parts.system }) : isolate(name)
 }
 
-/** Returns the name of a device, or else `nameOfId`. Two with the same name also say when they were added. */
+/** Returns a device's name, or else `nameOfId`. If two devices share a name, it includes when each was added. */
 export function listedName(deviceId: string, nameOfId: (deviceId: string) => string): string {
   const nameOf = (device: DeviceInfo) => (device.name ? translated(device.name) : nameOfId(device.deviceId))
   const device = listed.find(other => other.deviceId === deviceId) ?? { deviceId }

@@ -41,7 +41,9 @@ const texts = (): Partial<Record<string, string>> => ({
   ArchiveDamaged: t('This file is not a Catbird backup, or it is damaged.'),
 })
 
-/** The library's English message says more than these, so only the other languages use them. */
+/**
+ * General texts for errors. Only other languages use them, because the library's English messages are more specific.
+ */
 const generalTexts = (): Partial<Record<string, string>> => ({
   AccountNotAllowed: t('This service is private. Ask whoever runs this chat to let you in.'),
   ConvoNotFound: t('This conversation is not on this device.'),

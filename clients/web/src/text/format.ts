@@ -19,7 +19,7 @@ const STYLES = {
 const formatters = new Map<string, Intl.DateTimeFormat>()
 let zone = ''
 
-/** Makes later times follow the device's time zone, of whose change no event tells. */
+/** Checks whether the device's time zone has changed, which no event reports. Later times then use the new zone. */
 export function checkTimeZone(): void {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
   if (timeZone !== zone) formatters.clear()
@@ -107,7 +107,7 @@ export const formatRetention = (seconds: number): string =>
     ? withUnit(seconds / YEAR_SECONDS, 'year', { unitDisplay: 'long' })
     : formatTimer(seconds)
 
-/** Keeps the id of a device if an app has chosen it. A random one means nothing to people. */
+/** Returns a device's id if an app has chosen it. A random id means nothing to people, so it gets a placeholder. */
 export const idName = (deviceId: string): string =>
   /^([\da-f-]{24,})?$/.test(deviceId) ? t('Unnamed device') : isolate(deviceId)
 

@@ -47,7 +47,7 @@ const withRegion = (tag: string, preferred: readonly string[]) =>
  */
 export function pickLanguage(chosen: string, preferred: readonly string[]): Locales {
   const own = firstKnown(preferred) ?? ENGLISH
-  // English may only stand in for the browser's language.
+  // English may only be the fallback for a language that the app lacks, so the browser's own format is kept.
   const digits = own === ENGLISH ? undefined : withRegion(own, preferred)
   const tag = firstKnown([chosen])
   if (!tag) return { tag: own, dates: digits, digits }

@@ -10,12 +10,12 @@ export interface Span {
 
 const MAX_URL_LENGTH = 2048
 const SCHEME = /^https?:\/\//i
-/** Without a scheme or `www.`, anything else is more likely a full stop that lacks its space. */
+/** A link without a scheme or `www.` must match this. Other text more likely lacks a space after a full stop. */
 const BARE_DOMAIN = /^[\w.-]+\.[a-z]+([:/?#]|$)/
-/** Countries whose domains are far more often the extension of a file. */
+/** Country domains that are far more often file extensions. */
 const FILE_NAME = /^[\w.-]+\.(md|py|sh|rs|ps|so|cc|mk|ml|tf|gp)$/
 
-/** What ends a link, although the library takes it for a letter. */
+/** Characters that end a link, although the library treats them as letters. */
 const BOUNDARIES = [
   /[\p{C}\p{Extended_Pictographic}`]/gu,
   // The end of a bold link, where no space follows.
@@ -23,11 +23,13 @@ const BOUNDARIES = [
   // Some scripts have no spaces between words.
   /[^\0-\x7f](?=https?:\/\/|www\.)/giu,
   /[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}](?<=(\/\/|www\.)[a-z\d.-]{1,200}\.[a-z]{2,20}.)/gu,
-  // Japanese and Korean attach their particles to the address. Titles, tags and searches mix the scripts themselves.
+  // Japanese and Korean attach particles to an address. Wiki titles, tags and searches are exempt: they mix scripts.
   /[\p{sc=Hira}\p{sc=Hang}](?<=(\/\/|www\.)[!-~]{1,500}[a-zA-Z\d].)(?<!(\/(wiki|w|tags?|hashtag|search)\/|[?&](q|query)=)[!-%'-~]{1,200}.)/gu,
 ]
 
-/** An address between two marks. Otherwise, a mark at its end belongs to it, because ids often end in `_`. */
+/**
+ * An address between two style marks. Any other mark at the end belongs to the address, because ids often end in `_`.
+ */
 const STYLED =
   /(?<![^\s(\x80-\u{10ffff}])([*_~]{0,2}([_~])\*{0,2})((?:https?:\/\/|www\.)\S{1,500}?)(\*{0,2}\2[*_~]{0,2})(?=[.,!?:;)]{0,3}(?:\s|$)|[、。，！？])/giu
 const blank = (text: string) => ' '.repeat(text.length)

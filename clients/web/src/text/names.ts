@@ -11,10 +11,10 @@ interface Doubts {
   withHandle?: boolean
 }
 
-/** Returns the display name, and in doubt the handle too, because anybody can choose any name. */
+/** Returns the display name, with the handle if there is any doubt, because anybody can choose any name. */
 export function wordName({ handle, displayName }: Person, { standIn, hasTwin, withHandle }: Doubts): string {
   if (!displayName) return handle ?? standIn
-  // A long name is cut off at its end, so what tells twins apart comes first.
+  // A long name is cut off at its end, so the handle, which distinguishes look-alike names, comes first.
   if (hasTwin) return `${handle ?? standIn} (${isolate(displayName)})`
   return withHandle ? `${isolate(displayName)} (${handle ? `@${handle}` : standIn})` : displayName
 }

@@ -12,9 +12,12 @@ export interface Styled {
 const STYLES: Record<string, Styled['style']> = { '*': 'strong', _: 'em', '~': 's', '`': 'code' }
 /** The scripts that have no spaces between words, or that attach particles to them. */
 const UNSPACED = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}]`
-/** A mark after other signs belongs to a formula, a path or a face. */
+/** What may precede an opening mark. After other characters, a mark belongs to a formula, a path or an emoticon. */
 const BOUNDARY = String.raw`(?<=^|[\s\p{Ps}\p{Pi}\p{Pf}"'*_~¿¡–—…‥、。，；：！？）\p{Extended_Pictographic}]|\ufe0f|\.{3})`
-/** Amid such a script, `_` joins the words of a file's name, and `~` is a range or a tone of voice. */
+/**
+ * Next to an unspaced script, only `*` and the backtick open a style. There, `_` joins the words of a file name, and
+ * `~` marks a range or a tone of voice.
+ */
 const BEFORE = String.raw`(?:${BOUNDARY}|(?=[*\x60])(?:(?<=${UNSPACED})|(?<=[\p{L}\p{N}])(?=[*\x60]{1,3}${UNSPACED})))`
 const between = (mark: string, most: number) =>
   String.raw`(?<![${mark}])[${mark}]{1,${String(most)}}(?=\S)[^${mark}\n]+(?<=\S)[${mark}]{1,${String(most)}}(?:(?![\p{L}\p{N}${mark}])|(?=${UNSPACED}))`
@@ -40,14 +43,17 @@ function split(text: string, offset: number): Styled[] {
   return [...parts, { start, end: offset + text.length }].filter(part => part.start < part.end)
 }
 
-/** To keep the marks inside a link or a mention, replace it with as many letters first. */
+/** Finds the styled ranges. To ignore the marks inside a link or a mention, first replace it with as many letters. */
 export const findStyles = (text: string): Styled[] =>
   split(
     text.replace(CODE, code => code.replace(/[^`]/g, 'x')),
     0,
   )
 
-/** Returns a text without its marks, for the places that cannot show styles. What is struck must not read as valid. */
+/**
+ * Returns a text without its style marks, for places that cannot show styles. Struck text stays marked, so that it does
+ * not read as valid.
+ */
 export function unstyled(message: string): string {
   const spans = toSpans(message)
   const text = spans.map(span => span.text).join('')

@@ -7,7 +7,7 @@ export type Catalog = Partial<Record<string, string>>
 export type Values<Part = never> = Record<string, string | number | Part | FormatXMLElementFn<Part>>
 
 let current: Locales & { catalog: Catalog } = { tag: ENGLISH, catalog: {} }
-/** Its keys are the texts in the source, which bounds it. */
+/** Caches the parsed texts. Its size is bounded, because its keys are the literals in the source. */
 const parsed = new Map<string, IntlMessageFormat>()
 
 export const currentLanguage = (): string => current.tag

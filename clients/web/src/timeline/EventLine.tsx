@@ -10,7 +10,7 @@ import { rich } from '../ui/rich.js'
 import type { Line } from './lines.js'
 import { PeopleLine } from './PeopleLine.js'
 
-/** A share closes no gap, because only its sender could tell that it leaves nothing out. */
+/** The text for each kind of gap. A share closes no gap, because only its sender knows whether it is complete. */
 const gaps = (hasShared: boolean): Record<Gap['reason'], string> => ({
   expired: t('Some messages expired before this device received them.'),
   keysLost: t('Some messages were sent while this device was out of the conversation.'),

@@ -66,7 +66,7 @@ function aboutYou(verb: Statement['verb'], who: Values<VNode>): VNode {
   }
 }
 
-/** The changes of members and devices that stand in a row, with a line for each kind. They wait for their names. */
+/** Shows consecutive changes of members and devices, with a line for each kind, once their names are known. */
 export function PeopleLine({ entries, shares }: { entries: PeopleEntry[]; shares: boolean }) {
   const statements = statementsOf(entries)
   const { me, shortNameOf } = useSession()
@@ -85,7 +85,7 @@ export function PeopleLine({ entries, shares }: { entries: PeopleEntry[]; shares
       ) : joins.some(entry => 'earlierMessages' in entry && entry.earlierMessages) ? (
         <span>{t('Messages from before you were added are not shown.')}</span>
       ) : (
-        // The first addition of the user has an entry only if it is late.
+        // The user was added again. A first addition has an entry only if there are earlier messages, as handled above.
         joins.some(({ did }) => did === me.did) && (
           <span>{t('Anything written while you were not a member is not shown.')}</span>
         )

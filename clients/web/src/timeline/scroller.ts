@@ -93,13 +93,13 @@ export class Scroller {
     const shift = anchor ? bottomOf(anchor.row) - anchor.offset - this.#top : 0
     if (drift < -1) this.pinned = false
     if (this.pinned) view.scrollTop = view.scrollHeight
-    else if (Math.abs(shift) >= 1) view.scrollTop = this.#top + shift + drift // Setting it needlessly stops a fling.
+    else if (Math.abs(shift) >= 1) view.scrollTop = this.#top + shift + drift // Setting scrollTop stops a fling.
     this.#top = view.scrollTop
     this.#complete = !this.#timeline?.hasNewer
     this.#onScroll()
   }
 
-  /** With `least`, it leaves out a last row of which fewer pixels show. */
+  /** Returns the visible rows. It leaves out the last row if fewer than `least` of its pixels are visible. */
   visibleRows(least = 0): HTMLElement[] {
     const { scrollTop, clientHeight } = this.view
     return [...this.view.querySelectorAll<HTMLElement>('[data-key]')].filter(

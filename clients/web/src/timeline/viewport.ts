@@ -10,7 +10,7 @@ const PAGE = 50
 /** The page never has more entries than this, however long the conversation is. */
 const MAX_ENTRIES = 200
 const READ_DELAY_MS = 250
-/** Less of a message may show only its sender. */
+/** A message counts as seen once this much of it is visible. A smaller part may show only its sender. */
 const LEGIBLE_PIXELS = 60
 const HIGHLIGHT_MS = 1800
 
@@ -38,17 +38,24 @@ export class Viewport {
   #lastCount = 0
   /** When the conversation last came onto the screen. */
   #shownAt = Date.now()
-  /** When the user has last gone to the end. Older messages that are still loading do not take the view from there. */
+  /** When the user last jumped to the end. Older messages that load later do not move the view away from there. */
   #skippedAt = 0
-  /** Whether the view still goes to the first unread message. That ends when the user moves it, or reads. */
+  /** Whether the view still follows the first unread message. That ends when the user scrolls or reads. */
   #seeksUnread = true
-  /** The key of the message that it has gone to. More can arrive, and another device may have read them. */
+  /**
+   * The key of the unread message at which the view stands. It changes if more arrive, or another device reads them.
+   */
   #sought?: string
-  /** Where the line stays afterwards. */
+  /** The key of the message below the line “New messages”, once the view no longer follows the unread messages. */
   #line?: string
-  /** The start of the unread messages, if all had fitted on the screen. More from before `#shownAt` continue them. */
+  /**
+   * The key of the first unread message, if it was on the screen when it was marked as read. If more messages from
+   * before `#shownAt` arrive, the line stays at this message.
+   */
   #backlog?: string
-  /** The time of the first unread message. Older ones can have any seq, as after a restore of the server. */
+  /**
+   * The time of the first unread message. A seq would not do: after a server's restore, older messages can have any.
+   */
   #unreadSince?: string
 
   constructor(private readonly chat: Conversation) {}
@@ -58,12 +65,12 @@ export class Viewport {
     return this.#sought ?? this.#line
   }
 
-  /** The id of the first mention that the user has to go to. At the end, one that has just arrived is in view. */
+  /** The id of the first unread mention that is out of view. At the end of the timeline, a new mention is in view. */
   get mention(): string | undefined {
     return this.chat.info.unreadMentions?.find(id => this.away || this.#skipped.includes(id))
   }
 
-  /** Starts to show the conversation in a scrolling element. It returns a function that stops. */
+  /** Starts to show the conversation in a scrolling element. Returns a function that detaches it. */
   attach(view: HTMLElement, render: () => void): () => void {
     const onMove = () => {
       this.#moved()
@@ -114,7 +121,7 @@ export class Viewport {
     else this.#scroller?.pin()
   }
 
-  /** With `query`, it marks the words of that search in the message. */
+  /** Scrolls to a message. With `query`, it marks the words of that search in the message. */
   async jumpTo(id: string, query?: string): Promise<void> {
     const entry = await this.chat.entry(id)
     if (entry) this.#stay()
@@ -146,7 +153,7 @@ export class Viewport {
     this.#scroller?.capture()
   }
 
-  /** Keeps the view from following the end past a message that nobody has seen, whenever that message arrives. */
+  /** Stops the view at the first unread message, so that new entries do not scroll an unseen message out of view. */
   #seekUnread(): void {
     const { timeline } = this
     const { info } = this.chat
@@ -173,7 +180,7 @@ export class Viewport {
     this.#render()
   }
 
-  /** For more unread messages than the page holds. */
+  /** Opens a new timeline around `target`, which lies outside the loaded entries. */
   #reopen(target: Place | 'unread' = 'unread'): void {
     this.#stay()
     this.#scroller?.detach()
@@ -191,7 +198,7 @@ export class Viewport {
     return { id: entry.id, key: entry.key, offset: row.offsetTop - (this.#view?.scrollTop ?? 0) }
   }
 
-  /** Leaves the line where it is, and by default the view to the user. */
+  /** Fixes the line “New messages” in place. Unless `seeksUnread` is set, the view stops following unread messages. */
   #stay(seeksUnread = false): void {
     this.#line = this.firstUnread
     this.#sought = this.#backlog = undefined
@@ -239,7 +246,7 @@ export class Viewport {
       this.#render()
     }
     const { unread, unreadMentions } = this.chat.info
-    // Nobody reads messages while they pour in.
+    // Each new message restarts the delay, because nobody reads messages while they arrive in quick succession.
     if (unread > this.#lastCount) {
       clearTimeout(this.#readTimer)
       this.#readTimer = undefined
@@ -248,7 +255,7 @@ export class Viewport {
     if (unread === 0 && !unreadMentions) return
     this.#readTimer ??= window.setTimeout(() => {
       this.#readTimer = undefined
-      this.#markRead().catch(() => undefined) // The client repeats it when it reconnects.
+      this.#markRead().catch(() => undefined) // If marking fails, the client retries when it reconnects.
     }, READ_DELAY_MS)
   }
 
@@ -281,7 +288,7 @@ export class Viewport {
     if (!this.away && !this.#rowOf(unread?.at(-1)?.key)) return 0 // The next render tries again.
     const visible = new Set(this.#scroller?.visibleRows(LEGIBLE_PIXELS).map(row => row.dataset.key))
     const sought = this.#sought
-    // At the end, more of a backlog may be about to appear.
+    // At the end of the timeline, keep following the unread messages, because more missed messages may arrive.
     this.#stay(this.#seeksUnread && !this.away)
     if (visible.has(sought)) this.#backlog = sought
     const since = this.#unreadSince

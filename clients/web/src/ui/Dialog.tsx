@@ -31,7 +31,7 @@ export function Dialog({ title, onClose, focusField = true, actions, children }:
       if (opener instanceof HTMLElement) opener.focus()
     }
   }, [])
-  // With large text, the focus has scrolled the question out of sight. A new title starts a new step.
+  // With large text, focusing can scroll the question out of sight, so each new title scrolls the dialog to the top.
   useLayoutEffect(() => {
     ref.current?.scrollTo(0, 0)
   }, [title])

@@ -2,7 +2,9 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Action } from './hooks.js'
 
-/** Shows an error, if there is one. It scrolls into view, unless it is `unasked`: no answer to what the user has done. */
+/**
+ * Shows an error, if there is one. It scrolls into view unless it is `unasked`, which means no user action caused it.
+ */
 export function Problem({ text, unasked }: { text?: string; unasked?: boolean }) {
   const ref = useRef<HTMLParagraphElement>(null)
   useLayoutEffect(() => {

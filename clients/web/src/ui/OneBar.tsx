@@ -5,12 +5,15 @@ import { useRefresh } from '../platform/refresh.js'
 import { t } from '../text/translate.js'
 import { Icon } from './Icon.js'
 
-/** These keep the user from sending or reading. They come first, in this order, and cannot be dismissed. */
+/**
+ * Bars about states that keep the user from sending or reading. They come first, in this order, and cannot be
+ * dismissed.
+ */
 const BLOCKING = ['disconnected', 'closed', 'strangers', 'offline'] as const
 
 /**
- * The others in their order: the safety of the account and of the open conversation, messages that do not arrive there,
- * its other questions, the device's backup, and then suggestions.
+ * The other bars, in order: the safety of the account and of the open conversation, undelivered messages, other
+ * questions about the conversation, the device's backup, and suggestions.
  */
 const DISMISSIBLE = [
   'signIn',
@@ -50,7 +53,7 @@ export interface BarProps {
 
 interface Candidate {
   kind: BarKind
-  /** A small screen has no room for it beside a conversation. */
+  /** Whether the bar is hidden on a small screen while a conversation is open. */
   needsRoom: boolean
 }
 
@@ -84,7 +87,7 @@ export function OneBar({ showsChat, children }: { showsChat: boolean; children: 
   return <ChoiceContext.Provider value={useMemo(() => ({ chosen, add }), [chosen])}>{children}</ChoiceContext.Provider>
 }
 
-/** Reports whether a bar is the one that shows, and returns the button that dismisses it, unless it blocks. */
+/** Returns whether this bar is the one to show, and its dismiss button. A blocking bar has no such button. */
 export function useTurn({ kind, subject = '', onDismiss }: BarProps, needsRoom = false) {
   const choice = useContext(ChoiceContext)
   if (!choice) throw new Error('a bar needs OneBar')

@@ -8,7 +8,7 @@ import { Dialog } from './Dialog.js'
 import { Problem } from './Form.js'
 import { useAction, useLoaded } from './hooks.js'
 
-/** What each function has loaded, so that a dialog opens with the click. */
+/** Caches each loader's result, so that a loaded dialog opens at once. */
 const known = new WeakMap<object, unknown>()
 
 /** Loads a part, and keeps trying. Loading it before the first click also keeps it for use without a connection. */

@@ -9,12 +9,15 @@ import { t } from '../text/translate.js'
 import { worker } from './scope.js'
 import { shownFor } from './upkeep.js'
 
-/** If the server does not say in this time which message was deleted, the text goes anyway. */
+/** If the server does not report within this time which message was deleted, the text is removed anyway. */
 const CHECK_MS = 3000
 
 const running = new Map<Promise<void>, Push | undefined>()
 
-/** Runs `work` for a push. A deletion and the other pushes of its conversation take turns, so that none undoes it. */
+/**
+ * Runs `work` for a push. A deletion and the other pushes of its conversation run in order, so that none of them brings
+ * the deleted text back.
+ */
 export function afterDeletions(push: Push | undefined, work: () => Promise<void>): Promise<void> {
   const conflicts = (other?: Push) =>
     other?.convoId === push?.convoId && (other?.kind === 'deletion' || push?.kind === 'deletion')
@@ -25,7 +28,7 @@ export function afterDeletions(push: Push | undefined, work: () => Promise<void>
   return done
 }
 
-/** Safari can have several, because it does not close one within 30 seconds. */
+/** Returns a conversation's newest notification. Safari can have several: it closes none in its first 30 seconds. */
 async function newestFor(recipient: Recipient, convoId: string) {
   const all = (await shownFor(recipient)).filter(({ notification }) => notification.tag === convoId)
   return all.sort((a, b) => (b.at ?? Infinity) - (a.at ?? Infinity) || b.seq - a.seq)[0]

@@ -30,7 +30,9 @@ const patienceMs = () => (navigator.userAgent.includes('AppleWebKit/6') ? 4000 :
 const MARGIN_MS = 500
 /** A page that has just been left gets this long to send its messages. */
 const SENDING_MS = 3000
-/** The lookup of the sender's handle can use up the time of readPush(), whose result must not come too late then. */
+/**
+ * Limits readPush(). Its lookup of the sender's handle can use all of its time, so a margin is left to show the result.
+ */
 const readLimit = () => ({ timeoutMs: patienceMs() - MARGIN_MS })
 
 const after = (ms: number) => new Promise<undefined>(resolve => setTimeout(resolve, ms))
@@ -106,7 +108,7 @@ async function repeatLater({ kind, convoId, seq, at }: Push, recipient: Recipien
 
 async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, navigate?: string): Promise<void> {
   if (await repeatLater(push, recipient, navigate)) return
-  // It ends before anything is shown, because Safari may stop the worker then.
+  // The clean-up must end before the notification is shown, because Safari may then stop the worker.
   const tidying = tidy(optionsOf, push)
   if (push.kind === 'request') {
     const [name] = await Promise.all([groupName(push, recipient, optionsOf).catch(() => ''), tidying])
@@ -124,7 +126,7 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
     inTime(storedName(push, recipient, optionsOf)),
   ])
   await tidying
-  // A push can be hours old, and an app that is in use counts for itself.
+  // A push can be hours old, so its count is not used while the app is in use and keeps its own.
   const isUsed = await isInUse()
   if (push.badge !== undefined && !alert?.settled && !isUsed) setBadge(push.badge)
   const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : (alert?.seq ?? push.seq)
@@ -133,7 +135,7 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
   if (alert?.settled && isUsed) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
 }
 
-/** It shows something in time whatever goes wrong: Safari cancels a subscription whose pushes show nothing. */
+/** Handles a push. It always shows a notification in time: Safari cancels a subscription whose pushes show nothing. */
 async function onPush(push: Push | undefined, optionsOf: OptionsOf, navigate: Navigate): Promise<void> {
   const route = routeTo(push?.convoId)
   const options = push?.kind === 'deletion' ? { tag: push.convoId, silent: true } : { tag: 'general', renotify: true }
@@ -207,6 +209,6 @@ export function serveNotifications(optionsOf: OptionsOf): void {
   worker.addEventListener('pushsubscriptionchange', event => {
     event.waitUntil(Promise.allSettled([resubscribe(optionsOf), tidy(optionsOf)]))
   })
-  // Pages would wait for an activation that is extended.
+  // This does not use waitUntil(), because pages would have to wait for the activation to end.
   worker.addEventListener('activate', () => void tidy(optionsOf))
 }

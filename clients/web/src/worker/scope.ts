@@ -1,4 +1,4 @@
-// The types of a service worker. TypeScript's own conflict with those of a page, whose code the worker shares.
+// The types of a service worker. TypeScript's built-in ones conflict with the DOM types, which the shared code needs.
 import type { Unsent } from '../notifications/unsent.js'
 
 export interface ExtendableEvent extends Event {

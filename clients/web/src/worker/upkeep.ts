@@ -6,7 +6,7 @@ import { inTurn, recipients, type Recipient } from '../notifications/recipients.
 import { pushOptions, renewIn } from '../notifications/subscription.js'
 import { worker } from './scope.js'
 
-/** A new notification waits for the clean-up. */
+/** How long a new notification waits for the clean-up. */
 const TIDY_MS = 4000
 
 export type OptionsOf = (recipient: Recipient) => Promise<Options>
@@ -26,7 +26,7 @@ async function tidyFor(recipient: Recipient, optionsOf: OptionsOf, push?: Push):
   const shown = (await inTurn(() => shownFor(recipient))).filter(({ notification }) => notification.tag !== except)
   if (shown.length === 0) return
   const outdated = await findOutdated(await optionsOf(recipient), shown, { push })
-  // It lists them again, because closing a notification would also close the one that has replaced it.
+  // List the notifications again, because closing an outdated one would also close a newer one that has replaced it.
   await inTurn(async () => {
     for (const { notification, seq } of await shownFor(recipient))
       if (outdated.some(one => one.notification.tag === notification.tag && one.seq === seq)) notification.close()
