@@ -19,7 +19,7 @@ export { PROFILE_SCOPE, setPublicProfile, type PublicProfileChange } from './atp
 export { findAccount } from './atproto/findaccount.js'
 export { oauthScope } from './atproto/serviceauth.js'
 
-/** Only `service` is required, and outside browsers `store`. */
+/** `service` is required, and outside browsers so is `store`. All other options have defaults. */
 export interface AgentOptions
   extends
     Partial<Omit<Options, 'service' | 'did' | 'token'>>,
@@ -63,14 +63,17 @@ export async function optionsFor(agent: AtprotoAgent, given: AgentOptions): Prom
 
 /** What setPublicProfile() would replace. */
 export interface CurrentProfile {
-  /** As it is stored, even if person() would not show it. */
+  /** The name as it is stored, even if person() would not show it. */
   displayName?: string
   hasPicture: boolean
-  /** For display: a browser returns a small version. It is missing if the picture cannot be fetched or shown. */
+  /** The picture for display, scaled down in a browser. Missing if it cannot be fetched or shown. */
   picture?: Picture
 }
 
-/** Reads an account's profile at its PDS, without a cache or a session. Throws unless it learns whether there is one. */
+/**
+ * Reads an account's profile from its PDS, without a cache or a session. Throws if it cannot determine whether the
+ * account has a profile.
+ */
 export async function getPublicProfile(
   did: string,
   options: Pick<AgentOptions, 'plcDirectory' | 'allowLocalhost' | 'allowPrivate' | 'fetch'> = {},

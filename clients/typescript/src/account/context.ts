@@ -21,7 +21,7 @@ export interface Context {
   signer: Signer
   /** Whether the device is connected and receives live events. */
   online: boolean
-  /** Set during the first moments after the start. It resolves when the device is connected, or has failed to connect. */
+  /** Set just after the device starts. Resolves when the device has connected, or has failed to connect. */
   connecting?: Promise<void>
   lookups: Lookups
   directory: Directory

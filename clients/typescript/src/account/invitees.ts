@@ -21,7 +21,7 @@ export interface Invitees {
   skipUnverified: boolean
   /** Leaves out devices that cannot be in a protected conversation. */
   protect: boolean
-  /** Takes only the devices with these names whose lookups have answered by the `deadline` of performance.now(). */
+  /** Takes only the devices in `names` whose lookups finish before `deadline`, a time of performance.now(). */
   only?: { names: string[]; deadline: number }
 }
 
@@ -100,7 +100,7 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
   return { messages: usable.map(c => c.message), hashes: usable.map(({ did, hash }) => ({ did, hash })) }
 }
 
-/** Returns the accounts that have a key package for this one. It fetches none, and contacts no PDS. */
+/** Returns the accounts that have a key package this account may use. It fetches no package and contacts no PDS. */
 export async function findReachable(context: Context, dids: string[]): Promise<string[]> {
   return (await askAbout(context, dids)).flatMap(answer => answer.dids)
 }

@@ -7,7 +7,7 @@ import { nameOf } from './lookups.js'
 
 const SUPPLY = 10
 const RENEW_BEFORE_MS = 30 * 86_400_000
-// Private keys outlive their public package, because its welcome may still be waiting.
+// Private keys are kept after the server has dropped their package, because a welcome for it may still be waiting.
 const MAX_RETIRED = 50
 
 type Stored = KeyPackage & { hash: string; lastResort: boolean }
@@ -15,8 +15,9 @@ type Stored = KeyPackage & { hash: string; lastResort: boolean }
 /**
  * Keeps the server supplied with this device's key packages, and holds their private keys.
  *
- * Packages that invitations have used are replaced only once the user accepts one. Anybody can watch the supply,
- * so an earlier upload would show a stranger that the device has come online. The last resort covers the wait.
+ * Packages that invitations have used are replaced only once the user accepts an invitation. Anybody can watch the
+ * supply, so an earlier upload would show a stranger that the device has come online. If the supply runs out in the
+ * meantime, the server hands out the last-resort package.
  */
 export class KeyPackages {
   readonly refill = new Task(
@@ -27,7 +28,7 @@ export class KeyPackages {
   /** The number of packages that the supply is known to lack. */
   #used = 0
   #due = { check: false, topUp: false }
-  /** The packages that the server was last known to offer. One that it had already handed out was counted then. */
+  /** The hashes of the packages last known to be on the server. Any other package is already counted as used. */
   #offered = new Set<string>()
   readonly #valid = new WeakSet<Stored>()
   readonly #queue = new Serial()
@@ -44,13 +45,13 @@ export class KeyPackages {
     this.stored = (await this.context.records.get('keyPackages')) ?? []
   }
 
-  /** Reports whether the device has packages, and has made none of them before `time`. */
+  /** Reports whether the device has packages, and created all of them at `time` or later. */
   areAllSince(time: number): boolean {
     const { engine } = this.context
     return this.stored.length > 0 && this.stored.every(k => (engine.keyPackageCreatedAt?.(k.message) ?? 0) >= time)
   }
 
-  /** Each upload names the device. If the server has another name, the next publish() makes one just for that. */
+  /** Records the device name that the server lists. If it is wrong, the next publish() uploads the right one. */
   noteListedName(name?: string): void {
     this.#isMisnamed = this.deviceName !== undefined && name !== this.deviceName
   }
@@ -87,7 +88,9 @@ export class KeyPackages {
     })
   }
 
-  /** Opens a welcome in base64. That verifies every leaf, so the result is kept until the user accepts the invitation. */
+  /**
+   * Opens a welcome in base64. Opening verifies every leaf, so the result is cached until the invitation is accepted.
+   */
   open(welcome: string): Promise<Joined & { used: Stored }> {
     const join = () => this.context.engine.join(fromBase64(welcome), this.stored)
     this.#opened = { welcome, joined: this.#opened?.welcome === welcome ? this.#opened.joined.catch(join) : join() }

@@ -10,14 +10,14 @@ import { standingOf, Verdicts, type Standing } from './verdicts.js'
 /** How long a lookup may delay a conversation. */
 export const PATIENCE_MS = 3000
 const MAX_RETRY_MS = 60_000
-/** The devices in one room must not all continue at the moment when a pause ends. */
+/** The random delay after a host's pause, so that devices that share an IP address do not all retry at once. */
 const SPREAD_MS = 5000
 /** The names of the errors with which fetch fails without a response. */
 const UNANSWERED = ['AbortError', 'TimeoutError', 'TypeError']
 const MAX_FAILED = 10_000
 /** A new device joins all conversations of its account within a short time, and they share one lookup. */
 const SHARED_MS = 60_000
-/** A device repairs its own record, so a rejection is valid only briefly. */
+/** How long a rejection is reused. The time is short because a device can repair its own record. */
 export const REJECTION_VALID_MS = 10_000
 
 export const nameOf = ({ did, deviceId }: Omit<DeviceKey, 'signatureKey'>) => `${did}#${deviceId}`
@@ -37,9 +37,9 @@ interface Lookup {
   result: Promise<Standing>
   startedAt: number
   failures: number
-  /** Until then, callers share this result. */
+  /** Callers share `result` until this time. */
   retryAt: number
-  /** The host has answered the last attempt with an error other than its rate limit. */
+  /** Whether the host answered the last attempt with an error other than a rate limit. */
   isRefused?: boolean
 }
 
@@ -63,7 +63,10 @@ export class Lookups {
     }
   }
 
-  /** Reports whether the key is the device's current one, or throws IdentityUnavailable. Emits that, and a rejection. */
+  /**
+   * Reports whether the key is the device's current one, or throws IdentityUnavailable. A failed lookup or a rejected
+   * key also causes an error event.
+   */
   async verify(device: DeviceKey): Promise<boolean> {
     return (await this.#lookUp(device).result) === 'current'
   }
@@ -124,7 +127,7 @@ export class Lookups {
     return this.#lookups.has(fingerprint(device))
   }
 
-  /** Reports whether the key's lookup waits for a busy host that many accounts share, which is no fault of its own. */
+  /** Reports whether the key's lookup is delayed by a busy host that many accounts share, and not by the account. */
   isLimited(device: DeviceKey): boolean {
     const key = fingerprint(device)
     return !this.#lookups.get(key)?.isRefused && this.#isHostBusy.get(key)?.() === true
@@ -178,7 +181,7 @@ export class Lookups {
       retryAt: Infinity,
       isRefused: known?.isRefused,
     }
-    // A key that has failed before is not worth waiting for.
+    // Keeping the first start time means that callers do not wait again for a key whose lookup has failed before.
     if (known) lookup.startedAt = known.startedAt
     this.#lookups.set(key, lookup)
     lookup.result.then(

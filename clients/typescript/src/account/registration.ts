@@ -62,12 +62,12 @@ export class Registration {
     return this.#stored.since
   }
 
-  /** Whether the device has recently removed another one, which check() repeats after a restore. */
+  /** Whether this device has recently removed another device. After a restore, check() repeats such removals. */
   get hasRemovals(): boolean {
     return this.#stored.removals.some(({ at }) => this.context.api.session.now() - at <= REMEMBER_REMOVALS_MS)
   }
 
-  /** Registers the device unless the store says that it is. */
+  /** Loads the registration from the store, and registers the device if it is new. */
   async load(): Promise<void> {
     const { api, records, signer } = this.context
     this.#stored = (await records.get<Stored>('registration')) ?? this.#stored
@@ -81,7 +81,9 @@ export class Registration {
     if (isNew) await this.signIn?.storeKey()
   }
 
-  /** Stops the device if it was removed. If the server has lost its registration or a removal, it repeats them. */
+  /**
+   * Stops the device if it was removed. Repeats its registration, and its removals of others, if the server lost them.
+   */
   async check(attempts?: number): Promise<void> {
     const { api, signer } = this.context
     const found = await api.call('getDevices', { deviceId: signer.deviceId }, attempts)
@@ -102,7 +104,7 @@ export class Registration {
     if (this.#isLost(found)) await this.#registerAgain()
   }
 
-  /** Like check, for the devices that another response has listed. It repeats no removal. */
+  /** Like check(), but uses the list of devices from another response, and repeats no removal. */
   async observe(found: Devices): Promise<void> {
     await this.#stopIfRemoved(found)
     if (this.#isLost(found)) await this.#registerAgain()
@@ -115,7 +117,7 @@ export class Registration {
     })
   }
 
-  /** Checks the record again. The others remove a device whose record is wrong. */
+  /** Checks the device's record again, because other members remove a device whose record is wrong. */
   recheckRecord(): Promise<void> {
     this.#recordChecked = new Deferred()
     this.repairRecord.wake()
@@ -160,7 +162,10 @@ export class Registration {
     this.#recordChecked.resolve()
   }
 
-  /** If the restore has brought back the device that made room for this one, the app must make room again. */
+  /**
+   * Registers the device after a restore. If the restore has also brought back a removed device and the account is
+   * full, this device stops (unless it stays signed in), and the app must remove a device again.
+   */
   async #registerAgain(): Promise<void> {
     const { lifetime, records } = this.context
     await this.keyPackages.publish().catch(async (error: unknown) => {
@@ -177,7 +182,10 @@ export class Registration {
     return status === 'unknown' || (removedAt !== undefined && removedAt <= (this.#stored.predecessorRemovedAt ?? ''))
   }
 
-  /** Servers of release 0.2 recorded no removals. A device of that release has only its key packages to tell its age. */
+  /**
+   * Reports whether the server would have a record of this device's removal. Servers of release 0.2 recorded no
+   * removals, and a device of that release can tell its age only from its key packages.
+   */
   #wouldShowRemoval({ removalsSince }: Devices): boolean {
     if (this.#stored.tracked) return true
     return removalsSince !== undefined && this.keyPackages.areAllSince(Date.parse(removalsSince))

@@ -7,12 +7,12 @@ import type { Records } from '../store/store.js'
 import type { Account } from './account.js'
 import type { Context } from './context.js'
 
-/** The service for which the server has stored the key. Only a service token names it, and those end. */
+/** The service that has stored the device's key. The name comes from a service token, which needs a PDS session. */
 const AUDIENCE = 'keyAudience'
-/** The last session that the key has started. One from a service token may do more than the key, and is never stored. */
+/** The last session started with the device's key. A session from a service token has more rights and is not stored. */
 const SESSION = 'session'
 const ED25519_KEY_BYTES = 32
-/** Each attempt to store the key takes one of the account's sessions. */
+/** The longest pause between attempts to store the key. Each attempt uses up one of the account's sessions. */
 const MAX_RETRY_MS = 1_200_000
 
 /** Returns the key with which a device starts sessions, if the server has stored it. */
@@ -32,7 +32,9 @@ export function checkCanSign({ signatureKey }: Signer, engine: Engine): void {
     throw new CatbirdError('InvalidRequest', 'staySignedIn needs an engine that has sign(), with Ed25519')
 }
 
-/** For staySignedIn: uses the time in which the PDS session works to make the device independent of it. */
+/**
+ * Implements staySignedIn: while the PDS session works, it stores the device's key on the server for later sessions.
+ */
 export class SignIn implements KeyHolder {
   readonly task = new Task(
     () => this.#work(),
@@ -53,7 +55,7 @@ export class SignIn implements KeyHolder {
     return this.context.signer.signatureKey
   }
 
-  /** Call it once the device is registered, because the server stores no key before. */
+  /** Must be called after the device is registered, because the server stores keys only for registered devices. */
   async load(): Promise<void> {
     const { api, engine, records, signer } = this.context
     this.key = await loadSessionKey(records, signer, engine)
@@ -65,7 +67,7 @@ export class SignIn implements KeyHolder {
     void this.context.records.trySet(SESSION, session).catch(() => undefined)
   }
 
-  /** Has the server store the key. If that fails, it continues in the background. */
+  /** Asks the server to store the device's key. After a failure, it retries in the background. */
   async storeKey(): Promise<void> {
     this.#isKeyDue = true
     await this.context.api.session.signIn({ withKey: true }).catch(() => {
@@ -98,7 +100,10 @@ export class SignIn implements KeyHolder {
     }
   }
 
-  /** A device that signs out without a PDS session leaves its record. One of another service is `unknown` here. */
+  /**
+   * Retires the published keys of removed devices, because a device that signs out without a PDS session cannot retire
+   * its own. Devices of another service have the status `unknown`, and keep their keys.
+   */
   async #retireSignedOut(): Promise<void> {
     const { api, signer } = this.context
     for (const deviceId of await this.account.listPublished()) {

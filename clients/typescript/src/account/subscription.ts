@@ -9,7 +9,7 @@ export type ServerEvent = { [K in keyof Events]: { kind: K } & Payload<K> }[keyo
 
 // Browsers do not expose pings. With a server that sends no heartbeats, an idle connection looks like a broken one.
 const SILENCE_TIMEOUT_MS = 120_000
-// How late a heartbeat may be. It has its own timer, so a busy event loop cannot use the time up.
+// How late a heartbeat may be. This period has its own timer, so that a busy event loop cannot use it up.
 const GRACE_MS = 3000
 const MAX_SPREAD_MS = 30_000
 
@@ -53,8 +53,9 @@ export class Subscription {
   }
 
   /**
-   * The WebSocket API does not expose a 401 response, so a request first renews a session that has ended. An app that
-   * opens or wakes up saves that request, unless it may have to repeat a removal before it sends anything.
+   * Returns the token for a subscription. The WebSocket API does not expose a 401 response, so an HTTP request first
+   * renews the session if it has ended. An app that is opening or waking up skips that request, unless the device may
+   * have to repeat a removal before it sends anything.
    */
   async #token(isOpening: boolean): Promise<string> {
     const { api, registration } = this.context
@@ -74,8 +75,8 @@ export class Subscription {
 }
 
 /**
- * Serves one connection. If it was closed without warning, all clients of the node may have lost theirs at once, and the
- * result is the time over which they should return. Otherwise it is 0.
+ * Serves one connection, and returns the milliseconds over which clients should spread their reconnects. The result is
+ * 0 unless the connection closed without warning, in which case all clients of the node may have lost theirs.
  */
 async function connect(
   { api, lifetime }: WorkerContext,

@@ -12,7 +12,7 @@ const RECORD = 'push'
 /** `ended` stays in the store, because a restore can bring the subscription back. */
 type Stored = PushRegistration | 'ended' | undefined
 
-/** Keeps the device's subscription at the server as the user has left it. */
+/** Keeps the device's push subscription on the server in the state that the user last chose. */
 export class WebPush {
   /** Must be woken after each connect, which is when the server's key or its database may have changed. */
   readonly task = new Task(
@@ -41,14 +41,14 @@ export class WebPush {
     return this.#change(() => this.#put(this.context.api, registration))
   }
 
-  /** It is sent once, because a repeat could notify twice. */
+  /** Requests a test notification. The request is not retried, because a retry could notify twice. */
   async test(): Promise<PushOutcome> {
     const { api, signer } = this.context
     const { outcome } = await api.call('testPush', { deviceId: signer.deviceId }, 1)
     return outcome === 'sent' || outcome === 'refused' || outcome === 'gone' ? outcome : 'failed'
   }
 
-  /** Offline, or after a failure, the server learns of it later. */
+  /** Ends the subscription. If the device is offline or the request fails, the server's record is deleted later. */
   unsubscribe(): Promise<void> {
     return this.#change(async () => {
       const { api, online, records } = this.context

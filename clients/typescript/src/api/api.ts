@@ -25,7 +25,7 @@ export type Request = { [M in Method]: { method: M; input: Input<M> } }[Method]
 export type Caller = { call<M extends Method>(method: M, input: Input<M>, attempts?: number): Promise<Output<M>> }
 
 export const MAX_ATTEMPTS = 8
-/** The methods whose 429 is usually that of a limit of their own, and says nothing about other requests. */
+/** The methods that have their own rate limit, so that a 429 for one of them does not slow down other requests. */
 const OWN_LIMITS: Method[] = ['commit', 'removeDevice', 'sendEphemeral']
 
 /** Calls the server, managing the session and retries. After a temporary error, the outcome of a call is unknown. */
@@ -53,7 +53,10 @@ export class Api {
     this.session = new Session(options, this.http, lifetime)
   }
 
-  /** Calls the server for the user. With one attempt, the request is not sent if an interruption comes before its turn. */
+  /**
+   * Calls the server for the user. If `attempts` is 1 and the connection is interrupted while the request is queued,
+   * the request is not sent.
+   */
   async call<M extends Method>(
     method: M,
     input: Input<M>,
@@ -81,7 +84,7 @@ export class Api {
     }
   }
 
-  /** Makes calls that the user does not wait for. Those for a conversation go first once the user does. */
+  /** Returns a caller for background requests. Those for `convoId` get priority once the user waits for it. */
   background(convoId?: string): Caller {
     return {
       call: (method, input, attempts) => this.call(method, input, attempts, { priority: 'background', convoId }),
@@ -133,7 +136,7 @@ export class Api {
   }
 }
 
-/** Reports whether a call is repeated before its error is passed on. The app must learn of a missing token at once. */
+/** Reports whether a call is retried after this error. Errors that the app must handle at once are not retried. */
 export const isWorthRepeating = (error: CatbirdError) =>
   error.temporary &&
   !hasCode(error, 'SignedOut', 'DeviceRemoved', 'PdsTooOld') &&

@@ -2,9 +2,9 @@ import { Deferred, within } from '../base/async.js'
 import { sha256, toUtf8 } from '../base/bytes.js'
 import type { Input, Method, Output } from './http.js'
 
-/** No event reports another device's blocks and backups, so the answers must not get old. */
+/** How long the answers are used. The time is short because no event reports another device's blocks and backups. */
 const VALID_MS = 10_000
-/** How long a list waits for the first connect, and for the response that follows a connect. */
+/** How long a query waits for the first connect, and for the getUpdates response that follows a connect. */
 const CONNECT_PATIENCE_MS = 5000
 const PAGE_SIZE = 100
 
@@ -26,8 +26,9 @@ type Bundled = keyof State & Method
 const canonical = (input: object) => JSON.stringify(input, Object.keys(input).sort())
 
 /**
- * Answers the queries that follow a connect from its getUpdates. That request starts after the subscription, so an
- * event follows each later change, and ends the answers. So does a change that this device makes.
+ * Answers the queries that follow a connect from the device state in the connect's getUpdates response. That request
+ * starts after the subscription, so every later change causes an event, which discards the state. A change that this
+ * device makes also discards it.
  */
 export class Bundle {
   /** The input of each query for which the state has the output. */
@@ -61,7 +62,10 @@ export class Bundle {
     if (!UNRELATED_CALLS.includes(method)) this.#end()
   }
 
-  /** Must be called before getUpdates is sent. The result takes the state. Without one, each query is sent by itself. */
+  /**
+   * Must be called before getUpdates is sent. Returns a function that takes the state from the response. If the
+   * function gets no state, each query is sent separately.
+   */
   expect(): ((state?: State) => void) | undefined {
     return this.#current?.state.resolve
   }

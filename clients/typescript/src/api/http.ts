@@ -13,16 +13,16 @@ export type Output<M extends Method> = Methods[M]['output']
 
 export const PREFIX = 'blue.catbird.mls.'
 
-/** Reports whether a method is called with GET. A test compares this with VERBS, which would enlarge an app's download. */
+/** Reports whether a method is called with GET. A test checks it against VERBS, a table too large to ship in apps. */
 export const isQuery = (method: Method) => /^(get(?!Updates)|list|export)/.test(method)
 
 const SILENCE_TIMEOUT_MS = 60_000
 // fetch does not report the progress of an upload, so a large one gets the time that a slow connection needs.
 const UPLOAD_BYTES_PER_MS = 20
 const MAX_RESPONSE_BYTES = 64 << 20
-// How long a proxy must keep refusing the size of a request before that counts as its setting, not as a fault.
+// How long a proxy must keep returning 413 before the client treats that as a size limit, and stops retrying.
 const TOO_LARGE_PATIENCE_MS = 30_000
-// Names the node that owns a conversation. A load balancer sends a request that repeats it to that node.
+// The header that names a conversation's owner. If a request has it, a load balancer sends the request to that node.
 const OWNER_HEADER = 'catbird-owner'
 export const MAX_OWNERS = 1000
 
@@ -76,7 +76,10 @@ export const REFUSALS: Record<number, string[] | undefined> = {
   429: ['InvitationLimit', 'KeyPackageLimit'],
 }
 
-/** A field that each response of the method has. It tells a result from a captive portal's JSON. Other results are empty. */
+/**
+ * A field that every response of the method has, which distinguishes the response from a captive portal's JSON. Methods
+ * that are not listed have empty results.
+ */
 const RESULT_FIELDS: { [M in Method]?: keyof Output<M> & string } = {
   addMembers: 'newEpoch',
   commit: 'newEpoch',
@@ -145,7 +148,7 @@ export class Http {
   readonly #doubts = new Set<() => void>()
   /** Set while the idle connections are being tested. */
   #probing?: Promise<void>
-  /** Since when a method has had no prompt response. After a minute, the link counts as slow instead of dead. */
+  /** Since when each method has had no prompt response. After a minute, its requests get the longer timeout. */
   readonly #silentSince = new Map<Method, number>()
 
   constructor(
@@ -158,7 +161,7 @@ export class Http {
     return new URL(`/xrpc/${PREFIX}${method}`, this.options.service)
   }
 
-  /** Gives up the requests and the idle connections that stay silent for a moment. New requests wait for that. */
+  /** Drops the requests and idle connections that do not respond soon. New requests wait until that check ends. */
   doubtConnections(): void {
     for (const doubt of this.#doubts) doubt()
     this.#probe()
@@ -213,7 +216,7 @@ export class Http {
     if (name && /^[!-~]{1,63}$/.test(name)) this.#owners.set(convo, name)
   }
 
-  // A proxy's limit on size would otherwise block the queue behind the request for ever.
+  // Makes a proxy's repeated 413 a permanent error. Otherwise the request would block the queue behind it forever.
   #toError(response: Response, json: Record<string, unknown> | undefined, length: number): CatbirdError {
     const error = new ResponseError(response, json)
     if (response.status !== 413 || !error.temporary) return error

@@ -34,12 +34,12 @@ class TokenTimeout extends Error {}
 
 /** What a session needs of a device that stays signed in. */
 export interface KeyHolder {
-  /** Set once the server has stored it. */
+  /** The key that starts sessions. Set once the server has stored its public key. */
   readonly key?: SessionKey | undefined
-  /** The public key to store, with each service token. */
+  /** The public key that the server is asked to store when a service token starts a session. */
   readonly signatureKey?: Uint8Array
   noteSignIn?(audience: string, keyStored: boolean): Promise<void>
-  /** False if the server may mean an earlier device with this id. */
+  /** Returns false if a DeviceRemoved error may refer to an earlier device with the same id. */
   believesRemoval(): boolean
   /** When the device registered, by the server's clock. */
   registeredAt?(): number
@@ -63,25 +63,31 @@ const isFresh = (startedAt: number) => Math.abs(Date.now() - startedAt) < FRESH_
 
 const isRefusal = (error: unknown): error is ResponseError => error instanceof ResponseError && error.status === 401
 
-/** Exchanges the app's service tokens, or the device's own, for an access token, and learns the server's time from the exchange. */
+/**
+ * Exchanges a service token from the app, or a token that the device signs, for an access token. The response also
+ * provides the server's time.
+ */
 export class Session {
   readonly clock = new Clock()
   /** Whether the user must sign in before the device can connect. */
   signedOut = false
-  /** What has ended the device, according to the server. Only a device that stays signed in outlasts that. */
+  /** Set if the server reports this device as removed. Only a device that stays signed in keeps running then. */
   removed?: Removal
   holder?: KeyHolder
   /** A request to join, by which a private service may admit the account. */
   link?: Input<'createSession'>['link']
   /** What the server supports, according to the last session. */
   features: string[] = []
-  /** What the last session has said, unless the server is of release 0.6. */
+  /** The server's retention, according to the last session. Servers of release 0.6 do not report it. */
   retention?: Retention
   /** Called when `signedOut` or `removed` has changed. */
   onChange?: () => void
   /** The last session that this process has started. */
   latest?: Resumable
-  /** Called before the first use of a session from a service token. The key of a removed device starts none. */
+  /**
+   * Called before the first use of a session from a service token. Sessions from the device's key need no such check,
+   * because the server refuses the key of a removed device.
+   */
   admit?: (accessToken: string) => Promise<void>
   #accessToken?: Promise<string>
   #startedAt?: number
@@ -92,7 +98,7 @@ export class Session {
   #refusals = 0
   #keyRefusals = 0
   #timeCheck?: { startedAt: number; done: Promise<void> }
-  /** The refusal of the account or the device, and until when it answers calls in place of the server. */
+  /** The server's refusal of the account or the device. Until `until`, calls fail with `error` without a request. */
   #ban?: { error: CatbirdError; until: number; count: number }
 
   constructor(
@@ -116,7 +122,7 @@ export class Session {
     if (!this.clock.isInDoubt || this.lifetime.reason) return Promise.resolve()
     const startedAt = performance.now()
     if (this.#timeCheck && startedAt < this.#timeCheck.startedAt + TIME_RETRY_MS) return this.#timeCheck.done
-    // The old token stays in use until then, because it works while the PDS is down.
+    // The old token stays in use until the new one arrives, because it works even while the PDS is down.
     const renew = async () => {
       const token = await (this.clock.isLive ? this.#create() : this.accessToken())
       this.#accessToken = Promise.resolve(token)
@@ -126,7 +132,7 @@ export class Session {
     return this.#timeCheck.done
   }
 
-  /** A check of the time that has failed without a connection must not delay the next one. */
+  /** Checks the time at once, even if a check failed a moment ago while the device was offline. */
   noteConnected(): void {
     this.#timeCheck = undefined
     void this.checkTime()
@@ -150,13 +156,19 @@ export class Session {
     if (kept?.service === this.options.service && isFresh(kept.startedAt)) this.#kept = kept
   }
 
-  /** A refused subscription does not say why, so a device with a key replaces a session that may have ended. */
+  /**
+   * Returns the token for a subscription. A refused subscription gives no reason, so a device with a key first replaces
+   * a session that may have expired.
+   */
   subscriptionToken(): Promise<string> {
     if (this.holder?.key && !isFresh(this.#startedAt ?? Date.now())) this.#accessToken = this.#startedAt = undefined
     return this.#kept ? Promise.resolve(this.#kept.accessToken) : this.accessToken()
   }
 
-  /** Takes the time from a subscription that is ready. There is none if it has ended, or the node is of release 0.6. */
+  /**
+   * Takes the server's time from a subscription that is ready. `serverTime` is missing if the subscription has ended,
+   * or if the node runs release 0.6.
+   */
   noteSubscription(serverTime?: string): void {
     this.#subscribed.resolve(serverTime)
     if (!serverTime) this.#kept = undefined
@@ -180,7 +192,7 @@ export class Session {
     if (error instanceof ResponseError && hasCode(error, 'AccountBanned', 'AccountNotAllowed')) this.#pause(error)
   }
 
-  /** Treats the removal like a ban, because the server's word may be false. Returns the error for the caller. */
+  /** Treats a removal like a ban and keeps retrying, because the server may be wrong. Returns the error to throw. */
   noteRemoval(erasedAt = ''): CatbirdError {
     const error = new CatbirdError('DeviceRemoved', 'this device was removed from the account', { temporary: true })
     this.#pause(error)
@@ -190,12 +202,12 @@ export class Session {
     return error
   }
 
-  /** Reports whether a session that the device's key has started could not remove this device. */
+  /** Reports whether removing `deviceId` needs a service token. A device's key may remove only that device. */
   needsSignInToRemove(deviceId: string): boolean {
     return this.holder !== undefined && deviceId !== this.options.deviceId
   }
 
-  /** Returns a further access token, for a service token. The device's own session does not depend on the outcome. */
+  /** Exchanges a service token for an additional access token. A failure does not affect the device's own session. */
   async signIn({ withKey = false } = {}): Promise<string> {
     if (this.#ban && performance.now() < this.#ban.until) throw this.#ban.error
     const { holder, options } = this
@@ -207,7 +219,10 @@ export class Session {
     return created.accessToken
   }
 
-  /** After a revocation, the new tokens of a PDS whose clock is behind are refused until that clock has passed it. */
+  /**
+   * Exchanges the token, and retries ExpiredToken with new tokens for a few seconds. After a revocation, the server
+   * refuses the tokens of a PDS whose clock is behind until that clock passes the time of the revocation.
+   */
   async #exchange(input: Input<'createSession'>, token: string): Promise<{ created: Created; token: string }> {
     for (let lag = 0; ; lag++) {
       try {

@@ -1,11 +1,11 @@
-// The server's mailbox of history requests. Nothing in it is trusted.
+// Reads the server's mailbox of history requests. Nothing in the mailbox is trusted.
 import type { HistoryRequestView } from '../api/methods.gen.js'
 import { Deferred } from '../base/async.js'
 import { CatbirdError, toError } from '../base/errors.js'
 import type { Catbird } from '../client/catbird.js'
 import { abortable } from './streams.js'
 
-/** Changes cause events, but an event can be lost. */
+/** The mailbox is also polled, because the event for a change can be lost. */
 const POLL_MS = 15_000
 const LIFE_MS = 24 * 3600_000
 

@@ -15,7 +15,7 @@ export type ArchiveRecord =
   | FileRecord
   | { kind: 'end' }
 
-/** That the exporting device was new means nothing to another one. */
+/** The reasons for gaps that an archive keeps. `newDevice` is left out: it applies only to the exporting device. */
 const GAP_REASONS = ['expired', 'keysLost', 'undecryptable', 'untrusted', 'unverified', 'restored', 'withheld'] as const
 
 export const fieldsOf = (value: unknown) => Object(value) as Record<string, unknown>

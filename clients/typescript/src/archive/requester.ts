@@ -15,7 +15,10 @@ import type { HistoryOptions, OwnHistoryRequest, TransferSummary } from './types
 interface Asked extends Checkpoint {
   id: string
   keys: KeyPair
-  /** Stored before this device reveals its key, and never replaced, so that the server has only one attempt. */
+  /**
+   * The answering device. It is stored before this device reveals its key and is never replaced, so that a malicious
+   * server has only one attempt to match the code.
+   */
   responder?: Party
   confirmed?: true
   list?: PartList
@@ -55,7 +58,7 @@ async function forget(me: Catbird, asked: Asked): Promise<void> {
   await noteOf(me).set(undefined)
 }
 
-/** An archive fills the gap of a new device, or gives another reason for it. */
+/** Reports whether earlier messages are still missing. An import fills a `newDevice` gap or changes its reason. */
 const lacksEarlier = ({ accepted, acceptedElsewhere, gaps }: ConversationInfo) =>
   acceptedElsewhere ?? (accepted && gaps.some(({ reason }) => reason === 'newDevice'))
 

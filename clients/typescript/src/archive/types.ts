@@ -1,7 +1,7 @@
 export interface HistoryProgress {
   /** An import verifies all messages before it stores the first. In a transfer, it first waits for the old device. */
   phase: 'exporting' | 'waiting' | 'verifying' | 'importing'
-  /** The messages that this phase has handled, also before an interruption. */
+  /** The number of messages that this phase has handled, including those before an interruption. */
   done: number
   /** An estimate until the phase ends, and 0 while waiting. */
   total: number
@@ -22,7 +22,7 @@ export interface ExportOptions extends HistoryOptions {
 export interface HistorySummary {
   conversations: number
   messages: number
-  /** Missing if it has none. */
+  /** The number of files. Missing if the archive has none. */
   files?: number
   /** When the archive was written. */
   createdAt: string
@@ -60,7 +60,10 @@ export interface HistoryRequest {
   readonly status: 'new' | 'comparing' | 'approved' | 'sent'
   /** Makes this device the one that answers, and returns the code that the user must compare. */
   code(options?: Pick<HistoryOptions, 'signal'>): Promise<string>
-  /** Call it once the user has said that the codes match. It uploads the archive, or continues to with the same `files`. */
+  /**
+   * Call it once the user has said that the codes match. It uploads the archive, or resumes an interrupted upload if
+   * `files` is the same.
+   */
   approve(options?: ExportOptions): Promise<void>
   /** Ends the request on both devices. */
   reject(): Promise<void>

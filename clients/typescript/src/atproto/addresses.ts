@@ -19,7 +19,7 @@ const toNumber = (address: string) => address.split('.').reduce((sum, part) => s
 const isPrivateIPv4 = (address: number) =>
   PRIVATE_IPV4.some(([network, bits]) => address >>> (32 - bits) === toNumber(network) >>> (32 - bits))
 
-/** `hostname` is that of a URL, which has only one spelling for each address. */
+/** Reports whether the hostname of a parsed URL is a loopback address. Parsing normalizes each address. */
 export const isLoopback = (hostname: string) => /(^|\.)localhost\.?$|^127(\.\d+){3}$|^\[::1\]$/.test(hostname)
 
 /** Reports whether the hostname of a URL is localhost or a private IP address. */

@@ -7,7 +7,7 @@ export interface AtprotoAgent {
   fetchHandler(path: string, init: RequestInit): Promise<Response>
 }
 
-/** An Agent may add the header atproto-proxy, which sends requests to another service. Its session does not. */
+/** Returns an Agent's session, which never adds the header atproto-proxy that sends requests to another service. */
 export const sessionOf = (agent: AtprotoAgent): AtprotoAgent =>
   (agent as { sessionManager?: AtprotoAgent }).sessionManager ?? agent
 

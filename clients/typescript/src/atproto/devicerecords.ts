@@ -4,7 +4,7 @@ import type { Documents } from './documents.js'
 import { XrpcError, xrpcPath } from './xrpc.js'
 
 export const COLLECTION = 'blue.catbird.mls.device'
-/** With that many of the longest keys, a record still fits into a response. */
+/** A record with this many keys of the longest kind still fits into a response. */
 const MAX_RETIRED_KEYS = 100
 const PAGE = { records: 50, bytes: 2 << 20 }
 const MAX_PAGES = 200
@@ -38,7 +38,7 @@ const keyIn = (value: unknown) => textOf(fieldsOf(fieldsOf(value).signatureKey).
 
 export const encodeKey = (key: Uint8Array) => toBase64(key).replaceAll('=', '')
 
-/** A server that has only records may answer RecordNotFound for any path. */
+/** Reports whether the PDS lacks the method. A minimal PDS may return RecordNotFound for any path. */
 const isUnknownMethod = ({ status, error }: XrpcError) =>
   error === 'RecordNotFound' || ([404, 501].includes(status) && !error.startsWith('Repo'))
 
@@ -85,7 +85,7 @@ export class DeviceRecords {
    * request to an AppView, whose RecordNotFound proves nothing.
    */
   async get(deviceId: string): Promise<Found | undefined> {
-    // A PDS refuses the request, which would make the account look unreachable.
+    // A PDS refuses an invalid record key with an error, which would make the account look unreachable.
     if (!RECORD_KEY.test(deviceId)) return undefined
     const found = await this.peek(deviceId)
     if (found) return found
@@ -93,7 +93,7 @@ export class DeviceRecords {
     return this.peek(deviceId) // The account may have become active since the first answer.
   }
 
-  /** Like get, but believes any RecordNotFound. */
+  /** Like get(), but accepts RecordNotFound without checking that the PDS hosts the account. */
   async peek(deviceId: string): Promise<Found | undefined> {
     try {
       const found = await this.#query('repo.getRecord', { repo: this.did, collection: COLLECTION, rkey: deviceId })

@@ -43,16 +43,16 @@ function checkUrl(name: string, value: unknown): string {
 
 /** What the client uses of a DID document. */
 interface Summary {
-  /** It is missing if the client must not contact the PDS, and null if the document names none. */
+  /** The URL of the PDS. Missing if the client must not contact the PDS, and null if the document names none. */
   pds?: string | null
-  /** The first valid handle, which the account only claims. */
+  /** The first valid handle that the document claims. It is not verified. */
   handle?: string
 }
 
 interface Cached {
   at: number
   summary: Promise<Summary>
-  /** Known once the document has arrived. */
+  /** Set once the document has arrived. */
   pdsOrigin?: string
   verifiedHandle?: Promise<string | undefined>
 }
@@ -114,7 +114,9 @@ export class Documents {
     return pds
   }
 
-  /** Reports whether the host at which a lookup of the account's key now waits is shared, and is not down. */
+  /**
+   * Reports whether the host that a lookup of the account's key is waiting for is shared by many accounts, and is up.
+   */
   waitsForSharedHost(did: string): boolean {
     const directory = did.startsWith('did:plc:') ? new URL(this.#plcDirectory).origin : undefined
     const origin = this.#cache.get(did)?.pdsOrigin ?? directory
@@ -138,7 +140,10 @@ export class Documents {
     return document.id === did ? document : undefined
   }
 
-  /** Fetches from a permitted host that another account has chosen. An app's own fetch may resolve names differently. */
+  /**
+   * Fetches JSON from a permitted host that another account has chosen. The host's addresses are not checked if the app
+   * has its own fetch, which may resolve names differently.
+   */
   async getForeign(url: string | URL, urgency: Urgency, maxBytes?: number): Promise<Json> {
     await this.#checkHost(new URL(url))
     return this.#getJson(url, urgency, maxBytes)
@@ -164,7 +169,7 @@ export class Documents {
     if (!this.#allowed.allowPrivate && !this.#fetch && !isLoopback(hostname)) await checkAddresses(hostname)
   }
 
-  /** The result decides who gets messages, so nothing comes from the cache. */
+  /** Returns the DID of a handle. The result decides who gets messages, so nothing comes from the cache. */
   async resolve(handle: string): Promise<string | undefined> {
     const did = isHandle(handle) ? await this.#resolver?.(handle, 'key') : undefined
     return did && (await claimedHandle(this.#lookUp(did, 'key'))) === handle ? did : undefined

@@ -4,23 +4,23 @@ import { within } from '../base/async.js'
 import { BoundedMap } from '../base/boundedmap.js'
 import { HostPaused } from '../model/identity.js'
 
-/** Messages wait for a key. A name, a handle or a picture can come later. */
+/** What a lookup is for. A key is urgent because messages wait for it. A name, a handle or a picture can come later. */
 export type Urgency = 'key' | 'name'
 
 /** The share of a limit that each kind of lookup leaves unused. The last tenth is for people who sign in. */
 const RESERVE = { key: 0.1, name: 0.5 }
 const MAX_HOSTS = 1000
 const MAX_PAUSE_MS = 3_600_000
-/** Bounds the pause until RateLimit-Reset, which is a time by another clock. */
+/** Bounds the pause until RateLimit-Reset, because the host's clock may differ from the device's. */
 const RESET_MS = { min: 5000, max: 300_000 }
 /** The pause after a refusal that names no time. It doubles with each refusal. */
 const BACKOFF_MS = { min: 5000, max: 60_000 }
-/** How much later than keys the names continue after a pause, and how long a name waits for running key lookups. */
+/** How much longer name lookups pause than key lookups, and how long a name lookup waits for running key lookups. */
 const HEAD_START_MS = 30_000
 const YIELD_MS = 2000
 /** A host with fewer accounts may belong to one member, who could use its pauses to delay a group. */
 const SHARED_FROM_ACCOUNTS = 5
-/** It outlasts the longest wait between two attempts for a key. */
+/** How long a host counts as up after a response. It exceeds the longest wait between two lookups of a key. */
 const UP_MS = 90_000
 
 class Host {
@@ -39,7 +39,10 @@ class Host {
     pausedUntil.name = Math.max(pausedUntil.name, until + Math.min(ms, HEAD_START_MS))
   }
 
-  /** A refused name pauses only names, because pictures may have a limit of their own. */
+  /**
+   * Applies the rate limit in a response. A refused name lookup pauses no key lookups, because pictures may have a
+   * limit of their own.
+   */
   note({ status, headers }: Response, urgency: Urgency): void {
     if (status < 500) this.answeredAt = performance.now()
     const retryAfter = retryAfterOf(headers)
@@ -61,7 +64,7 @@ class Host {
   }
 }
 
-/** A browser hides this header unless the host exposes it. */
+/** Returns Retry-After in milliseconds. A browser hides this header unless the host exposes it. */
 function retryAfterOf(headers: Headers): number | undefined {
   const value = headers.get('retry-after') ?? ''
   const ms = /^\d+$/.test(value) ? Number(value) * 1000 : Date.parse(value) - Date.now()
@@ -85,7 +88,7 @@ export class Hosts {
     if (accounts.size < SHARED_FROM_ACCOUNTS) accounts.add(did)
   }
 
-  /** Reports whether several accounts depend on the origin, and it is not down: it has lately answered, or paused. */
+  /** Reports whether several accounts depend on the origin, and the origin has recently responded or been paused. */
   isSharedAndUp(origin: string): boolean {
     const { accounts, answeredAt, pausedUntil } = this.#host(origin)
     return accounts.size >= SHARED_FROM_ACCOUNTS && performance.now() < Math.max(answeredAt, pausedUntil.key) + UP_MS
@@ -97,7 +100,7 @@ export class Hosts {
     if (performance.now() < host.pausedUntil[urgency]) throw host.error(urgency, 'its rate limit is used up')
   }
 
-  /** Sends a request to the origin. It throws HostPaused during a pause, and if the response starts one by refusing. */
+  /** Sends a request to the origin. Throws HostPaused during a pause, or if the origin refuses and a pause starts. */
   async send(origin: string, urgency: Urgency, request: () => Promise<Response>): Promise<Response> {
     const host = this.#host(origin)
     if (urgency === 'name' && host.keyRequests.size > 0)

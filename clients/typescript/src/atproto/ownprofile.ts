@@ -12,7 +12,7 @@ const MAX_ATTEMPTS = 3
 /** The OAuth scopes that setPublicProfile() needs. */
 export const PROFILE_SCOPE = `repo:${COLLECTION} blob:image/jpeg`
 
-/** Fields that are left out stay. An empty name or a picture of `null` removes that field. */
+/** Fields that are left out stay unchanged. An empty name or a picture of `null` removes that field. */
 export interface PublicProfileChange {
   displayName?: string
   /** A result of prepareProfilePicture(). */

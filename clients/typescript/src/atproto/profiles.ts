@@ -22,7 +22,10 @@ async function profileAt(documents: Documents, pds: string, did: string): Promis
   }
 }
 
-/** The user's own PDS has the user's address anyway. The document of a did:web is on a host that its owner has chosen. */
+/**
+ * Reads a profile only if the account is on the user's own PDS, which already has the user's IP address. It skips a
+ * did:web, whose document is on a host that the other account has chosen.
+ */
 export async function readNeighborProfile(documents: Documents, did: string, own: string): Promise<PublicProfile> {
   const pds = did.startsWith('did:plc:') ? await documents.pdsOf(did, 'name') : undefined
   const trusted = pds && (own.startsWith('did:') ? await documents.pdsOf(own, 'name') : own)

@@ -31,9 +31,9 @@ export interface RepositoryOptions {
   handleResolver?: string | ((handle: string) => Promise<string | undefined>)
   /** For development: also contacts a PDS on localhost, even over HTTP. Default: false. */
   allowLocalhost?: boolean
-  /** Whether other accounts may name a private address, over HTTPS. Default: false. */
+  /** Whether the client contacts private addresses that other accounts name, over HTTPS. Default: false. */
   allowPrivate?: boolean
-  /** Replaces the global fetch, and in Node the check that names do not resolve to private addresses. */
+  /** Replaces the global fetch. In Node, it also turns off the check that names do not resolve to private addresses. */
   fetch?: typeof fetch
 }
 
@@ -85,7 +85,7 @@ export function identityWith(
         const records = await DeviceRecords.of(documents, did)
         return records && ((await records.peek(deviceId)) ?? null)
       }
-      // If the record cannot be read, the write succeeds only if there is none.
+      // If the record cannot be read, the write succeeds only if no record exists.
       const before = await read().catch(() => null)
       const current = encodeKey(signatureKey)
       const retired = before ? retireAll(before).filter(({ key }) => key !== current) : []

@@ -24,8 +24,8 @@ export async function listBackups(me: Catbird): Promise<BackupList> {
 }
 
 /**
- * Gives this device a new backup, which backUp() and watchBackup() fill. Its earlier one goes once that is complete.
- * With `shown`, the code must be that one, or open one of the account's backups.
+ * Creates a new backup for this device, which backUp() and watchBackup() fill. The device's earlier backup is deleted
+ * once the new one is complete. With `shown`, `code` must equal `shown` or open one of the account's backups.
  */
 export async function startBackup(me: Catbird, code: string, { shown = code }: { shown?: string } = {}): Promise<void> {
   if (!equal(secretOf(code), secretOf(shown)) && (await openedBy(me, code)).length === 0)
@@ -50,14 +50,17 @@ export function newOwn(code: string): Own {
   return { id, revision: 1, secret: secretFor(code, id) }
 }
 
-/** Stores an empty backup, so that a refusal of the server comes at once. */
+/** Stores an empty backup, so that the caller learns at once if the server refuses backups. */
 export async function create(me: Catbird, code: string): Promise<Own> {
   const own = newOwn(code)
   await storeManifest(me, own, { parts: [], partial: true })
   return own
 }
 
-/** Deletes a backup once this device's is complete, and no device writes the other one. Ask the user first. */
+/**
+ * Marks the backup `id` for deletion. It is deleted once this device's backup is complete and no other device writes to
+ * `id`. Ask the user first.
+ */
 export function replaceBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {
     const [own, view] = [await readOwn(me), await fetchBackup(me, id)]
@@ -66,7 +69,7 @@ export function replaceBackup(me: Catbird, id: string): Promise<void> {
   })
 }
 
-/** The result is due for an update. */
+/** Returns `own` with `more` added to the backups that it replaces, and marked as due for an update. */
 export function replacing(own: Own, more: Revision[]): Own {
   const byId = new Map([...(own.replaces ?? []), ...more].map(backup => [backup.id, backup]))
   byId.delete(own.id)
@@ -83,7 +86,7 @@ export const backUp = (me: Catbird, { signal }: { signal?: AbortSignal } = {}): 
     signal,
   )
 
-/** Another tab may have been first, so `isDue` decides once this one has its turn. */
+/** Updates the backup if it is due. `isDue` runs under the lock, because another tab may have just done the update. */
 export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: AbortSignal): Promise<boolean> {
   async function run() {
     const own = await readOwn(me)
@@ -106,7 +109,7 @@ export function update(me: Catbird, isDue: (own: Own) => boolean, signal?: Abort
 
 /** Updates the backup, and then deletes those that it replaces. */
 async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void> {
-  // In this order, the last revision of a removed device is among the backups.
+  // The devices are listed before the backups, so that `backups` has the last revision of every removed device.
   const writers = own.replaces?.length ? (await me.devices()).filter(deviceId => deviceId !== me.deviceId) : []
   const { backups, quota } = await fetchBackups(me)
   const matches = (view: BackupView, { id, revision }: Revision) => view.backupId === id && view.revision <= revision
@@ -121,12 +124,15 @@ async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void>
     replaced.map(view => view.backupId),
   )
   await new Writer(me, own, room, signal).run()
-  // An imported backup may have the messages that this one leaves out.
+  // If this backup is incomplete, the backups of other devices stay, because they may have the missing messages.
   for (const { backupId, deviceId } of replaced)
     if (deviceId === me.deviceId || !own.incomplete?.length) await me.link.call('deleteBackup', { backupId })
 }
 
-/** Deleting its own backup makes this device stop. That of another device can go once it is removed. */
+/**
+ * Deletes a backup. If it is this device's own, the device stops backing up. Another device's backup can be deleted
+ * only after that device is removed.
+ */
 export function deleteBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {
     await me.link.call('deleteBackup', { backupId: id })

@@ -17,21 +17,24 @@ import type { Covered } from '../model/types.js'
 /** The name of the part that has a conversation's profile, gaps and `covers`, and no messages. */
 export const CLOSING = 'closing'
 
-/** An archive with some messages of one conversation. Only the archive with its salt decrypts in its place. */
+/** An archive with some messages of one conversation. `salt` identifies the archive, so no other can be substituted. */
 export interface Part {
   convoId: string
   name: string
-  /** It changes with the content. */
+  /** Changes whenever the content changes. */
   version: string
   salt: Uint8Array
   /** The pieces of the archive, in order. */
   uploads: Upload[]
   messages: number
-  /** The range of the messages that it lacks because they have yet to disappear, or are too large. */
+  /** The range of the messages that the part leaves out because they are disappearing messages, or are too large. */
   leftOut?: Covered
-  /** How many were too large. */
+  /** The number of messages that were too large. */
   tooLarge?: number
-  /** The last range of a closing's `covers`. It grows with every message, so the closing's archive leaves it out. */
+  /**
+   * The last range of a closing part's `covers`. It grows with every message, so it is kept here and not in the part's
+   * archive.
+   */
   lastCovered?: Covered
 }
 
@@ -42,7 +45,9 @@ export const oldestFirst = (parts: Part[]) =>
 export interface Manifest {
   did: string
   createdAt: string
-  /** Set if it was stored before the update had written everything. The parts do not show what was still to come. */
+  /**
+   * Set if the manifest was stored before the update had written all parts. `parts` does not show which are missing.
+   */
   partial: boolean
   parts: Part[]
 }
@@ -58,14 +63,14 @@ export async function sealManifest(me: Catbird, secret: Uint8Array, contents: Co
   return concat([container.header, await container.writeFrame(0, manifest, false)])
 }
 
-/** Lists the backups. The empty id bypasses the list from the last connect, which lacks what other devices have done since. */
+/** Lists the backups. The empty id bypasses the list cached at the last connect, which may be out of date. */
 export const fetchBackups = (me: Catbird) => me.link.call('getBackups', { backupId: '' })
 
 /** Returns a backup with its manifest and uploads, unless the server lacks it. */
 export const fetchBackup = async (me: Catbird, backupId: string): Promise<BackupView | undefined> =>
   (await me.link.call('getBackups', { backupId })).backups[0]
 
-/** Returns nothing if the secret does not open the manifest, or if that is damaged or for another DID. */
+/** Returns undefined if the secret does not open the manifest, or if the manifest is damaged or for another DID. */
 export async function openManifest(me: Catbird, secret: Uint8Array, view?: BackupView): Promise<Manifest | undefined> {
   const sealed = view?.manifest && bytesOf(view.manifest)
   const manifest = sealed && (await read(secret, sealed).catch(ignore('WrongRecoveryCode', 'ArchiveDamaged')))

@@ -12,17 +12,17 @@ import { BACKUP, readOwn, saveOwn, type Revision } from './own.js'
 import { readPart } from './part.js'
 import type { RestoreSummary } from './types.js'
 
-/** Adds their messages to the timelines. From then on, the code opens this device's backup. */
+/** Adds the messages of those backups to the timelines. From then on, the code also opens this device's backup. */
 export async function restoreBackups(me: Catbird, code: string, options: HistoryOptions = {}): Promise<RestoreSummary> {
   secretOf(code)
   const { signal, onProgress } = options
   async function run() {
     const backups = await openedBy(me, code)
-    // The device's own backup is often the newest, and brings it nothing.
+    // The device's own backup is often the newest, but has nothing new, so the summary describes another if possible.
     const ownId = (await readOwn(me))?.id
     const newest = (backups.findLast(({ id }) => id !== ownId) ?? backups.at(-1))?.manifest
     if (!newest) throw new CatbirdError('WrongRecoveryCode', 'this recovery code opens none of your backups')
-    // Otherwise the account's conversations would first appear as ended ones.
+    // The inbox is loaded first, because the account's conversations would otherwise be imported as ended ones.
     await me.link.call('loadInbox')
     const total = backups.flatMap(({ manifest }) => manifest.parts).reduce((sum, part) => sum + part.messages, 0)
     const summary = { backups: backups.length, messages: 0, missing: 0, createdAt: newest.createdAt }
@@ -60,7 +60,8 @@ async function importConversation(
 ): Promise<number> {
   let closing: ArchivedConversation | undefined
   let missing = 0
-  // The closing is read first, for the newest name. What it says about gaps is true only after the other parts.
+  // The closing part is read first because it has the newest name. Its gaps and `covers` are stored last, because they
+  // hold only once the other parts are imported.
   async function store(conversation: ArchivedConversation, messages: Archived[], part: Part) {
     const { name, lastCovered = [] } = part
     if (name === CLOSING) closing = { ...conversation, covers: (conversation.covers ?? []).concat(lastCovered) }
@@ -83,7 +84,7 @@ async function takeOver(me: Catbird, code: string, imported: Revision[]): Promis
     if (own) await saveOwn(me, replacing(own, imported))
     return undefined
   }
-  // This needs no answer of the server, so no refusal can leave the device writing under a leaked code.
+  // The code changes without a request, so that a refusal cannot leave the device writing under a leaked code.
   const isUsable = opens(code, earlier) && !hasConflict(earlier)
   await saveOwn(me, replacing(isUsable ? earlier : newOwn(code), imported))
   return isUsable || hasConflict(earlier) ? undefined : earlier.id

@@ -14,7 +14,7 @@ import { saveOwn, type Own } from './own.js'
 import { writePart } from './part.js'
 import { bytesIn, NoRoom, type Room } from './room.js'
 
-/** The manifest is stored this often during a run, so that short visits add up. */
+/** The manifest is stored this often during a run, so that progress is kept if the app is open only briefly. */
 const CHECKPOINT_MS = 3000
 /** A backup without changes is stored again after this time, so that it does not expire. */
 const RENEWAL_MS = 7 * 24 * 3600_000
@@ -29,14 +29,14 @@ export class Writer {
   readonly #parts = new Map<string, Part>()
   /** The uploads that the server has. */
   #uploads = new Set<string>()
-  /** The conversations with parts that have no room. */
+  /** The conversations with parts that do not fit into the quota. */
   readonly #crowdedOut = new Set<string>()
   #isStored = false
-  /** What the stored manifest says. */
+  /** Whether the stored manifest is marked as partial. */
   #isPartial = true
   #storedAt = performance.now()
 
-  /** It raises `own.revision`, and sets `own.incomplete`. */
+  /** The writer modifies `own`: it increments `own.revision` and sets `own.incomplete`. */
   constructor(
     private readonly me: Catbird,
     private readonly own: Own,
@@ -50,7 +50,7 @@ export class Writer {
     try {
       for (const source of sources) await this.#fit(source).catch(ignore('ConvoNotFound'))
     } catch (error) {
-      // This keeps what has fitted, frees the parts that are gone, and renews the backup.
+      // Storing the manifest keeps the parts written so far, frees obsolete parts, and renews the backup.
       if (hasCode(error, 'QuotaExceeded', 'UploadTooLarge')) await this.#store()
       throw error
     }
@@ -71,7 +71,7 @@ export class Writer {
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error
       }
-      // Storing the manifest frees the earlier versions of its parts, which may be enough.
+      // Storing the manifest frees the earlier versions of its parts, which may make enough room.
       if (this.#isStored && !this.#displace(source.info.id)) break
       await this.#store()
     }
@@ -121,7 +121,7 @@ export class Writer {
     this.#isStored = isIntact && Math.abs(Date.now() - Date.parse(createdAt)) < RENEWAL_MS
   }
 
-  /** The closing goes last, because it claims that the other parts are complete. */
+  /** Writes the closing part last, because that part states that the others are complete. */
   async #writeConversation({ info, blocks, closing }: Source): Promise<void> {
     const conversation = toConversation({ ...info, gaps: undefined, covers: [] })
     let { covers = [] } = closing
@@ -170,7 +170,10 @@ export class Writer {
     return { ...written, leftOut, ...(tooLarge > 0 && { tooLarge }) }
   }
 
-  /** Returns the part with this label, and writes it unless the server has it. What it `replaces` stays until then. */
+  /**
+   * Returns the part with this label, and writes it unless the server has it. The parts named in `replaces` are dropped
+   * only after the write.
+   */
   async #ensure(label: Label, write: () => Promise<Omit<Part, keyof Label>>, replaces: string[] = []): Promise<Part> {
     const known = this.#parts.get(keyOf(label))
     if (known?.version === label.version && this.#isOnServer(known)) return known

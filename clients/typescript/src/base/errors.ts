@@ -98,7 +98,7 @@ export function ignore(...codes: ErrorCode[]) {
 export const refusesAccount = (code: unknown) =>
   code === 'AccountInactive' || code === 'AccountBanned' || code === 'AccountNotAllowed'
 
-/** Returns the error as the app receives it: a refusal of the account does not end by itself. */
+/** Returns the error as the app receives it. For the app, a refusal of the account is not temporary. */
 export function forApp(cause: unknown): CatbirdError {
   const error = toError(cause)
   const { code, message, contact } = error
