@@ -1,5 +1,5 @@
-// Records who has joined after which message, and which members may lack the account's messages.
-// A device that has lost its store stays listed, so only an answer shows that a message has arrived.
+// Records who has joined after which message, and which members may lack the account's messages. A device that has lost
+// its store stays listed, so only a reply from a member shows that a message has reached that member.
 import { toBase64 } from '../base/bytes.js'
 import type { MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
@@ -15,15 +15,16 @@ import { noteRecipients } from '../state/sharing.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
 
-/** How many messages and edits an account can be recorded to lack. */
+/** The most messages and edits that are recorded as missing for one account. */
 export const MAX_LACKED = 500
-/** How many messages an offer in a group has. */
+/** The most messages in a group's offer. */
 export const MAX_AT_ONCE = 20
 const MAX_ACCOUNTS = 250
 
 /**
- * How far an offer reaches back, how many messages it has, and how many copies a message can have. Receivers recognize
- * a copy among 10,000 messages, and a deletion must find each one on the server.
+ * The limits of an offer: how far it reaches back (`ms`, `messages`), how many messages it lists, and how many copies a
+ * message can have. Receivers recognize a copy only within 10,000 messages, and a deletion must find every copy on the
+ * server.
  */
 const GROUP = { ms: 14 * 86_400_000, messages: 5000, atOnce: MAX_AT_ONCE, copies: 10 }
 const DIRECT = { ms: Infinity, messages: 2 * MAX_LACKED, atOnce: MAX_LACKED, copies: Infinity }
@@ -36,14 +37,14 @@ export const limitsOf = (snapshot: Snapshot) => (isDirect(snapshot) ? DIRECT : G
 
 export const audienceIn = ({ audience }: Snapshot): Audience => audience ?? { joined: [], dropped: [], lacking: [] }
 
-/** Leaves out the accounts that a copy would not reach now. */
+/** Returns the messages that each member may lack, except for members whom a copy would not reach now. */
 export function lacksIn({ audience, info }: Snapshot): Lack[] {
   if (!audience?.lacking.length || info.status !== 'active') return []
   const reached = minus(info.members, [...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])])
   return audience.lacking.filter(({ did }) => reached.includes(did))
 }
 
-/** Returns the positions of a message and of its latest edit, where its own conversation has stored them. */
+/** Returns the positions of a message and its latest edit, leaving out one that is imported or in a successor. */
 export const versionsOf = ({ source, edits = [] }: MessageRow): number[] =>
   [source, ...edits.filter(edit => edit.queued === undefined).slice(-1)].flatMap(({ position, offset, convoId }) =>
     (offset ?? convoId) === undefined ? [position] : [],
@@ -53,7 +54,10 @@ export const versionsOf = ({ source, edits = [] }: MessageRow): number[] =>
 export const lackingAny = (snapshot: Snapshot, wanted: number[]): string[] =>
   lacksIn(snapshot).flatMap(({ did, positions }) => (wanted.some(at => positions.includes(at)) ? [did] : []))
 
-/** Returns the patch for messages that were sent again or need not be, by default all. `except` have not got them. */
+/**
+ * Returns a patch that stops recording the messages at `settled`, by default all, as missing. The records of the
+ * accounts in `except` stay, because they have not received the messages.
+ */
 export function settleLacks({ audience }: Snapshot, settled?: number[], except: string[] = []): Patch {
   if (!audience?.lacking.length) return []
   const lacking = audience.lacking.flatMap(lack => {
@@ -63,11 +67,14 @@ export function settleLacks({ audience }: Snapshot, settled?: number[], except: 
   return patchCatchup({ audience: { ...audience, lacking } })
 }
 
-/** A copy in a group is silent, which only a typed message can be. Nobody knows who was there for a copy's original. */
+/**
+ * Reports whether a copy of a message may be sent. A copy in a group is silent, so it must be typed. A message that is
+ * itself a copy is excluded, because the device does not know who the members were when the original was sent.
+ */
 export const mayBeCopied = (snapshot: Snapshot, item: Item) =>
   (item.typed ?? isDirect(snapshot)) && item.id !== undefined && !item.erased && item.firstSent === undefined
 
-/** Finds the own messages from the position `start` on that follow the account's last one. */
+/** Finds this account's messages, from the position `start` on, that follow the last message of `did`. */
 async function unansweredBy(messages: MessagesView, did: string, start: number): Promise<Lack> {
   const { state } = messages
   const [end, limits] = [state.current.info.messageCount, limitsOf(state.current)]
@@ -90,7 +97,7 @@ function withLack(all: Lack[], { did, positions, at }: Lack): Lack[] {
   return [...all.filter(lack => lack !== known), { did, positions: merged, at }].slice(-MAX_ACCOUNTS)
 }
 
-/** Returns the other members before and after an epoch. A plain group shows none who is without a device. */
+/** Returns the other members before and after a commit. In a plain group, members without a device are missing. */
 function membersAround(current: Snapshot, next: Group, self: string): [before: string[], after: string[]] {
   const { group, info } = current
   const seen = group ? accountsIn(group, self) : readersOf(current).map(([did]) => did)
@@ -106,7 +113,7 @@ export async function noteAudience(
 ): Promise<Patch> {
   const { current, self } = messages.state
   const { group, info, seq } = current
-  // A notification has no index, and offers nothing.
+  // A device that is opened only to read a notification has no index, and makes no offer.
   if ((!group && info.messageCount === 0) || !messages.index) return []
   const before = audienceIn(current)
   if (next.peers === group?.peers && before.lacking.length === 0 && !isDirect(current)) return []

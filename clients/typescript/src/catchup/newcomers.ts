@@ -1,4 +1,5 @@
-// Says who has joined since a message. An edit or a copy is encrypted to today's members, and so to them too.
+// Finds the members who have joined since a message. An edit or a copy is encrypted to all current members, so those
+// newcomers would read it.
 import type { MessageRow } from '../content/fold.js'
 import { sentAt } from '../content/meaning.js'
 import type { History } from '../messages/history.js'
@@ -31,8 +32,9 @@ function membersOf({ state: { current }, did }: History): string[] {
 }
 
 /**
- * Returns the members who have joined since a message, by the device's own record. If the device has not witnessed the
- * message, every member counts, unless the server's list is given. That list can add to the record, but hides nobody.
+ * Returns the members who have joined since a message, according to the device's own record. If the device did not
+ * witness the message, every member counts as a newcomer, unless `listed`, the server's list, shows an earlier join.
+ * The server's list never overrides a join that the device has recorded.
  */
 export function newcomersSince(
   history: History,

@@ -1,5 +1,5 @@
-// Decides which of the account's messages it can send again for a member's new device. A direct conversation is a
-// group of two. A copy never reaches a new reader: nobody may have joined since its message.
+// Decides which of the account's messages can be sent again for a member's new device. A direct conversation is treated
+// as a group of two. A copy never reaches a new reader: it is sent only if nobody has joined since the original.
 import { CatbirdError } from '../base/errors.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { summarize } from '../content/summary.js'
@@ -12,7 +12,7 @@ import type { Item, Queued } from '../state/snapshot.js'
 import { audienceIn, isDirect, lackingAny, lacksIn, limitsOf, MAX_LACKED, mayBeCopied, versionsOf } from './audience.js'
 import { findOriginal, newcomersSince } from './newcomers.js'
 
-/** Describes an own message that still shows. */
+/** Describes one of this account's messages, or returns undefined if the timeline no longer shows it. */
 export async function findOwn(history: History, id: string) {
   const original = await findOriginal(history, id)
   if (!original) return undefined
@@ -25,7 +25,7 @@ export async function findOwn(history: History, id: string) {
   const isFit =
     isWitnessed &&
     mayBeCopied(state.current, item) &&
-    // Otherwise the latest edit is imported, and the first version alone would show an outdated text.
+    // A missing version means that the latest edit is imported. A copy of the first version alone would be outdated.
     versions.length === (row.edits?.length ? 2 : 1) &&
     Date.parse(row.source.at) > state.now() - limits.ms &&
     state.current.info.messageCount - row.source.position <= limits.messages &&
@@ -103,7 +103,7 @@ interface Notices {
   findDeleted(messages: Map<string, { typed: boolean }>): Promise<string[]>
 }
 
-/** The device may have missed the deletion, or be holding it. */
+/** Asks the server whether a message was deleted, because the device may have missed the deletion or be holding it. */
 async function wasDeleted({ api, messages }: TaskContext, notices: Notices, id: string, item: Item): Promise<boolean> {
   const query = { convoId: messages.state.id, sinceSeq: item.seq - 1, limit: 1, markRead: false, deleted: true }
   const { deleted = [] } = await api.call('getMessages', query)
@@ -113,8 +113,9 @@ async function wasDeleted({ api, messages }: TaskContext, notices: Notices, id: 
 }
 
 /**
- * Returns the next version of the change's first message, or else the versions that need not be sent any more. Call it
- * right before encrypting: it throws NotAuthorized if somebody in the present group has joined since the message.
+ * Returns the next version to send of the change's first message. If there is none, it returns the positions of the
+ * versions that no longer need sending. Call it right before encrypting: it throws NotAuthorized if a current member
+ * has joined since the message.
  */
 export async function nextCopy(
   context: TaskContext,
@@ -123,18 +124,18 @@ export async function nextCopy(
 ): Promise<{ position: number; item: Item } | { settled: number[] }> {
   const { messages } = context
   const { state } = messages
-  // This also applies the deletions that the log has had.
+  // Reading the index also applies the deletions that have arrived in the log.
   const own = await context.wait(async () => messages.index?.read(history => findOwn(history, id)))
   if (!own?.isWitnessed) return { settled: [] }
   const dids = own.newcomers
   if (dids.length > 0)
     throw new CatbirdError('NotAuthorized', 'somebody has joined since the message, and would read it', { dids })
-  // An edit follows its message, even if that has now reached the limit of copies.
+  // Once the copy of a message is sent, its edit follows, even if the message has now reached the limit of copies.
   if (!own.isFit && sent.length === 0) return { settled: [] }
   const done = { settled: own.versions }
   const position = own.versions.find(version => !sent.includes(version))
   if (position === undefined || (await wasDeleted(context, notices, own.id, await messages.read(position)))) return done
-  // A request may have run in the meantime.
+  // The message is read again, because it may have been deleted during the wait.
   const item = await messages.read(position)
   const isDoomed = state.current.outbox.some(change => change.kind === 'send' && change.typed?.deletes === own.id)
   return item.erased || isDoomed || hasExpired(meaningOf(item, 0), state.now()) ? done : { position, item }

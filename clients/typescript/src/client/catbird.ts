@@ -199,7 +199,10 @@ export class Catbird {
     return this.#removal !== undefined
   }
 
-  /** Whether the server gives the deletion of the account as the reason for `deviceRemoved`. Ask before you erase anything. */
+  /**
+   * Whether the server says that the device was removed because the account was deleted. Ask the user before you erase
+   * anything.
+   */
   get accountDeleted(): boolean {
     return this.#removal === 'account'
   }
@@ -244,16 +247,17 @@ export class Catbird {
 
   /**
    * Yields what other accounts write in all accepted conversations, and continues after a restart. A message counts as
-   * handled when you ask for the next one, so the one in hand comes again after a crash, an exception or `break`.
+   * handled when you ask for the next one, so the current message comes again after a crash, an exception or `break`.
    */
   messages(options: NewMessageOptions = {}): AsyncGenerator<NewMessage, void> {
     return newMessages(this, this.#owner, this.#options.store.sharedName, options)
   }
 
   /**
-   * Calls `handler` for what messages() would yield: conversations side by side, and each one in order. A message counts
-   * as handled when its call has finished. A call that throws or takes too long is an `error` event, and is repeated.
-   * Resolves when the client closes, or when the signal is aborted and the running calls have finished.
+   * Calls `handler` for each message that messages() would yield. Conversations are handled concurrently, and the
+   * messages of each in order. A message counts as handled when its call has finished. A call that throws or takes too
+   * long causes an `error` event, and is repeated. Resolves when the client closes, or when the signal is aborted and
+   * the running calls have finished.
    */
   async handleMessages(handler: MessageHandler, options: HandlerOptions = {}): Promise<void> {
     const host: Host = {
@@ -347,7 +351,7 @@ export class Catbird {
   /** Returns the verified handle of an account, if it has one. Results are cached for an hour. */
   async handleOf(did: string): Promise<string | undefined> {
     const [account = ''] = checkDid(did, { fragment: true }).split('#')
-    // The host of a did:web would learn the user's address, which an inviter must not.
+    // The host of a did:web would learn the user's IP address, which a stranger must not get by sending an invitation.
     const isContact = ({ info }: Conversation) =>
       info.accepted && (info.members.includes(account) || info.directWith === account)
     const mayLookUp = () =>
@@ -389,8 +393,8 @@ export class Catbird {
   }
 
   /**
-   * Blocks an account on all devices. It cannot tell, but can no longer invite this account, and its pending
-   * invitations become `removed`. This account leaves their direct conversation. Groups continue.
+   * Blocks an account on all devices. The blocked account is not told, but can no longer invite this account, and its
+   * pending invitations become `removed`. This account leaves their direct conversation. Groups continue.
    */
   async block(did: string): Promise<void> {
     await this.#order.run(this.#handles.toDids([did]), ([found = '']) => this.#backend.call('block', found))
@@ -449,12 +453,14 @@ export class Catbird {
     await this.#backend.call('removeDevice', checkListedDeviceId(deviceId), checkRetire(how))
   }
 
-  /** Returns how long the server keeps new messages and files, or undefined if it is too old to say. */
+  /**
+   * Returns how long the server keeps new messages and files, or undefined if the server's release does not report it.
+   */
   retention(): Promise<Retention | undefined> {
     return this.#backend.call('retention')
   }
 
-  /** Returns what the files of all conversations take on this device. */
+  /** Returns how much space the files of all conversations use on this device. */
   fileUsage(): Promise<FileUsage> {
     return this.#backend.call('fileUsage')
   }
@@ -512,7 +518,7 @@ export class Catbird {
   /** Waits for the files that are being stored, if there are any. */
   #staging(): Promise<unknown> | undefined {
     const staged = this.link.lifetime.saved()
-    // Their messages, and those that have waited behind them, are queued before the next timer runs.
+    // The timer runs only after the files' messages, and the messages that waited behind them, are queued.
     return (
       staged && within(STAGING_TIMEOUT_MS, staged, () => undefined).then(() => new Promise(done => setTimeout(done)))
     )
@@ -520,7 +526,7 @@ export class Catbird {
 
   async #windUp(): Promise<void> {
     await this.#staging()
-    // The app has shown these as done, and nobody could repeat them.
+    // Queued deletions are sent first. The app already shows them as done, and they are lost with the store.
     if (!this.#closed) await this.#backend.call('sendDeletions').catch(() => undefined)
     const finish = async () => {
       // Requests can succeed while the client is still connecting.

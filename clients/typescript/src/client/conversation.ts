@@ -100,7 +100,7 @@ export class Conversation {
   #info: ConversationInfo
   #closed?: CatbirdError
   #lastTyping = 0
-  /** The timer of the last call of setTimer(), until that has an outcome. */
+  /** The value of the latest setTimer() call, until that call settles. */
   #timer?: { seconds: number }
 
   /** @internal */
@@ -131,8 +131,8 @@ export class Conversation {
 
   /**
    * Sends a typed message, and returns its id once the server has stored it. Until then, timelines show it as pending.
-   * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send().
-   * Its files are stored on the device, and uploaded when it is its turn.
+   * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send(). Files
+   * are stored on the device first, and uploaded when the message is next to be sent.
    */
   async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
     const { did, link, call, unknownFields } = this.#owner
@@ -165,12 +165,12 @@ export class Conversation {
     }
   }
 
-  /** A conversation that has ended refuses a message with its own error. */
+  /** Whether the account may not post. False for an ended conversation, which refuses messages with another error. */
   get #isReadOnly(): boolean {
     return this.#info.status !== 'removed' && !this.#info.replacedBy && !mayPost(this.#info, this.#owner.did)
   }
 
-  /** A call that repeats an earlier one sends nothing new, so it still returns the outcome of that call. */
+  /** Throws NotAuthorized unless the call repeats an earlier one, in which case it sends nothing new. */
   async #refuseUnlessRepeated(id: string): Promise<void> {
     if (!(await this.#owner.call('remembers', this.id, id)))
       throw new CatbirdError('NotAuthorized', 'only admins can write in this group')
@@ -244,7 +244,10 @@ export class Conversation {
     return [...seen.filter(({ did }) => among.includes(did)), ...former.map(did => ({ did }))]
   }
 
-  /** Returns the members who have joined since the message, unless it is shared with them. They would get an edit too. */
+  /**
+   * Returns the members who joined after a message and would receive an edit of it. Returns nobody if the message is
+   * shared with new members anyway.
+   */
   async newcomers(id: string): Promise<string[]> {
     return this.#owner.call('newcomers', this.id, checkMessageId(id))
   }
@@ -317,7 +320,10 @@ export class Conversation {
     return this.#owner.call('needsBackup', this.id)
   }
 
-  /** Reads the latest votes, and ends one of your polls. The edit appends `heading`, and with all votes the count. */
+  /**
+   * Reads the latest votes, and closes one of your polls with an edit. The edit appends `heading`, and also the count
+   * if the device has all votes.
+   */
   async closePoll(id: string, heading = ''): Promise<void> {
     await this.#act({ kind: 'close', target: checkMessageId(id), heading: checkText(heading) })
   }
@@ -372,7 +378,7 @@ export class Conversation {
 
   /**
    * In a group, silently sends copies of the `ids` of an offer. In a direct conversation, sends copies of the messages
-   * that `info.toSendAgain` counts. It throws NotAuthorized at the first message since which somebody has joined.
+   * that `info.toSendAgain` counts. It stops with NotAuthorized if somebody has joined since one of the messages.
    */
   async sendAgain(offer?: Pick<CopyOffer, 'ids' | 'newcomers'>): Promise<void> {
     const isGroup = this.#info.directWith === undefined
@@ -384,14 +390,15 @@ export class Conversation {
 
   /** Ends the offer in `info.toSendAgain` or `info.mayLack` on this device, or only for these messages. */
   async skipSendAgain(ids?: string[]): Promise<void> {
-    // As the handler of a click, it gets an event.
+    // If an app uses this method as a click handler, `ids` is the click event.
     await this.#owner.call('skipSendAgain', this.id, Array.isArray(ids) ? checkMessageIds(ids) : undefined)
   }
 
   /**
-   * As an admin, gives the devices of these members the pins, the open polls and the newest messages, by default those
-   * of `info.toShareWith`. The group must have `history` set. It needs the network. add() and letIn() do it unasked.
-   * Other members can name only those of `info.toShareWith`. Resolves to false if this device has nothing to share.
+   * As an admin, shares the pins, the open polls and the newest messages with the devices of these members, by default
+   * the members in `info.toShareWith`. Other members can share only with those in `info.toShareWith`. The group must
+   * have `history` set, and the device must be online. add() and letIn() share automatically. Resolves to false if this
+   * device has nothing to share.
    */
   async shareHistory(dids: string[] = this.#info.toShareWith ?? []): Promise<boolean> {
     if (!Array.isArray(dids)) throw new CatbirdError('InvalidRequest', 'shareHistory() needs a list of accounts')
@@ -437,8 +444,8 @@ export class Conversation {
   }
 
   /**
-   * Deletes the conversation and its predecessors from this device, with their messages and files. It must have
-   * ended: call leave() first. The client emits `forgotten`, and other devices keep theirs.
+   * Deletes the conversation and its predecessors from this device, with their messages and files. It must have ended:
+   * call leave() first. The client emits `forgotten`. Other devices keep the conversation.
    */
   forget(): Promise<void> {
     return this.#order.run(this.id, id => this.#owner.call('forget', id))
@@ -511,7 +518,7 @@ export class Conversation {
     return downloadBytes(this.#owner.link, file, options)
   }
 
-  /** Returns what the files of the conversation and its predecessors take on this device. */
+  /** Returns how much space the files of the conversation and its predecessors use on this device. */
   fileUsage(): Promise<FileUsage> {
     return this.#owner.call('fileUsage', this.id)
   }
@@ -551,8 +558,9 @@ export class Conversation {
   }
 
   /**
-   * Adds those of the accounts whose requests still count, and who were no members before. It returns the error of each
-   * that cannot be added now, and goes on waiting. Requests through other admins' links need `{ all: true }` in front.
+   * Adds those of the accounts that have a valid request and were not members before. Returns the error of each account
+   * that cannot be added now, whose request keeps waiting. To include requests through other admins' links, pass `{
+   * all: true }` as the first argument.
    */
   async letIn(...args: string[] | [options: { all?: boolean }, ...dids: string[]]): Promise<Map<string, CatbirdError>> {
     const options = args[0]?.constructor === Object ? (args[0] as { all?: boolean }) : undefined
@@ -560,7 +568,7 @@ export class Conversation {
     const failures = await inviteEach(checked, batch =>
       this.#owner.call('letIn', this.id, randomId(), batch, options?.all === true),
     )
-    // The server drops the links of a member who has lost the right, so no addition was tried.
+    // The server deletes the links of a member who may no longer add people, so the call above tried to add nobody.
     const { policy, admins, members } = this.#info
     if (policy?.add === 'admins' && !admins.includes(this.#owner.did))
       for (const did of checked.filter(did => !members.includes(did)))
@@ -573,7 +581,10 @@ export class Conversation {
     await this.#owner.call('refuse', this.id, checkDid(did))
   }
 
-  /** For an invitation without a welcome, returns the server's inviter and the name in its link. Neither is verified. */
+  /**
+   * For an invitation without a welcome, returns the inviter according to the server, and the group's name from the
+   * invitation link. Neither is verified.
+   */
   async claims(): Promise<{ inviter?: string; name?: string }> {
     const { call } = this.#owner
     const [inviter, name] = await Promise.all([call('inviter', this.id), call('linkName', this.id)])
@@ -604,7 +615,7 @@ export class Conversation {
 
   /** Stops the push notifications of this conversation on all devices of the account. It needs the network. */
   async mute({ exceptMentions = false }: { exceptMentions?: boolean } = {}): Promise<void> {
-    // A muted conversation stays archived, so it would return to an archive that a message has taken it out of.
+    // A new message has brought this conversation out of the archive, and muting it would archive it again.
     const hasReturned = this.#info.archivedAt !== undefined && !this.#info.archived
     await Promise.all([hasReturned && this.unarchive(), this.#owner.call('mute', this.id, true, exceptMentions)])
   }
@@ -736,7 +747,7 @@ export class Conversation {
     for (const notify of this.#storing) notify(changeId)
   }
 
-  /** A call that has nothing left to store succeeds without the event. */
+  /** Runs `call`, and calls `onStored` once: when the change is stored, or else when `call` succeeds. */
   async #write<T>(id: string, { onStored }: WriteOptions, call: () => Promise<T>): Promise<T> {
     if (onStored === undefined) return call()
     if (typeof onStored !== 'function') throw new CatbirdError('InvalidRequest', 'onStored must be a function')

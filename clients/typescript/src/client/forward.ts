@@ -37,7 +37,7 @@ export async function toForward(
   return { ...pickContent(entry), files, forwarded: true, mentions: undefined }
 }
 
-/** Returns a draft that says a message again, for the time that it has left, and without the files that are gone. */
+/** Returns a draft that repeats a message. It expires when the original does, and leaves out files that are gone. */
 export async function toPostAnew(
   entry: MessageEntry | undefined,
   download: (file: Attachment) => Promise<Binary>,
@@ -64,8 +64,8 @@ export async function toPostAnew(
 }
 
 /**
- * A picture without a preview, as from a bot or an earlier release, still has its metadata, and so may any video.
- * What was sent as a plain file stays unchanged. Throws PictureUnreadable or VideoUnreadable.
+ * Returns a file without its metadata. A picture without a preview, as from a bot or an earlier release, still has
+ * metadata, and so may any video. Plain files stay unchanged. Throws PictureUnreadable or VideoUnreadable.
  */
 async function withoutMetadata(file: Attachment, data: Binary): Promise<NewFile> {
   if (!MEDIA.test(file.type)) return { ...file, data }

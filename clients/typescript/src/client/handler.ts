@@ -1,4 +1,4 @@
-// Runs a function of the app for each new message: conversations side by side, and each one in order.
+// Calls the app's handler for each new message. Conversations run concurrently, and the messages of each in order.
 import { backoff, type Lifetime } from '../base/async.js'
 import { CatbirdError, hasCode } from '../base/errors.js'
 import { mayPost } from '../protection/extras.js'
@@ -16,9 +16,12 @@ import type { MemberEvent } from './members.js'
 const MAX_PAUSE_MS = 60_000
 /** By default, a message gets at least this many attempts, which take about five minutes. */
 const MIN_ATTEMPTS = 10
-/** It gets this many more once the handler works, because a backend that has just returned often refuses calls. */
+/**
+ * The further attempts that a failing message gets once the handler has succeeded on another message. A backend that
+ * has just recovered often still refuses calls.
+ */
 const GRACE_ATTEMPTS = 5
-/** A longer timer would fire at once. */
+/** The longest delay of setTimeout, which fires at once for a larger value. */
 const MAX_TIMER_MS = 2 ** 31 - 1
 
 /** The signal is aborted when the call has reached its time limit, or the client stops. */
@@ -56,7 +59,10 @@ interface Work {
   waited: boolean
 }
 
-/** A call that ignores a photo or some chatter also succeeds during an outage, so it says nothing about a failed one. */
+/**
+ * Reports whether a successful call did as much work as a failed one. A call that ignores its message, such as a photo,
+ * succeeds even during an outage, and so does not show that the outage is over.
+ */
 const isLike = (success: Work, failure: Work) =>
   (success.hasText || !failure.hasText) && (success.waited || !failure.waited)
 
@@ -69,7 +75,7 @@ interface Failure {
   work: Work
   /** The number of the last attempt. It is set once the handler has succeeded on another message. */
   lastAttempt?: number
-  /** The later message that was last tried in its place. */
+  /** The later message that was most recently tried while this one was stuck. */
   tried?: Incoming
   /** Set while the conversation waits for the next attempt. */
   pause?: ReturnType<typeof setTimeout>
@@ -162,7 +168,8 @@ export class Dispatcher {
 
   /** Calls the handler, and reports a failure. Returns false if the message must come again. */
   async #attempt(message: Incoming, isLast: boolean, work = workFor(message)): Promise<boolean> {
-    // Only a call that begins after a failure shows that the handler works. A last attempt may merely apologize.
+    // Only a call that starts after a failure shows that the handler works again. A last attempt does not count,
+    // because the handler may just send an apology.
     const stuck = isLast ? [] : [...this.#failed].filter(([, each]) => each.id !== message.id && this.#isStuck(each))
     const nextTurn = setTimeout(() => (work.waited = true))
     try {
@@ -188,7 +195,10 @@ export class Dispatcher {
     return true
   }
 
-  /** Without this, one bad message would stop a bot that has a single conversation. The later ones take turns. */
+  /**
+   * Tries the handler on a later message of the conversation, a different one each time. Without this, one bad message
+   * would stop a bot that has a single conversation.
+   */
   async #tryLaterMessage(stuck: Incoming, failure: Failure): Promise<void> {
     const later = (failure.tried && (await this.#unhandledAfter(failure.tried))) ?? (await this.#unhandledAfter(stuck))
     failure.tried = later
@@ -203,7 +213,7 @@ export class Dispatcher {
     return later
   }
 
-  /** Forgets all that the cursor has passed, because a message that was deleted meanwhile does not come again. */
+  /** Forgets every early-handled message that the cursor has passed, including deleted ones that it never returns. */
   #forgetEarly(message: Incoming): void {
     const early = this.#handledEarly.get(message.convoId)
     const index = isMessage(message) ? message.index : -1
@@ -218,7 +228,7 @@ export class Dispatcher {
     const replies: Promise<unknown>[] = []
     let ended: Error | undefined
     const reply: NewMessage['reply'] = async draft => {
-      // The conversation may have gone on, so this answer would be out of order.
+      // After a timeout, later messages may already have been handled, so this reply would be out of order.
       if (ended) throw ended
       const sent = message.reply(draft)
       replies.push(sent)

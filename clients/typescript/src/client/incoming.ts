@@ -24,11 +24,11 @@ export interface NewMessage extends Message {
 }
 
 export interface NewMessageOptions {
-  /** Decides which invitations to accept. It is called for each, and again when its `info` changes or it has thrown. */
+  /** Decides whether to accept an invitation. It is called again when `info` changes, or after it has thrown. */
   accept?: (invitation: Conversation) => boolean | Promise<boolean>
   /** Also yields this account's messages, edits, deletions, reactions, receipts and erased messages. */
   all?: boolean
-  /** Ends the stream once the message in hand is handled. */
+  /** Ends the stream once the current message is handled. */
   signal?: AbortSignal
 }
 
@@ -59,13 +59,13 @@ export class Reader {
   #isClosed = false
   #failure?: CatbirdError
 
-  /** `sharedName` is that of the store. */
+  /** `sharedName` is the store's `sharedName`. */
   constructor(
     private readonly client: Client,
     private readonly owner: Owner,
     sharedName: string | undefined,
     private readonly options: ReaderOptions,
-    /** The app may never resume a generator, and then nothing calls close(). */
+    /** Lets another reader start once the signal aborts. An app may abandon a generator, which never calls close(). */
     endsWithSignal: boolean,
   ) {
     const { accept, signal } = options
@@ -154,7 +154,7 @@ export class Reader {
     return this.owner.call('messageHandled', handleOf(incoming))
   }
 
-  /** Throws why reading has failed, unless the app has closed the client. */
+  /** Throws the reason why reading has failed, unless the app has closed the client. */
   throwUnlessClosed(error: unknown): void {
     const reason = this.owner.link.lifetime.reason ?? error
     if (!hasCode(reason, 'Closed')) throw reason
@@ -169,7 +169,7 @@ export class Reader {
   }
 }
 
-/** @internal `sharedName` is that of the store. */
+/** @internal `sharedName` is the store's `sharedName`. */
 export async function* newMessages(
   client: Client,
   owner: Owner,

@@ -2,12 +2,12 @@ import { CatbirdError, hasCode } from '../base/errors.js'
 import { checkCount } from '../model/input.js'
 
 const BATCH = 50
-/** One account can cause these, and the server does not say which. */
+/** The errors that a single account can cause for a whole batch. The server does not say which account it is. */
 const OF_ONE_ACCOUNT = ['InvitationLimit', 'KeyPackageLimit', 'KeyPackageNotFound', 'NotAuthorized']
 
 /**
- * Calls `invite` with up to `batchSize` of the DIDs at a time, and again without those that make it fail. Returns the error of
- * each account that was left out. It throws an error that concerns no single account.
+ * Calls `invite` with up to `batchSize` DIDs at a time, and repeats a failed call without the accounts that made it
+ * fail. Returns the error of each account that was left out. Throws if an error concerns no single account.
  */
 export async function inviteEach(
   dids: string[],

@@ -4,11 +4,11 @@ import type { Conversation, Owner } from './conversation.js'
 import type { NewMessage } from './incoming.js'
 import type { Client } from './reply.js'
 
-/** How often the device checks whether a conversation is due. Only those cause a request. */
+/** How often the device checks whose members are due for a review. Only a conversation that is due causes a request. */
 const REVIEW_MS = 1000
 
 export interface MemberEvent {
-  /** `joined` follows the account's acceptance. `left` is also a removal. */
+  /** `joined` follows the account's acceptance. `left` also covers a removal. */
   kind: 'joined' | 'left'
   did: string
   /** It stays the same if the event comes again. */
@@ -21,7 +21,10 @@ export interface MemberEvent {
   reply: NewMessage['reply']
 }
 
-/** @internal It works beside the stream, so that neither delays the other. Returns a function that stops it. */
+/**
+ * @internal Reviews the members independently of the message stream, so that neither delays the other. Returns a
+ * function that stops the reviews.
+ */
 export function watchMembers(client: Client, owner: Owner, onEvents: () => void): () => void {
   const task: Task = new Task(
     async () => {

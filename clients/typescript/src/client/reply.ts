@@ -1,4 +1,4 @@
-// Answers a message once, in its conversation or in the one that has replaced that.
+// Replies to a message exactly once, in its conversation or in that conversation's successor.
 import { Deferred } from '../base/async.js'
 import { CatbirdError, ignore } from '../base/errors.js'
 import type { Draft } from '../content/compose.js'
@@ -13,7 +13,7 @@ export interface Client {
   on(event: 'close', listener: () => void): () => void
 }
 
-/** The conversations whose successor has not come in time. It may have left this account out. */
+/** The conversations whose successor did not arrive in time. The successor may not include this account. */
 const overdue = new WeakSet<Conversation>()
 
 /** @internal Returns NewMessage.reply for the message or the member event `causeId` in `origin`. */
@@ -22,7 +22,7 @@ export function replier(client: Client, owner: Owner, origin: Conversation, caus
   return async (draft: string | Draft): Promise<string> => {
     const id = `reply/${causeId}/${String(count++)}`
     const fields = { replyTo, ...(typeof draft === 'string' ? { text: draft } : draft) }
-    // The links are the server's word, and could form a circle.
+    // The server provides the links to successors, and a faulty server could make them form a cycle.
     const tried = new Set<Conversation>()
     for (let chat: Conversation | undefined = origin; chat && !tried.has(chat);) {
       tried.add(chat)

@@ -5,7 +5,7 @@ import type { Backend } from '../device/operations.js'
 import type { Person } from '../model/person.js'
 import type { MessageEntry, Place, ScanStep } from '../timeline/types.js'
 
-/** After this time, a search lets the page handle input. A store in memory never does that by itself. */
+/** After this time, a search yields so that the page can handle input. A store in memory never yields by itself. */
 const TURN_MS = 16
 
 export interface SearchOptions {
@@ -19,7 +19,7 @@ export interface SearchOptions {
 interface Cursor {
   convoId: string
   hits: ScanStep['hits']
-  /** What is left to scan, and a time that none of it is after. */
+  /** The part that is left to scan. No message in it is later than `time`. */
   rest?: { before?: Place; time: number }
 }
 

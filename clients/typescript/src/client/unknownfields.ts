@@ -18,7 +18,7 @@ const ARGUMENTS = {
   },
 }
 
-/** Names each field that a call ignores, once. Earlier releases have accepted them, so the call must not fail. */
+/** Reports each field that a call ignores, once. The call must not fail, because earlier releases accepted them. */
 export class UnknownFields {
   readonly #reported = new Set<string>()
 

@@ -2,7 +2,7 @@
 // Rows say where content is stored and hold none themselves, except for the emoji of reactions.
 import { isVote } from './poll.js'
 
-/** With the first version, all versions of a message fit into one call of deleteMessages. */
+/** This many edits and the first version of a message fit into one call of deleteMessages. */
 export const MAX_EDITS = 99
 const MAX_REACTIONS_PER_SENDER = 20
 const MAX_WAITING_PER_SENDER = MAX_EDITS + MAX_REACTIONS_PER_SENDER + 1
@@ -20,7 +20,7 @@ export interface Source {
   convoId?: string
   seq: number
   at: string
-  /** For an edit whose sender has stated its order. The id decides between equal ones. */
+  /** For an edit whose sender has stated its order. The id breaks ties. */
   signed?: { order: number; id: string }
 }
 
@@ -46,12 +46,12 @@ export interface MessageRow {
   unread?: boolean
   /** The later versions, oldest first. */
   edits?: Source[]
-  /** Where the device has received the same message again, as a copy or a repetition. Stores have this name. */
+  /** Where the device has received the same message again, as a copy or a repetition. The field's name is stored. */
   copies?: Source[]
   reactions?: Reference[]
-  /** When each account last took back what may have been a vote. That erases the reaction, so nothing else shows it. */
+  /** When each account last withdrew a reaction that may have been a vote. The reaction itself is erased. */
   withdrawn?: Record<string, string>
-  /** For a poll, a sharer says that the share announced at the time `at` had every vote up to `seq`. */
+  /** For a poll, a sharer's claim that its share, announced at the time `at`, had every vote up to `seq`. */
   allVotes?: { seq: number; at: string }
   readBy?: string[]
   erased?: 'deleted' | 'expired'
@@ -108,13 +108,13 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
   }
 }
 
-/** Returns the order of an edit that is written now, and replaces all that the row has. */
+/** Returns the order for a new edit, which is higher than the order of every edit in the row. */
 export const nextOrder = ({ edits = [] }: MessageRow, now: number) =>
   Math.min(Math.max(now, ...edits.map(edit => (edit.signed?.order ?? 0) + 1)), Number.MAX_SAFE_INTEGER)
 
 /**
- * Sorts edits by what their sender has signed. The server's time places only those of clients that state no order:
- * each follows the edits that the server received before it.
+ * Sorts edits by the order that their sender has signed. An edit without an order, from a client that states none,
+ * follows the edits that the server received before it.
  */
 export function inOrder<Edit extends Pick<Source, 'at' | 'seq' | 'signed'>>(edits: Edit[]): Edit[] {
   const byTime = [...edits].sort((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
@@ -133,7 +133,7 @@ function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
   return { row: { ...row, edits: all.slice(-MAX_EDITS) }, erase: all.slice(0, -MAX_EDITS) }
 }
 
-/** Gives up all versions of a message and its reactions, for good. */
+/** Permanently erases all versions of a message and its reactions. */
 export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
   const { edits = [], copies: repetitions = [], reactions = [] } = row
   const { withdrawn: _withdrawn, ...rest } = row
@@ -156,7 +156,7 @@ export function withdraw<Row extends MessageRow | AwaitedRow>(row: Row, id: stri
   }
 }
 
-/** Keeps a reference until its target arrives. Edits that a deletion would cover do not wait for that. */
+/** Keeps a reference until its target arrives. An edit is erased at once if a waiting deletion covers it. */
 export function defer(row: AwaitedRow, reference: Reference): Folded<AwaitedRow> {
   const earlier = row.references.filter(other => other.sender === reference.sender)
   const isSingular = hasContent(reference) || reference.kind === 'withdrawal'

@@ -53,7 +53,7 @@ interface Content {
 export const searchTextOf = ({ text, files }: Content): string =>
   simplify(files.reduce((joined, { name }) => `${joined}\n${name}`, text))
 
-/** For each term, at its index, the `@handle` of everybody whose name has it. */
+/** For each term, at the same index, the `@handle` of everybody whose name contains the term. */
 export type MentionsByTerm = string[][]
 
 export function mentionsByTerm(terms: string[], people: readonly Person[]): MentionsByTerm {

@@ -72,7 +72,7 @@ export function sharedIdOf({ sender, data, typed }: Omit<Raw, 'createdAt'>, conv
   }
 }
 
-/** It depends on the sender, so that nobody can claim the id of somebody else's message. */
+/** The id includes the sender, so that nobody can claim the id of somebody else's message. */
 export const sharedIdFor = (draftId: string, sender: string, convoId: string) =>
   idOf({ sender, createdAt: '', data: new Uint8Array(), id: draftId }, convoId)
 

@@ -1,4 +1,4 @@
-// The message that announces a share. To a client that does not know shares, it is a receipt for no message.
+// The message that announces a share. A client without support for shares reads it as an empty receipt.
 import { compose, type Author, type Composed } from './compose.js'
 import type { Raw } from './meaning.js'
 import { contentOf, encodeReceipt, receiptIn } from './mimi.js'

@@ -49,7 +49,9 @@ type Logged = { at: string; seq: number }
 interface Votes {
   reactions?: { emoji?: string; sender: string; source: Logged }[]
   withdrawn?: Record<string, string>
-  /** A time by which the server had them all. A shared vote has only its voter's time, which can be off. */
+  /**
+   * A time by which the server had all these votes. A vote from a share has only its voter's time, which can be wrong.
+   */
   asOf?: string
 }
 
@@ -80,7 +82,7 @@ const isEdited = ({ edited, kind }: Shown) => edited === true || kind === 'edit'
 /** Reports whether the latest version of a message is that of an open or a closed poll. */
 export const isPoll = (shown: Shown) => shown.custom?.type === TYPE && (isEdited(shown) || !!readPoll(shown))
 
-/** Returns undefined unless an entry is an open poll. An edit could change what people have voted for, so it closes one. */
+/** Returns undefined unless an entry is an open poll. Any edit closes a poll, because it could change the options. */
 export function readPoll(shown: Shown): Poll | undefined {
   const { text, custom, poll, reactions = [] } = shown
   if (custom?.type !== TYPE || isEdited(shown)) return undefined
@@ -98,13 +100,13 @@ export function readPoll(shown: Shown): Poll | undefined {
 
 const byArrival = (a: Logged, b: Logged) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq
 
-/** Returns the edit that has closed a poll: the first to arrive, because the author chooses the order of edits. */
+/** Returns the edit that closed a poll. It is the first to arrive, because the author could forge the signed order. */
 export const closingIn = <Edit extends Logged>(edits: Edit[] = []) => [...edits].sort(byArrival).at(0)
 
-/** A closing names the members by six digits each, so that it fits into a message in any group. */
+/** A closing edit names each member by six hex digits, so that the list fits into a message in any group. */
 const shortName = (did: string) => toHex(sha256(toUtf8(did)).subarray(0, 3))
 
-/** The count is read from the text, so that every client shows the same one. */
+/** Reads a poll's closing edit. The count comes from its text, so that every client shows the same count. */
 function readClosing({ options }: Poll, { text, custom, at }: Version & { at: string }) {
   const { until, members } = Object(custom?.value) as Record<string, unknown>
   const counted = new Map(Array.from(text.matchAll(/^(\d{1,6}) × (.+)$/gm), ([, n, option]) => [option, Number(n)]))
@@ -177,7 +179,7 @@ export function reactionsFor(poll: Poll, did: string, { option, chosen }: { opti
   ]
 }
 
-/** Returns the edit that closes a poll. Only with `votes`, which must be all there are, does it have a count. */
+/** Returns the edit that closes a poll. It includes a count only if `votes` is given, which must then be complete. */
 export function closingOf(text: string, poll: Poll, heading: string, members: string[], votes?: Votes): Version {
   const times = [...(votes?.reactions ?? []).map(({ source }) => source.at), ...Object.values(votes?.withdrawn ?? {})]
   const until = votes && times.reduce((last, at) => Math.max(last, Date.parse(at)), Date.parse(votes.asOf ?? '') || 0)

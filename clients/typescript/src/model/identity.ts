@@ -43,8 +43,8 @@ export interface Identity {
   /** Returns the public profile of an account, which may be empty. Throw if it cannot be read now. */
   profileOf?(did: string): Promise<PublicProfile>
   /**
-   * Like profileOf, if the host of the account `own` has the profile. Before a sign-in, `own` is the URL of a host. It
-   * must contact no host that `did` has chosen.
+   * Like profileOf, but only if the profile is on the host of the account `own`. Before a sign-in, `own` is the URL of
+   * a host. It must not contact any host that `did` has chosen.
    */
   neighborProfileOf?(did: string, own: string): Promise<PublicProfile>
   /** Returns the picture that profileOf has named: PNG, JPEG or WebP, up to 1 MB. Throw if it cannot be read now. */

@@ -19,7 +19,10 @@ const quote = (value: unknown) => (typeof value === 'string' ? JSON.stringify(va
 /** Removes the spaces and invisible characters that surround pasted text. */
 export const trim = (text: string) => text.replace(/^[\s\p{Cf}]+/u, '').replace(/(?<![\s\p{Cf}])[\s\p{Cf}]+$/u, '')
 
-/** Other clients can make a DID with a fragment a member, so it must be possible to remove one. */
+/**
+ * Returns a valid DID, or throws. `fragment` allows a DID with a fragment: other clients can add one as a member, so it
+ * must be possible to remove it.
+ */
 export function checkDid(value: unknown, { fragment = false } = {}): string {
   const did = typeof value === 'string' ? trim(value) : ''
   const match = did.length <= MAX_DID_LENGTH ? /^did:[a-z]+:[\w.:%-]*[\w.-](#[\w.:%-]+)?$/.exec(did) : null

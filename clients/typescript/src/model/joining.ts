@@ -12,7 +12,7 @@ export interface JoinLink {
 export interface SharedLink {
   url: string
   expiresAt: string
-  /** It takes no further request until some are let in. Refused ones count until the link is turned off. */
+  /** Set if the link takes no more requests until some are let in. Refused requests count until it is turned off. */
   full?: true
 }
 
@@ -33,9 +33,9 @@ export function toPrivateService(value: unknown): PrivateService | undefined {
 /** What the server says about a link that has not ended. */
 export interface LinkStatus {
   convoId: string
-  /** It takes no further request. */
+  /** Whether the link takes no more requests. */
   full: boolean
-  /** The right of its creator, if the service is private. */
+  /** What the links of the link's creator may do, if the service is private. */
   privateService?: PrivateService
 }
 
@@ -45,9 +45,9 @@ export interface JoinRequest {
   did: string
   /** When it asked, according to the server. */
   at: string
-  /** It has left, declined or was removed, so only add() brings it back. */
+  /** Whether the account has left, declined or was removed. If so, only add() brings it back. */
   wasMember: boolean
-  /** The admin whose link it has used, unless that is this account. */
+  /** The admin whose link the account used. Missing for this account's own links. */
   creator?: string
 }
 
@@ -59,6 +59,6 @@ export interface OwnJoinRequest {
   at: string
   /** The other admins who can answer, if this device has asked. */
   admins?: string[]
-  /** The link has ended without an answer, so it takes a new one. */
+  /** Set if the link has ended without an answer. The user needs a new link to ask again. */
   ended?: true
 }

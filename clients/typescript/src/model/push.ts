@@ -12,8 +12,8 @@ export interface PushOptions {
   /** The page that a click opens if the browser shows the notification by itself. `{convoId}` in it is replaced. */
   url?: string
   /**
-   * Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes,
-   * from 1,024 to 4,096. Browsers take 4,096.
+   * Asks for pushes that carry their message, and for pushes about deletions. The value is the size of each push in
+   * bytes, from 1,024 to 4,096. Browsers accept 4,096.
    */
   maxSize?: number
 }

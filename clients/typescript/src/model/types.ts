@@ -92,7 +92,7 @@ export type ProfileChange = Partial<Omit<Profile, 'picture'>> & {
   history?: boolean
 }
 
-/** It names single pins, never the list, so that simultaneous changes both hold. */
+/** A change names single pins, never the whole list, so that two simultaneous changes both take effect. */
 export interface ExtrasChange {
   pin?: string
   unpin?: string[]
@@ -173,9 +173,9 @@ export interface MessageContent {
   text: string
   files: Attachment[]
   custom?: Custom
-  /** Set if its sender states that it has forwarded it. */
+  /** Set if the sender states that the message is forwarded. */
   forwarded?: true
-  /** The DIDs that its sender calls on; see findMentions(). */
+  /** The DIDs of the accounts that the sender mentions; see findMentions(). */
   mentions?: string[]
 }
 
@@ -313,7 +313,10 @@ export interface ConversationInfo extends Profile {
   announce?: true
   /** Set if new members can read earlier messages. Whoever adds a member then shares them. */
   history?: true
-  /** For an admin or their adder, the members who may lack messages that this device can share. See `shareHistory()`. */
+  /**
+   * The members who may lack messages that this device can share, if this account is an admin or has added them. See
+   * `shareHistory()`.
+   */
   toShareWith?: string[]
   /** The seconds after which new messages disappear. A change of this device counts as soon as it is queued. */
   timer?: number
@@ -350,7 +353,7 @@ export interface ConversationInfo extends Profile {
   replaces?: string
   /** Set if the account gets no push notifications for the conversation. */
   muted?: true
-  /** Set if mentions pass that mute. */
+  /** Set if mentions still notify while the conversation is muted. */
   exceptMentions?: true
   /** Set from `archive()` until `unarchive()` or, unless the conversation is muted, until its next message. */
   archived?: true
@@ -379,12 +382,12 @@ export interface ConversationInfo extends Profile {
   activeAt: string
 }
 
-/** Whether a device was removed by itself, or with its account. */
+/** Whether a device was removed on its own, or because its account was deleted. */
 export type Removal = 'device' | 'account'
 
 export type FileKind = 'image' | 'video' | 'audio'
 
-/** A message in short. It has no words of its own, so that an app can show it in any language. */
+/** A summary of a message. It contains no generated text, so that an app can show it in any language. */
 export interface MessageSummary {
   /** The start of the text. */
   text: string
@@ -413,14 +416,14 @@ export type Summary = Pick<
 
 /** The account's messages that members' new devices may lack: up to 20 in a group. Show it before `sendAgain()`. */
 export interface CopyOffer {
-  /** Those that `sendAgain()` can send, oldest first. Nobody has joined since. */
+  /** The ids of the messages that `sendAgain()` can send, oldest first. Nobody has joined since they were sent. */
   ids: string[]
   /**
-   * Those that can only be posted as new messages: somebody has joined since, or they are imported, too old, or
-   * have ten copies. No poll is among them.
+   * The ids of the messages that can only be posted as new ones: somebody has joined since, or they are imported, too
+   * old, or have ten copies. No poll is among them.
    */
   anew: string[]
-  /** The members whose new devices may lack one. */
+  /** The members whose new devices may lack one of these messages. */
   mayLack: string[]
   /** The members who have joined since one of `anew`, and would read it if it were posted again. */
   newcomers: string[]
@@ -434,11 +437,11 @@ export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'nam
   profile?: Uint8Array
   /** What the archive has of the log, once these messages are stored. Archives of release 0.3 do not say. */
   covers?: Covered[]
-  /** What it lacks, and why. */
+  /** The messages that the archive lacks, and why. */
   gaps?: Omit<Gap, 'position'>[]
 }
 
-/** A setting of the timer for disappearing messages. That with the highest `order` wins. */
+/** A setting of the timer for disappearing messages. The setting with the highest `order` wins. */
 export interface Setting {
   order: number
   seconds: number
@@ -456,9 +459,9 @@ export interface Sending {
   notify?: string[]
   /** The positions of the stored messages that the server must delete together with this change. */
   erases?: number[]
-  /** The same for messages that are imported, or in a predecessor. */
+  /** Like `erases`, for messages that are imported, or in a predecessor. */
   erasesElsewhere?: LogEntry[]
-  /** The id that it deletes, or the timer that it sets. The server keeps a notice of these. */
+  /** The id of the message that this one deletes, or the timer that it sets. The server keeps a notice of either. */
   deletes?: string
   timer?: Setting
   /** It announces a share of the history, and is sent only while the group allows that. */
@@ -494,10 +497,12 @@ export type Intent =
   | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
-  /** `ids` are the messages that remain, and `sent` the positions of the first one's versions that are sent. */
+  /**
+   * `ids` are the messages that remain. `sent` has the positions of those versions of the first that are already sent.
+   */
   | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
   | { kind: 'updateKeys' }
-  /** With `urgent`, it overtakes the messages that wait, which then fail. */
+  /** With `urgent`, the departure overtakes the waiting messages, which then fail. */
   | { kind: 'leave'; urgent?: true }
 
 export type AsOf = { time: number; present: string[] }

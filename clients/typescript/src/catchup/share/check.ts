@@ -6,7 +6,7 @@ import { mayHaveProof, openProof } from '../../protection/proof.js'
 import type { Item } from '../../state/snapshot.js'
 import type { Signed, Thread } from './file.js'
 
-/** Its functions return undefined for what cannot be found out now. */
+/** What the checks need from the receiving device. Each function returns undefined if the answer is unknown for now. */
 export interface Receiver {
   engine: Engine
   convoId: string
@@ -31,7 +31,7 @@ type Verdict = { id: string; item: Item; meaning: Meaning } | 'stranger' | 'inva
 
 async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): Promise<Verdict> {
   const { engine, convoId, sharedBy, joinedAt, sharedAt } = receiver
-  // This comes before the lookup, so that no stranger's host sees the device's address.
+  // Membership is checked before the key's lookup, so that no stranger's host learns the device's IP address.
   const isMember = receiver.isInRoster(author.did)
   if (!isMember) return isMember === undefined ? 'undecided' : 'stranger'
   const raw = { sender: author.did, data, typed: true, createdAt: new Date(0).toISOString() } as const
@@ -40,7 +40,8 @@ async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): 
   const id = idOf(raw, convoId)
   const time = await openProof(engine, author, id, proof)
   if (time === undefined) return 'invalid'
-  // The device may never read a later edit or vote in the log: it can be in a gap, or its author's clock is ahead.
+  // A message from after the join is rejected, but a later edit or vote is accepted. The device may never read those in
+  // the log, because they can be in a gap, or their author's clock can be ahead.
   if (time > joinedAt && meaning.kind === 'message') return 'invalid'
   const isGenuine = await receiver.isGenuine(author)
   if (!isGenuine) return isGenuine === undefined ? 'undecided' : 'invalid'
@@ -52,7 +53,7 @@ async function checkEntry(receiver: Receiver, { author, proof, data }: Signed): 
 export const isEdit = ({ data }: Signed) =>
   meaningOf({ data, typed: true, createdAt: new Date(0).toISOString() }).kind === 'edit'
 
-/** With `isDecided` false, a later attempt may keep more. */
+/** Returns the threads that pass the checks. If `isDecided` is false, a later attempt may keep more of them. */
 export async function checkThreads(receiver: Receiver, threads: Thread[]) {
   let isDecided = true
   const check = async ({ entries, hasAllVotes }: Thread): Promise<Checked[]> => {

@@ -9,7 +9,7 @@ import { sharesHistory } from '../../protection/extras.js'
 import { mayHaveProof } from '../../protection/proof.js'
 import { MAX_BYTES, MAX_ENTRIES, sizeOf, type Share, type Signed, type Thread } from './file.js'
 
-/** How many messages back it looks, so that the time does not grow with the history. */
+/** How many of the newest messages are considered, so that choosing does not take longer as the history grows. */
 const REACH = 5000
 const MAX_POLLS = 20
 
@@ -35,7 +35,7 @@ async function versionsOf(history: History, row: MessageRow, members: Set<string
   return versions
 }
 
-/** Returns the pins that the device shows. A pin has no `versions` if no share of the device can have it. */
+/** Returns the pins that the device shows. A pin has no `versions` if this device cannot share its message. */
 export async function signedPins(history: History): Promise<{ id: string; versions?: Signed[] }[]> {
   const { pins = [], members } = history.state.current.info
   const shown = []
@@ -48,8 +48,8 @@ export async function signedPins(history: History): Promise<{ id: string; versio
 }
 
 /**
- * Reports whether those who have joined since a message were due to get it in their share: it is pinned or recent, a
- * share can have it, and the setting has been on ever since.
+ * Reports whether members who joined after a message should have received it in a share: the message is pinned or
+ * recent, it can be shared, and the group's `history` setting has been on ever since.
  */
 export async function isShared(history: History, row: MessageRow): Promise<boolean> {
   const { info } = history.state.current

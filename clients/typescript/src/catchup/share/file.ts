@@ -14,12 +14,12 @@ export interface Signed {
   author: DeviceKey
   proof: Uint8Array
   data: Uint8Array
-  /** Where the sharer has stored it, and where the log has it. Neither is in the file. */
+  /** The position in the sharer's store, and the `seq` in the log. Neither is written to the file. */
   position?: number
   seq?: number
 }
 
-/** A message, followed by its latest edit and its reactions. `hasAllVotes` is only the sharer's word. */
+/** A message, followed by its latest edit and its reactions. `hasAllVotes` is the sharer's unverified claim. */
 export interface Thread {
   entries: Signed[]
   hasAllVotes: boolean
@@ -28,7 +28,7 @@ export interface Thread {
 export interface Share {
   /** How far the sharer has read the log. */
   seq: number
-  /** The most important one comes first. */
+  /** The most important thread comes first. */
   threads: Thread[]
 }
 
@@ -36,7 +36,7 @@ export interface Share {
 export const sizeOf = ({ author, proof, data }: Signed) =>
   64 + 3 * (author.did.length + author.deviceId.length) + author.signatureKey.length + proof.length + data.length
 
-/** Counts the entries that are not from after `upTo` in the log. */
+/** Counts the entries whose `seq` is at most `upTo`. */
 export const countEntries = ({ threads }: Share, upTo = Infinity) =>
   threads.flatMap(({ entries }) => entries).filter(({ seq = 0 }) => seq <= upTo).length
 

@@ -9,8 +9,9 @@ import type { Checked } from './check.js'
 import { isPoll } from './choose.js'
 
 /**
- * Returns the threads that the device takes. A share adds to a message from the log or an archive only if that is from
- * before the device has last joined, and the device has missed something since. A poll that was closed then stays as it is.
+ * Returns the threads to import. If the device already has a message from the log or an archive, it takes the thread
+ * only if the message is from before the device last joined, and the device has missed something since. A poll that was
+ * closed before that join stays unchanged.
  */
 export async function threadsToTake(
   history: History,
@@ -45,7 +46,8 @@ export async function noteAllVotes(history: History, threads: Checked[], seq: nu
     if (found?.row.kind !== 'message') continue
     const { source } = found.row
     history.rows.put({ ...found, row: { ...found.row, allVotes: { seq, at } } })
-    if (source.offset !== undefined) await history.contents.amend(source, { votesUpTo: seq }) // Archives keep this.
+    // The mark is stored with the imported message, so that archives include it.
+    if (source.offset !== undefined) await history.contents.amend(source, { votesUpTo: seq })
     history.touch()
   }
 }
