@@ -33,12 +33,12 @@ import * as membership from '../state/membership.js'
 import * as queue from '../state/queue.js'
 
 const JOIN_PATIENCE_MS = 10_000
-/** The frames that are imported within this time share one reading of the notices. */
+/** Frames of an archive that are imported within this time share one fetch of the notices. */
 const IMPORT_PATIENCE_MS = 10_000
 const DELETION_PATIENCE_MS = 20_000
-/** The log can grow while the device reads it. */
+/** The most steps that a caller waits for. One may not be enough, because the log can grow while it is read. */
 const MAX_READINGS = 5
-/** How long a conversation in which nothing is due leaves the processor to a start. */
+/** How long an idle conversation delays its step while the device starts, to leave the processor to urgent work. */
 const IDLE_DELAY_MS = 1500
 
 /**
@@ -117,7 +117,10 @@ export class Actor {
     this.#task.wake()
   }
 
-  /** Like wake, but an idle conversation takes its time. So a start and its connect share one step, after the urgent ones. */
+  /**
+   * Like wake(), but delays the step of an idle conversation. Urgent conversations then go first, and one step serves
+   * both the device's start and its first connect.
+   */
   wakeSoon(): void {
     if (isIdle(this.state.current, this.state.self)) this.#task.wakeWithin(IDLE_DELAY_MS)
     else this.wake()
@@ -168,7 +171,7 @@ export class Actor {
 
   // Requests
 
-  /** Takes the account's bookmark, if the roster can use it. Call it before observe(), so that no invitation is shown. */
+  /** Fetches the account's bookmark if the roster needs it. Call it before observe(), so that no invitation shows. */
   async loadBookmark({ accepted, protected: guarded }: Pick<ConvoView, 'accepted' | 'protected'>): Promise<void> {
     if (!accepted || !(guarded === true || this.state.current.info.protected) || !this.wantsBookmark) return
     try {
@@ -182,7 +185,7 @@ export class Actor {
     }
   }
 
-  /** Listings that fail in the meantime share the timer. */
+  /** Fetches the conversation's entry again after a backoff. Further failures in the meantime share the timer. */
   #refetchLater(failures: number): void {
     if (this.#willRefetch) return
     this.#willRefetch = true
@@ -192,11 +195,11 @@ export class Actor {
     })
   }
 
-  /** Gives the server the consent to an invitation that needs no answer of the user. */
+  /** Accepts an invitation on the server if it is expected, and so needs no answer from the user. */
   async #acceptExpected(view: ConvoView, groups?: Groups): Promise<Expected | undefined> {
     const { context } = this
     const { offer: seed, seq } = this.state.current
-    // Any member can sign the later welcomes, which add the device back.
+    // The stored welcome is preferred, because any member can sign a later one that adds the device back.
     const welcomed = seed
       ? { grants: seed.grants, by: seed.by, seq: seed.seq ?? 0 }
       : (await previewWelcome(context, this.id, seq)).welcomed
@@ -227,7 +230,10 @@ export class Actor {
     await this.#state.mailbox.request(() => this.#sync.observe(listed, preview))
   }
 
-  /** Accepts the invitation, or with `directWith` only that account, and gives the device a moment to join. */
+  /**
+   * Accepts the invitation, and waits briefly for the device to join. With `directWith`, it accepts only a direct
+   * conversation with that account.
+   */
   accept(directWith?: string): Promise<void> {
     const accepted = this.#accept(directWith)
     this.#state.attend(accepted)
@@ -237,7 +243,7 @@ export class Actor {
   async #accept(directWith?: string): Promise<void> {
     const { info, holds, offer: seed } = this.state.current
     const { starts } = this.#parts
-    // Of an invitation that has ended, only the held messages are left. Accepting it allows their lookups.
+    // An ended invitation has only its held messages left. Accepting it allows their senders' keys to be looked up.
     const ended = info.status === 'removed' && holds.length > 0
     if (info.status !== 'removed')
       await this.#ensure(() => (directWith === undefined ? starts.noteAcceptance(true) : starts.noteDirect(directWith)))
@@ -250,7 +256,10 @@ export class Actor {
     if (ended) await this.#ensure(current => (current.info.status === 'removed' ? membership.accepted(false) : []))
   }
 
-  /** The account had accepted a conversation that it is no longer in. No entry of getConvos announces its timers. */
+  /**
+   * Records that the account had accepted a conversation that it is no longer in. getConvos does not list such a
+   * conversation, so the device also schedules a check for timers that it has missed.
+   */
   noteAccepted(): Promise<void> {
     return this.#ensure(current => [membership.accepted(true), mayHaveMissed(current, this.context.signer.did)])
   }
@@ -269,7 +278,7 @@ export class Actor {
     return this.#ensure(() => this.#parts.starts.notePredecessor(predecessor.state.current))
   }
 
-  /** Shows the messages of a replaced conversation before its own, if it is new and has no predecessor yet. */
+  /** Shows a replaced conversation's messages before this one's, if this one is new and has no predecessor yet. */
   continueHistory(predecessor: string): Promise<void> {
     return this.#ensure(current =>
       this.isNew && predecessorOf(current) === undefined ? continuesHistory(predecessor) : [],
@@ -281,7 +290,7 @@ export class Actor {
     return this.#ensure(() => this.#parts.guard.noteGone(dids))
   }
 
-  /** Waits until the task has read what it knows of, but not for long. */
+  /** Waits until the task has read the log up to its last known entry, but not for long. */
   catchUp(): Promise<void> {
     return this.#awaitStep()
   }
@@ -294,8 +303,8 @@ export class Actor {
   }
 
   /**
-   * Reports whether the device has the whole log, after giving it a moment to read that. It relies on live events. With
-   * `isFinal`, it sends its outbox and then asks the server instead.
+   * Waits briefly for the device to read the whole log, and reports whether it has. By default it relies on live events
+   * to know where the log ends. With `isFinal`, it first sends the outbox, and then asks the server.
    */
   readToEnd(isFinal = false): Promise<boolean> {
     const { log } = this.#parts
@@ -330,7 +339,7 @@ export class Actor {
     return this.#ensure(({ spareProfile }) => (profile && !spareProfile ? this.#parts.guard.noteArchived(profile) : []))
   }
 
-  /** Closes the gaps that an archive has filled, and takes over its own. */
+  /** Closes the gaps that an archive has filled, and adds the archive's own gaps. */
   async noteImported(covers: Covered[], gaps: ArchivedConversation['gaps'] = []): Promise<void> {
     if (covers.length + gaps.length > 0) await this.#ensure(current => noteImported(current, covers, gaps))
   }
@@ -347,16 +356,19 @@ export class Actor {
     await this.#ensure(current => settleLacks(current, ids && positions))
   }
 
-  /** An archive may have brought messages that were deleted since it was made. With `hasMore`, it goes on. */
+  /**
+   * Schedules a check for imported messages that were deleted after the archive was made. With `hasMore`, the import
+   * continues, so the check is delayed.
+   */
   async doubtImported(hasMore = false): Promise<void> {
     await this.#ensure(current => noteImport(current, this.context.signer.did))
-    // Nothing else shows that the account has left a successor.
+    // Only a request for the members can show that the account has left a successor that was never listed.
     if (this.state.current.info.members.length === 0) this.checkMembers()
     else if (hasMore) this.#task.wakeWithin(IMPORT_PATIENCE_MS)
     else this.wake()
   }
 
-  /** Stores what the device's shares have done. */
+  /** Applies the patch that `patchFor` returns for the current state, and stores the result. */
   update(patchFor: (current: Snapshot) => Patch): Promise<void> {
     return this.#ensure(patchFor)
   }
@@ -393,7 +405,7 @@ export class Actor {
     return this.#parts.outbox.drained()
   }
 
-  /** Waits for the queued deletions, and carries out those that are stuck by their notices alone. */
+  /** Waits for the queued deletions. For any that are stuck, it stores the notice without sending the message. */
   async deletionsSent(): Promise<void> {
     await this.#parts.outbox.deletionsSent(DELETION_PATIENCE_MS)
     await within(DELETION_PATIENCE_MS, deleteByNotices(this.context, this.messages)).catch((error: unknown) => {
@@ -401,7 +413,7 @@ export class Actor {
     })
   }
 
-  /** Stores the bookmark that is not due yet. A failure is left to the background. */
+  /** Stores the bookmark before it is due. After a failure, the background task stores it when it is due. */
   saveBookmark(): Promise<void> {
     return this.#bookmarks.save(true).catch(() => undefined)
   }
@@ -453,7 +465,7 @@ export class Actor {
     try {
       await this.#worker.step()
     } finally {
-      // The roster has ended, and another device may have accepted the next invitation already.
+      // The roster has ended, and another device may already have accepted a new invitation and stored a bookmark.
       if (this.wantsBookmark && !wantedBookmark && this.state.current.group) this.host.refetch(this.id)
       this.#reviewPredecessor()
       this.#passOnRoster()
@@ -471,7 +483,7 @@ export class Actor {
     for (const { info } of shownBefore(this.state.current, this.host.snapshotOf)) if (info.held) this.host.wake(info.id)
   }
 
-  /** The predecessor's next entry of getConvos carries the consent over to it. */
+  /** Fetches the predecessor's entry again once the successor is accepted, which accepts the predecessor too. */
   #reviewPredecessor(): void {
     const { current } = this.state
     const before = shownBefore(current, this.host.snapshotOf)[0]?.info

@@ -18,7 +18,7 @@ export class Actors implements Host {
   readonly #actors = new Map<string, Actor>()
   /** The conversation whose timeline was read last. */
   #shown?: string
-  /** Set from a connect until its listing, which usually shows that no members need to be fetched. */
+  /** Set from a connect until its listing ends. The listing usually shows that no members need to be fetched. */
   #awaitsListing = false
 
   constructor(
@@ -149,7 +149,7 @@ export class Actors implements Host {
     if (isNew) await this.#saveIndex()
   }
 
-  /** Adds a conversation, with what is left if it was forgotten. Returns false if the device has it. */
+  /** Adds a conversation, with its remnant if it was forgotten. Returns false if the device already has it. */
   async #admit(id: string): Promise<boolean> {
     if (this.#actors.has(id)) return false
     await this.forgetting.settled(id)

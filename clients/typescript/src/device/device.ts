@@ -132,7 +132,7 @@ export class Device implements Backend {
     api.bundle = new Bundle({ did: signer.did, deviceId: signer.deviceId, cipherSuite: engine.cipherSuite })
   }
 
-  /** Without a connection, the last reading of the server's clock says which messages have disappeared. */
+  /** Restores the last reading of the server's clock, which decides offline which messages have disappeared. */
   async #loadClock(): Promise<void> {
     const { api, records, report } = this.context
     let stored = await records.get<Reading>('clock')

@@ -20,7 +20,9 @@ const SUCCESSOR_ATTEMPTS = 4
 /** The direct conversations of a device. */
 export class Directs {
   readonly #running = new Map<string, Promise<string>>()
-  /** Ends the conversations that a block has left open: one by release 0.3, or by a device that was killed. */
+  /**
+   * Leaves direct conversations with blocked accounts. Release 0.3, or a device that was killed, can leave them open.
+   */
   readonly reviewBlocks = new Task(
     () => this.#endBlocked(),
     error => {
@@ -50,12 +52,12 @@ export class Directs {
     }
     await leaveKnown()
     if (did.includes('#')) return
-    // Another device may have started or accepted one.
+    // Another device may have started or accepted a conversation with the account.
     const { convoId } = await api.call('getDirect', { did })
     if (convoId) await this.listing.fetch(convoId).then(leaveKnown)
   }
 
-  /** It bypasses the outbox, where the change could wait until the block has ended. */
+  /** Leaves without using the outbox, where the change could wait until after the block has ended. */
   async #endBlocked(): Promise<void> {
     // Predecessors come first, because end() finds them only through their successor.
     const rank = ({ state }: Actor) => (hasSuccessor(state.current) ? 0 : 1)

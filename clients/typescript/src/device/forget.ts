@@ -16,19 +16,19 @@ import type { Actors } from './actors.js'
 
 const RECORD = 'forgetting'
 
-/** The records of a conversation. It is stored first, so that the next start can finish the deletion. */
+/** The records to delete for a conversation. The plan is stored first, so that a restart can finish the deletion. */
 interface Plan {
   id: string
   messageCount: number
   keys: string[]
 }
 
-/** Deletes ended conversations from the store, and keeps what the server still has from bringing them back. */
+/** Deletes ended conversations from the store, and prevents the server's remaining data from bringing them back. */
 export class Forgetting {
   readonly #queue = new Serial()
   /** The conversation whose records are being deleted. */
   #current?: { id: string; done: Promise<unknown> }
-  /** The value of performance.now() when the last one was forgotten. */
+  /** The value of performance.now() when a conversation was last forgotten. */
   #at = -Infinity
 
   constructor(
@@ -63,17 +63,17 @@ export class Forgetting {
     if (this.#current?.id === id) await this.#current.done.catch(() => undefined)
   }
 
-  /** Only a new membership or an archive brings such a conversation back. */
+  /** Reports whether a conversation is forgotten. Only a new membership or an archive brings it back. */
   async isForgotten(id: string): Promise<boolean> {
     return (await this.#remnantOf(id)) !== undefined
   }
 
-  /** Leaves out the entries of getConvos that belong to a forgotten conversation and to no new membership. */
+  /** Leaves out the getConvos entries of forgotten conversations, unless the account has become a member again. */
   admit<T extends { view: ConvoView }>(entries: T[], requestedAt: number): Promise<T[]> {
     return this.#filter(entries, ({ view }) => this.#admits(view, requestedAt))
   }
 
-  /** Leaves out the welcomes of memberships that the device has forgotten, or that the account has not accepted since. */
+  /** Leaves out the welcomes of forgotten conversations, unless a welcome is newer and the account has accepted it. */
   admitWelcomes(welcomes: WelcomeView[]): Promise<WelcomeView[]> {
     return this.#filter(welcomes, async ({ convoId, accepted, seq }) => {
       const remnant = await this.#remnantOf(convoId)

@@ -8,13 +8,13 @@ import type { Listing } from './listing.js'
 
 const LISTING_PATIENCE_MS = 10_000
 
-/** Stores a part of an archive, and tells the conversation and its successors what it has brought. */
+/** Stores a part of an archive, and updates the conversation and its successors to match. */
 export async function importMessages(
   { actors, listing, timelines }: { actors: Actors; listing: Listing; timelines: Timelines },
   conversation: ArchivedConversation,
   messages: Archived[],
 ): Promise<void> {
-  // The list may be on its way to this conversation. The app expects to find it after the import.
+  // The listing may not have reached this conversation yet, and the app expects to find it after the import.
   if (actors.snapshotOf(conversation.id)?.info.members.length === 0)
     await within(LISTING_PATIENCE_MS, listing.fetch(conversation.id)).catch(() => undefined)
   await actors.adopt(conversation)

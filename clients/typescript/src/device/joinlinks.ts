@@ -35,12 +35,12 @@ const LIFETIME_MS = 30 * DAY_MS
 const MIN_LEFT_MS = 7 * DAY_MS
 const MAX_LINKS = 100
 const MAX_REQUESTS = 100
-/** Sixteen of these fit into a record. */
+/** The longest DID that a link's record lists as an admin. Sixteen DIDs of this length fit into a record. */
 const MAX_LISTED_DID = 256
 
 type Listed = Output<'getLinks'>['links'][number]
 
-/** With `all`, it adds those of other admins, which alone have a `creator`. */
+/** Returns the account's links. With `all`, it adds the links of other admins. Only those have a `creator`. */
 const linksIn = ({ links, shared = [] }: Output<'getLinks'>, all: boolean): Listed[] => [
   ...links.map(link => ({ ...link, creator: undefined })),
   ...(all ? shared : []),
@@ -56,7 +56,7 @@ export async function requestFor({ creator, secret }: JoinLink, did: string) {
 }
 
 export class JoinLinks {
-  /** Turns links off again that a restore has brought back, and lists the present admins in those of this device. */
+  /** Turns off again the links that a restore has brought back, and updates the admins in this device's links. */
   readonly review = new Task(
     async () => {
       if ((await this.#read()).off.length > 0) await this.#list()
@@ -113,7 +113,7 @@ export class JoinLinks {
     })
   }
 
-  /** Turns off the account's links to the conversation. Those of this device are off whatever the server answers. */
+  /** Turns off the account's links to the conversation. This device ignores its own links even if the request fails. */
   async turnOff(convoId: string, all = false): Promise<void> {
     await this.#update(({ made, off }) => ({
       made: made.filter(link => link.convoId !== convoId),
@@ -152,9 +152,9 @@ export class JoinLinks {
     return found.flatMap(request => this.#withStanding(request) ?? []).sort((a, b) => a.at.localeCompare(b.at))
   }
 
-  /** Adds those of the accounts whose requests still count. */
+  /** Adds the accounts in `wanted` that have a valid request and were not members before. */
   async letIn(convoId: string, changeId: string, wanted: string[], all = false): Promise<void> {
-    // A removal that the device reads from now on drops the addition.
+    // With `asOf`, an account is not added if the device reads its removal after this point.
     const asOf = { time: this.actors.get(convoId).state.current.rosterLog?.now ?? 0, present: [] }
     this.#listing = undefined
     const requests = (await this.requests(all)).filter(request => request.convoId === convoId && !request.wasMember)
@@ -176,7 +176,7 @@ export class JoinLinks {
     }
   }
 
-  /** Returns the conversation if the account is in it already. */
+  /** Asks to join through a link. Returns the conversation's id if the account is already in the conversation. */
   async ask(link: JoinLink): Promise<string | undefined> {
     const { api, engine, signer } = this.context
     const request = await requestFor(link, signer.did)
@@ -200,7 +200,10 @@ export class JoinLinks {
     return convoId
   }
 
-  /** With `withEnded`, it adds this device's requests whose links have ended without an answer. */
+  /**
+   * Returns the account's waiting requests. With `withEnded`, it adds this device's requests whose links have ended
+   * without an answer.
+   */
   async asked(withEnded = false): Promise<OwnJoinRequest[]> {
     const [stored, { asked }] = await Promise.all([this.#read(), this.#listShared()])
     const found = asked.map((request): OwnJoinRequest => {
@@ -246,7 +249,7 @@ export class JoinLinks {
     return snapshot ? adminsIn(rosterIn(snapshot, this.context.signer.did).granted) : []
   }
 
-  /** Returns the list for a record. Only an admin's link has one. */
+  /** Returns the other admins to list in a link's record. The list is empty unless this account is an admin. */
   #otherAdmins(convoId: string): string[] {
     const { signer } = this.context
     const admins = this.#adminsOf(convoId)
@@ -276,12 +279,12 @@ export class JoinLinks {
     this.context.emit({ kind: 'requests' })
   }
 
-  /** Returns undefined if the account is a member, or the device has no roster to tell. */
+  /** Completes `wasMember` from the roster. Returns undefined if the account is a member, or there is no roster yet. */
   #withStanding(request: JoinRequest): JoinRequest | undefined {
     const snapshot = this.actors.find(request.convoId)?.state.current
     const roster = snapshot && rosterIn(snapshot, this.context.signer.did)
     if (!roster || !hasStarted(roster) || roster.granted.includes(member(request.did))) return undefined
-    // A roster lacks the removals from before its start, and the server can hide any.
+    // Both sources are needed: the roster lacks removals from before its start, and the server can hide any removal.
     return { ...request, wasMember: request.wasMember || roster.removed.some(old => old.grant === member(request.did)) }
   }
 
@@ -299,7 +302,7 @@ export class JoinLinks {
     return areAdmins && admins.includes(signer.did) && lookups.hasSigned(by)
   }
 
-  /** An app asks for both kinds of requests at once. */
+  /** Shares one getLinks request among concurrent callers, because apps ask for both kinds of join requests at once. */
   #listShared(): Promise<Output<'getLinks'>> {
     const listing = (this.#listing ??= this.#list())
     return listing.finally(() => {
@@ -328,7 +331,10 @@ export class JoinLinks {
     return readLinks(this.context.records)
   }
 
-  /** Also drops what has expired. A clock that is briefly ahead must not end the memory of a link. */
+  /**
+   * Changes the stored links, and drops expired ones. It uses the earlier of the device's and the server's time, so
+   * that a clock that is briefly ahead does not drop a link too early.
+   */
   #update(change: (stored: Stored) => Partial<Stored>): Promise<void> {
     return this.#writing.run(async () => {
       const stored = await this.#read()

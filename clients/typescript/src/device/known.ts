@@ -1,5 +1,5 @@
-// What a device says about a conversation in getUpdates. It all follows from the stored state, so that a crash at any
-// point makes the server repeat what the device has not finished.
+// What a device sends about a conversation in getUpdates. Every field comes from the stored state, so that after a
+// crash at any point the server repeats whatever the device has not finished.
 import type { KnownConvo } from '../api/api.js'
 import { hasUnreadTimers } from '../state/review.js'
 import { isKeyUnused, timeToRotation } from '../state/rotation.js'
@@ -14,8 +14,9 @@ export interface Known {
 }
 
 /**
- * Returns undefined if the device cannot continue the log from its last entry. Without `unreadCount`, or if anything
- * else waits for an entry of the list, it leaves the tag out, so that the server returns that entry in any case.
+ * Returns undefined if the device cannot continue the log from its last entry. If `unreadCount` is missing, or the
+ * device needs the conversation's getConvos entry for another reason, `membersTag` is left out. The server then returns
+ * the entry even if nothing has changed.
  */
 export function knownOf(snapshot: Snapshot, self: string, unreadCount?: number): Known | undefined {
   const { anchor, group, info, lateDeletionAt, repair, seq, timers, timersAt } = snapshot

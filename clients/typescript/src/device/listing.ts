@@ -139,7 +139,9 @@ export class Listing {
     this.onListed()
   }
 
-  /** Deletes what the server lists from `unlisted`. Returns false if a node lacks getUpdates. */
+  /**
+   * Applies getUpdates, and removes the listed conversations from `unlisted`. Returns false if a node lacks getUpdates.
+   */
   async #applyUpdates(unlisted: Set<string>): Promise<boolean> {
     const { actors, context } = this
     for (let cursor: string | undefined; ;) {
@@ -166,7 +168,7 @@ export class Listing {
     }
   }
 
-  /** While a cluster upgrades from release 0.6, each conversation fetches its own entries. */
+  /** Lists with getConvos while a cluster upgrades from release 0.6. Each conversation then fetches its own log. */
   async #listWithoutUpdates(unlisted: Set<string>): Promise<void> {
     await this.context.registration.check()
     let cursor: string | undefined
@@ -207,7 +209,10 @@ export class Listing {
     return admitted
   }
 
-  /** It is false if the account has been invited again or has accepted, or the conversation has changed its kind. */
+  /**
+   * Reports whether an entry can be applied without its members. It cannot if the account has been invited again or has
+   * accepted, or if the conversation's protection has changed.
+   */
   #needsNoMembers({ id, accepted, protected: guarded }: ConvoView): boolean {
     const isSame = accepted ? this.#isEstablished(id) : this.#isInvited(id)
     return isSame && guarded === this.actors.get(id).state.current.guarded
@@ -227,7 +232,7 @@ export class Listing {
     const { view } = entry
     if (!this.#hasListed) this.#observed++
     const actor = this.actors.get(view.id)
-    // The predecessor's entry binds its successor.
+    // The predecessor's entry is fetched first, because applying it links the successor.
     if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
     await actor.loadBookmark(view)
@@ -243,7 +248,7 @@ export class Listing {
       carriesConsent,
       depth === 0 ? this.#groups : undefined,
     )
-    // An archive has come before the list, and the successor may have deleted some of its messages.
+    // An archive was imported before the conversation was listed, and the successor may have deleted imported messages.
     if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
   }
 

@@ -3,7 +3,7 @@ import { isKeyUnused, postponeIfLate, timeToRotation } from '../state/rotation.j
 import type { Parts } from './parts.js'
 import type { Sync } from './sync.js'
 
-// Timers stand still while a computer sleeps.
+// The longest single wait, because timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
 
 /** Does what is due in a conversation while its outbox is empty: repairs, commits that others wait for, and new keys. */
@@ -23,7 +23,7 @@ export class Maintenance {
     if (!group || pending || outbox.first || !context.online || !info.accepted) return
     const leaves = group.peers.length + 1
     if (repair === 'rejoin' || loss?.notice === 'due') {
-      // Many devices have the same reason at the same time, and the first one's commit usually serves them all.
+      // Many devices need this repair at once, and one commit usually serves them all, so each waits a random time.
       this.#repairAt ??= performance.now() + Math.random() * Math.min(leaves * 250, 60_000)
       if (performance.now() < this.#repairAt) task.wakeWithin(this.#repairAt - performance.now())
       else await (repair === 'rejoin' ? this.sync.rejoin() : this.#updateKeys(group))

@@ -41,7 +41,7 @@ export async function createContext(
     await records.set('device', signer)
   }
 
-  // Queued changes outlast a sign-out, but only the user can end it.
+  // SignedOut is temporary inside the client, so that queued changes are kept, but not for the app: the user must act.
   function report(error: unknown, convoId?: string) {
     const data = toData(forApp(error))
     if (!lifetime.reason)

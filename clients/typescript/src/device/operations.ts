@@ -13,7 +13,7 @@ export interface Operations extends TimelineOperations, FileOperations {
   /** Emits the state of the connection and of all conversations. */
   announce(): Promise<void>
   reconnect(): Promise<void>
-  /** Waits until the conversations that the server has are announced. */
+  /** Waits until all conversations that the server lists have been announced to the app. */
   loadInbox(): Promise<void>
   /** Waits until the device has read what the server has listed, but not for long. */
   catchUp(): Promise<void>

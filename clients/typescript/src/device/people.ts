@@ -47,7 +47,7 @@ export class People {
     return toPerson(stored)
   }
 
-  /** It stores nothing, so a stranger's name never appears where an app expects that of a contact. */
+  /** Looks up a name without storing it, so that a stranger's name never appears where an app expects a contact's. */
   async strangerName(did: string): Promise<string | undefined> {
     const { lifetime, signer } = this.context
     const lookUp = async () => this.identity.neighborProfileOf?.(did, signer.did)
@@ -61,7 +61,10 @@ export class People {
     return this.#cache.keepOnly(new Set([this.context.signer.did, ...dids]))
   }
 
-  /** A lookup shows the user's address to a host that the account has chosen, so an invitation must cause none. */
+  /**
+   * Reports whether an account may be looked up. A lookup shows the user's IP address to a host that the account has
+   * chosen, so an invitation alone must not cause one.
+   */
   #isContact(did: string): boolean {
     const self = this.context.signer.did
     const has = ({ state }: ReturnType<Actors['get']>) => {
@@ -92,7 +95,10 @@ export class People {
     })
   }
 
-  /** Stores each part when it arrives, because the handle must not wait for a slow PDS. Returns how the handle's lookup has ended. */
+  /**
+   * Looks up the handle, the name and the picture, and stores each as it arrives, so that a slow PDS does not delay the
+   * handle. Returns the outcome of the handle's lookup.
+   */
   async #lookUp(did: string, progress: Partial<Progress> = {}): Promise<PromiseSettledResult<void>> {
     this.#unfinished.delete(did)
     const { identity } = this

@@ -7,7 +7,7 @@ import type { Timelines } from '../timeline/timelines.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
 
-/** The outbox holds 100 changes. */
+/** How many deletions are queued at once. The outbox holds at most 100 changes. */
 const DELETED_TOGETHER = 40
 /** A purge waits 30 seconds at most for messages that are held. */
 const HELD_CHECKS = 120
@@ -57,7 +57,7 @@ export class Purges {
     await settle()
   }
 
-  /** Whoever has asked for the removal gets its error. */
+  /** Waits for the account's queued removal. It ignores errors, which go to the caller that queued the removal. */
   async #awaitRemoval({ outbox, state }: Actor, { did }: Purge): Promise<void> {
     const removal = state.current.outbox.find(change => change.kind === 'remove' && change.did === did)
     if (removal?.kind === 'remove') await outbox.add(removal).catch(() => undefined)

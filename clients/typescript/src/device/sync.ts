@@ -16,7 +16,7 @@ import type { Parts } from './parts.js'
 /** Brings a conversation up to date with the server: its members, its log, and the device's place in its group. */
 export class Sync {
   #checkMembers = false
-  /** Whether an event has left it to getMembers to show if the entry of getConvos has changed. */
+  /** Whether to fetch the entry of getConvos too, if getMembers shows a change of the creator or the consent. */
   #checkListing = false
   #checkReplacement = false
 
@@ -67,7 +67,7 @@ export class Sync {
     task.wake()
   }
 
-  /** It may leave an external commit pending. */
+  /** Fetches what is due, and joins the group if necessary. It may leave an external commit pending. */
   async run(): Promise<void> {
     const { departure, guard, invitation, joiner, log, notices, outbox, roster, state, trust } = this.parts
     await this.#undoLostReplacement()
@@ -84,7 +84,7 @@ export class Sync {
     if (group) trust.prefetch(group.peers)
     await guard.settle()
     await notices.readTimers()
-    if (state.current.lostConsent) await invitation.accept() // A restore may have undone that.
+    if (state.current.lostConsent) await invitation.accept() // A restore may have undone the acceptance.
     // Only an entry of getConvos, which names the creator, shows whether the conversation is an invitation.
     if (!state.current.info.accepted) return state.ensure(state.current.creator !== undefined && membership.active())
     if (!group || (state.current.repair === 'rejoin' && outbox.first)) await this.rejoin()
@@ -119,7 +119,7 @@ export class Sync {
     if (hasSuccessor(state.current)) await state.ensure(membership.ended(state.current, 'replaced'))
   }
 
-  /** Does for an invitation whose log is locked what needs no request for its members. */
+  /** Runs a step for an invitation whose log is locked. It does everything except fetch the members. */
   async runLocked(): Promise<void> {
     const { host, state } = this.parts
     if (this.#checkListing) host.refetch(state.id)
@@ -127,7 +127,7 @@ export class Sync {
     await this.#undoLostReplacement()
   }
 
-  /** Fetches the members of such an invitation if that is due, and reports whether it was. */
+  /** Fetches the members of a locked invitation if that is due, and reports whether it did. */
   async refreshLocked(): Promise<boolean> {
     const { departure, roster } = this.parts
     if (!this.#checkMembers) return false
@@ -143,7 +143,7 @@ export class Sync {
     return true
   }
 
-  /** Prepares an external commit. A device that has keys reads on with them until its commit is in the log. */
+  /** Prepares an external commit. A device that still has keys reads the log with them until its commit appears. */
   async rejoin(): Promise<void> {
     const { context, joiner, outbox, rejoins, requests, roster, state, task } = this.parts
     const { wait } = rejoins
@@ -167,7 +167,7 @@ export class Sync {
     let mustList = this.#checkListing
     this.#checkListing = false
     try {
-      // A restore must be noticed first: the earlier list shows which lost additions to repeat.
+      // A restore must be detected before the members are replaced: the old list shows which lost additions to repeat.
       if (!state.current.group || !log.isCurrent) await log.confirm()
       if (await roster.update()) mustList = false
     } catch (error) {
@@ -178,13 +178,13 @@ export class Sync {
     }
     const { left, redo } = state.current
     if (!left || redo.some(change => change.kind === 'leave')) return
-    // The server lists the same membership that this device has ended, so it has lost that.
+    // If the server still lists the membership that this device has ended, a restore has lost the departure.
     const lost = (roster.joinedAt(state.self) ?? '') <= left
     const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
     await state.update(lost ? queue.repeat(state.current, [leave], 'last') : membership.left(undefined))
   }
 
-  /** If a restore has undone the replacement, members who never learned of it still write here. */
+  /** Reopens the conversation if a restore has undone its replacement, because some members may still write to it. */
   async #undoLostReplacement(): Promise<void> {
     const { context, host, state } = this.parts
     if (!this.#checkReplacement) return

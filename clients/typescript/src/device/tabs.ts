@@ -12,7 +12,7 @@ const MAX_CALLS = 1000
 const ANNOUNCE_TIMEOUT_MS = 300_000
 const RELEASE_TIMEOUT_MS = 5000
 const PING_INTERVAL_MS = 500
-// Counting them instead of the time keeps a tab that was frozen itself from blaming the leader.
+// Pings are counted instead of time, so that a tab that was itself frozen does not take the leader for dead.
 const MIN_UNANSWERED_PINGS = 4
 const MAX_UNANSWERED_PINGS = 128
 
@@ -50,14 +50,17 @@ export async function withoutTabs(name: string, options: Options, reason: Catbir
   })
 }
 
-/** Reports whether a change belongs to the call. That of an action has a suffix. */
+/** Reports whether a change belongs to the call. The id of an action's change has the suffix `/0`. */
 function isChangeOf({ args }: Call, changeId: string): boolean {
   const given: unknown = args[1]
   const id = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
   return typeof id === 'string' && (changeId === id || changeId === `${id}/0`)
 }
 
-/** A tab can be frozen for so long that the device forgets the outcome. Repeating the call would then apply it twice. */
+/**
+ * Runs a call, unless its change was stored so long ago that the device has forgotten the outcome, as when a tab was
+ * frozen. Repeating such a call would apply it twice.
+ */
 async function execute(device: Device, { method, args, stored }: Call): Promise<unknown> {
   if (stored && !(await device.call('remembers', stored.convoId, stored.changeId)))
     throw new CatbirdError('OutcomeUnknown', 'another tab has finished the change')
@@ -145,7 +148,7 @@ export class SharedDevice implements Backend {
     for (const { result } of this.#calls.values()) result.reject(reason)
   }
 
-  /** A tab that nobody looks at, and that waits for nothing, leaves a frozen leader alone. */
+  /** Pings the leader, and takes over if it stays silent. A hidden tab without pending calls does neither. */
   #checkLeader(): void {
     const isIdle = this.#page?.hidden === true && this.#calls.size === 0
     if (isIdle || this.#leading) {
@@ -180,7 +183,7 @@ export class SharedDevice implements Backend {
     const device = await (options.store.preempts ? open() : navigator.locks.request(name, { signal: ended }, open))
     try {
       turn.device = device
-      // A call with this term shows that its tab has repeated its earlier calls since the device is open.
+      // A new term starts once the device is open. A call with this term shows that its tab has repeated earlier calls.
       if (!ended.aborted) turn.term = ++this.#term
       const willAnnounce = [...this.#calls.values()].some(({ call }) => call.method === 'announce')
       this.#report(turn, { kind: 'elected' })
@@ -194,7 +197,7 @@ export class SharedDevice implements Backend {
   #submit(call: Call, result: Deferred<unknown>): void {
     const turn = this.#leading
     if (!turn?.device) return this.#request(call)
-    // After the turn, the next leader answers.
+    // If this tab stops leading, the error is ignored, because the next leader answers the call.
     execute(turn.device, call).then(result.resolve, error => turn.ended.aborted || result.reject(error))
   }
 
@@ -217,7 +220,8 @@ export class SharedDevice implements Backend {
       this.#election.resign()
       if (this.#wasOpen && packet.kind !== 'elected') this.#repeat() // This tab may have missed the election.
     }
-    // Its tab will repeat it after its earlier calls. A new tab has none, and learns the term from the answer.
+    // A call from an old term is dropped, and its tab repeats it in order after its earlier calls. `announce` is
+    // answered anyway: a new tab has no earlier calls, and learns the term from the answer.
     if (packet.kind === 'call' && term < this.#term && packet.method !== 'announce') return
     if (packet.kind === 'call' || packet.kind === 'ping') this.#answer(packet)
     else if (term === this.#term) this.#follow(packet) // A thawed leader may report its old state.
@@ -225,7 +229,7 @@ export class SharedDevice implements Backend {
 
   #answer(request: Request): void {
     const turn = this.#leading
-    // Chromium still delivers messages to a frozen tab, but runs none of its timers.
+    // The pong is sent from a timer, because Chromium delivers messages to a frozen tab, but runs none of its timers.
     if (turn && request.kind === 'ping') setTimeout(() => this.#report(turn, { kind: 'pong' }))
     if (!turn?.device || request.kind === 'ping') return
     execute(turn.device, request).then(

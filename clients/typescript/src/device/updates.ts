@@ -16,7 +16,7 @@ export interface Updates {
   cursor?: string
 }
 
-/** Returns the conversations after a cursor that the device can continue, in the order of their ids. */
+/** Returns the conversations after `cursor` whose logs the device can continue, in the order of their ids. */
 type Describe = (cursor: string, limit: number) => Known[]
 
 /** Returns undefined if the node is of release 0.6. The first page also checks the device's registration. */

@@ -95,7 +95,7 @@ export class Worker {
     else await notices.review()
   }
 
-  /** Whether entries were announced during this step. A notice deletes only what the device has read. */
+  /** Whether the log has entries that the device has not read. Notices must wait, as they delete only read messages. */
   get #isBehind(): boolean {
     const { log, state } = this.parts
     const { group, info, seq } = state.current
@@ -175,7 +175,8 @@ export class Worker {
     try {
       await replace(context, state, host, change)
     } catch (error) {
-      // The server refuses a plain successor once the group is protected. The next attempt needs that commit.
+      // The server refuses a plain successor once the group is protected. The next attempt needs to have read the
+      // commit that protected it.
       if (hasCode(error, 'InvalidRequest')) {
         log.doubt()
         await log.catchUp()

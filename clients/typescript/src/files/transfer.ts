@@ -9,11 +9,11 @@ import { damaged, get, put, StatusError, unlessAborted, type Exchange } from './
 
 const MAX_ATTEMPTS = 8
 const MAX_PAUSE_MS = 5000
-// The later messages wait for an upload, so one that fails while the server responds must end.
+// How long an upload may keep failing while the server responds. It must end, because later messages wait for it.
 const UPLOAD_PATIENCE_MS = 600_000
 // How long a canceled upload waits for the release of its quota, which then continues in the background.
 const RELEASE_TIMEOUT_MS = 1000
-// Sending less than this again takes no longer than asking whether it has arrived.
+// Below this size, sending a file again is no slower than asking whether it has arrived.
 const SMALL_BYTES = 256 << 10
 /** A file is encrypted in one piece, and WebCrypto accepts less than 2 GiB. */
 export const MAX_BYTES = 2 ** 31 - 1024
@@ -38,18 +38,18 @@ export interface TransferOptions {
 }
 
 export interface PutOptions extends TransferOptions {
-  /** Without it, the upload is private. */
+  /** The conversation of the upload. Without one, the upload is private. */
   convoId?: string
   /** The backup that a private upload is for. */
   backupId?: string
-  /** The backups that it will replace. */
+  /** The ids of the backups that this backup will replace. */
   replaces?: string[]
   sha256?: Uint8Array
   /** Finds an earlier upload of the same bytes. */
   idempotencyKey?: string
-  /** Waits for as long as the server is out of reach. */
+  /** Whether to keep retrying for as long as the server is unreachable. */
   patient?: boolean
-  /** A part of a file is not divided again. */
+  /** Set for a part of a file, which is not divided again. */
   isPart?: boolean
 }
 
@@ -259,7 +259,7 @@ function checkStored(status: number): void {
   if (status !== 412 && (status < 200 || status > 299)) throw new StatusError(status)
 }
 
-/** The server deletes an abandoned upload after a day, so a failure here loses nothing. */
+/** Deletes an upload to free its quota. Failures are ignored: the server deletes an abandoned upload after a day. */
 function release(
   link: Link,
   convoId: string | undefined,

@@ -31,7 +31,10 @@ export class Uploader {
     private readonly emit: (event: DeviceEvent) => void,
   ) {}
 
-  /** Yields the files with the ids of their uploads. It waits out an outage. With `check`, all may have expired. */
+  /**
+   * Uploads the files, retrying through outages, and yields each with its upload's id. With `check`, it also uploads
+   * again any file whose earlier upload has expired.
+   */
   async *upload(key: string, files: Upload[], check: boolean, signal: AbortSignal): AsyncGenerator<[Upload, string]> {
     const needed = files.filter(({ id }) => check || isUnsent(id))
     const total = sizeOf(needed)

@@ -33,7 +33,7 @@ export async function mediaKindOf(file: Blob): Promise<MediaKind | undefined> {
   const start = asciiAt(new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer()), 0, START_BYTES)
   const stated = statedKindOf(file.type)
   if (PICTURES.some(pattern => pattern.test(start))) return 'picture'
-  // Systems take TypeScript files for MPEG-TS videos.
+  // Operating systems give TypeScript source files the type of an MPEG-TS video.
   if (TEXT.test(start)) return stated === 'picture' ? stated : undefined
   if (VIDEOS.some(pattern => pattern.test(start))) return 'video'
   // Firefox states video/ogg for any Ogg file.

@@ -23,7 +23,7 @@ const ID = {
   cues: 0x1c53bb6b,
   void: 0xec,
 }
-/** Their children are checked one by one. */
+/** The elements whose children are checked one by one. */
 const CONTAINERS = [ID.seekHead, ID.info, ID.tracks, ID.track, ID.cluster]
 const KEPT = [
   ...[ID.seek, ID.cues, ID.trackNumber, ID.trackType, ID.codecId, ID.codecPrivate, ID.blockGroup, ID.simpleBlock],
@@ -32,9 +32,9 @@ const KEPT = [
   ...[0x23e383, 0x56aa, 0x56bb], // DefaultDuration, CodecDelay, SeekPreRoll
   ...[0xe0, 0xe1, 0x6d80, 0x55ee, 0x41e4], // Video, Audio, ContentEncodings, MaxBlockAdditionID, BlockAdditionMapping
 ]
-/** Other tracks can have a position for each second, even subtitles. */
+/** The tracks that are kept. Other tracks, even subtitles, can hold the camera's location for each second. */
 const TRACK_TYPES = { video: 1, audio: 2 }
-/** Others have tags of their own, as Theora and FLAC in their headers and Motion JPEG in each frame. */
+/** The codecs without embedded tags. Theora and FLAC have tags in their headers, and Motion JPEG in each frame. */
 const CODECS = /^(V_(VP[89]|AV1|MPEG[124H])|A_(OPUS|VORBIS|AAC|MPEG|E?AC3|DTS|PCM))/
 const VORBIS_MAGIC_BYTES = 7
 /** An id has up to four bytes, and a size up to eight. */
@@ -174,7 +174,7 @@ class Cleaner {
     this.#replace(start, end, head)
   }
 
-  /** Zeros follow `bytes` up to `end`. */
+  /** Replaces the range from `start` to `end` with `bytes`, padded with zeros. */
   #replace(start: number, end: number, bytes: Uint8Array<ArrayBuffer>): void {
     if (this.#parts.push(this.reader.file.slice(this.#keptUpTo, start), bytes) > MAX_CHANGES)
       throw new Error('it has too many elements')
@@ -183,7 +183,10 @@ class Cleaner {
   }
 }
 
-/** The second of the three headers of Vorbis has its tags. Each size is a sum of bytes that ends with one below 255. */
+/**
+ * Erases the tags in the second of the three Vorbis headers. The size of a header is stored as a sum of bytes, the last
+ * of which is below 255.
+ */
 function withoutComments(headers: Uint8Array): Uint8Array<ArrayBuffer> {
   let at = 1
   const nextSize = () => {

@@ -14,7 +14,10 @@ const KEPT: Partial<Record<string, string[]>> = {
 }
 const TYPES = ['video/quicktime', 'video/3gpp', 'video/3gpp2', 'video/x-m4v']
 const FIRST_BOXES = ['ftyp', 'moov', 'mdat', 'wide', 'free', 'skip']
-/** Other tracks can have a position for each second, even subtitles. `auxv` is the transparency of an AVIF. */
+/**
+ * The tracks that are kept. Other tracks, even subtitles, can hold the camera's location for each second. `auxv` is the
+ * transparency of an AVIF.
+ */
 const TRACKS = { video: ['vide', 'soun'], animation: ['pict', 'auxv'] }
 const HEAD_BYTES = 8
 const LONG_HEAD_BYTES = 16
@@ -58,7 +61,8 @@ export async function bareAvif(file: Blob): Promise<Blob | undefined> {
   const head = await read(file, 0, LONG_HEAD_BYTES)
   if (asciiAt(head, 4, 8) !== 'ftypavis') return undefined
   const parts = await rebuild(file, TRACKS.animation)
-  // The brands of a still picture would promise the box `meta`, which has the EXIF data.
+  // The brands of a still picture are replaced, because they require the box `meta`, which is erased with its EXIF
+  // data.
   const brands = await read(file, 0, viewOf(head).getUint32(0))
   for (let at = LONG_HEAD_BYTES; at + 4 <= brands.length; at += 4)
     if (['avif', 'mif1', 'miaf'].includes(asciiAt(brands, at, 4))) write(brands, at, 'avis')
@@ -94,7 +98,7 @@ async function rebuild(file: Blob, tracks: string[]): Promise<BlobPart[]> {
     else if (name === 'moof') append(start, cleanFragment(await read(file, start, end)))
     else if (['ftyp', 'sidx'].includes(name) || (name === 'mdat' && start > fragments)) keep(start, end)
     else if (name === 'mdat') {
-      // Cameras also write between the samples.
+      // Only the samples are kept, because cameras also write metadata between them.
       keep(start, body)
       for (const chunk of chunks.kept)
         if (chunk.start < end && chunk.end > body) keep(Math.max(chunk.start, body), Math.min(chunk.end, end))
@@ -104,7 +108,7 @@ async function rebuild(file: Blob, tracks: string[]): Promise<BlobPart[]> {
   return parts
 }
 
-/** Ends with the last box that playback needs. Some cameras append data that is no box. */
+/** Returns the top-level boxes up to the last one that playback needs. Some cameras append data that is not a box. */
 async function topBoxes(file: Blob): Promise<Box[]> {
   const boxes: Box[] = []
   for (let at = 0; at < file.size;) {
@@ -158,7 +162,7 @@ function cleanIndex(bytes: Uint8Array, tracks: string[]): { kept: Chunk[]; hasOt
     const table = descend(bytes, track, 'mdia', 'minf', 'stbl')
     const isKept = tracks.includes(kind)
     const found = chunksOf(bytes, table, isKept)
-    // Other references can name a track that is gone.
+    // References are erased because they can name an erased track. Only the transparency track needs its reference.
     if (kind !== 'auxv') for (const box of childrenOf(bytes, track)) if (box.name === 'tref') erase(bytes, box)
     if (isKept) cleanFormats(bytes, descend(bytes, table, 'stsd'), kind !== 'soun')
     else {
@@ -220,7 +224,7 @@ function chunksOf(bytes: Uint8Array, table: Box, isKept: boolean): Chunk[] {
   return chunks
 }
 
-/** Returns the kept chunks in order, with those that touch as one. */
+/** Returns the kept chunks in order, merging those that touch. */
 function joinKept(chunks: Chunk[]): Chunk[] {
   const joined: Chunk[] = []
   for (const [i, { start, end: stated, isKept }] of chunks.sort((a, b) => a.start - b.start).entries()) {

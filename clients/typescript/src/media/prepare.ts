@@ -10,12 +10,12 @@ import { draw, encodeWithin, fit, isTransparent, newCanvas, previewOf, type Canv
 import { bareMatroska } from './matroska.js'
 import { bareMp4 } from './mp4.js'
 
-/** The area is what is limited, so that a panorama or a long screenshot stays legible. */
+/** The limit applies to the area, so that a panorama or a long screenshot stays legible. */
 const MAX_PIXELS = 4_000_000
 const MAX_SIDE = 8192
 const MAX_STATED_SIDE = 65_535
 const QUALITY = 0.85
-/** A PNG that is larger than this is a photo. */
+/** A PNG that is larger than this is taken for a photo, and is encoded as JPEG unless it has transparency. */
 const MAX_LOSSLESS_BYTES = 2 << 20
 const GROUP_SIDE = 256
 const PROFILE_SIDE = 1000
@@ -25,7 +25,7 @@ const VIDEO_TIMEOUT_MS = 10_000
 /** A decoded photo takes 50 to 200 MB. */
 const decoder = new Slots(1)
 
-/** A file for post(). For upload(), pass its `data`, and itself as the options. */
+/** A file for post(). For upload(), pass its `data` as the file, and the whole object as the options. */
 export type PreparedFile = NewFile & { data: Blob }
 
 /**
@@ -61,7 +61,7 @@ export function prepareProfilePicture(file: Blob): Promise<Picture> {
   return prepareSquare(file, PROFILE_SIDE, MAX_PORTRAIT_BYTES)
 }
 
-/** It never enlarges. */
+/** Returns the middle square of a picture, scaled down to `maxSide`. It never enlarges a picture. */
 function prepareSquare(file: Blob, maxSide: number, maxBytes: number): Promise<Picture> {
   return decoding(file, async () => {
     const image = await createImageBitmap(file)
@@ -89,7 +89,7 @@ export async function prepareVideo(file: Blob): Promise<PreparedFile> {
   return { data, ...(await decoder.run(() => lookAt(data)).catch(() => undefined)) }
 }
 
-/** The result has the type of its real format. Throws VideoUnreadable. */
+/** Returns a video without its metadata, with the type of its real format. Throws VideoUnreadable. */
 export async function bareVideo(file: Blob): Promise<Blob> {
   try {
     const bare = (await bareMatroska(file)) ?? (await bareMp4(file))

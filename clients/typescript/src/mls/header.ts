@@ -31,7 +31,9 @@ export const MAX_JOINS = Math.floor(MAX_FIELD_BYTES / JOIN_BYTES)
 
 /** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
-/** The bit that requests it from a member who may change it. Release 0.3 uses the bit in between. */
+/**
+ * The bit that requests the profile from a member who may change it. The bit with the value 2 is used by release 0.3.
+ */
 export const ASK_ENDORSEMENT = 4
 
 /** Entries that the server lost when it was restored from a backup. */
@@ -74,7 +76,10 @@ export interface Header {
   proof?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
-  /** Only a typed message has one. Of several, this is the first, as for the server. It is not checked, not even for its length. */
+  /**
+   * The report tag, which only a typed message has. If there are several, the first counts, as it does on the server.
+   * Nothing about it is checked, not even its length.
+   */
   reportTag?: Uint8Array
 }
 

@@ -22,7 +22,7 @@ export async function tsMls(): Promise<Engine> {
   const { suite, config } = setup
   deferSecretTrees(suite)
 
-  /** It stands for a new group when key packages are checked. */
+  /** The state against which key packages are checked if they are for a new group. */
   let emptyState: mls.GroupState | undefined
 
   async function createSigner(did: string, deviceId: string) {

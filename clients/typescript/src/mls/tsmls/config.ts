@@ -15,7 +15,10 @@ const STANDARD_FORMS = 0xf0c0
 /** The group context extension of a protected conversation, and the GroupInfo extension of its welcomes. */
 const PROTECTED = 0xf0c1
 export const WELCOME_DATA = 0xf0c2
-/** Without content. The device can read a leaf that lists unknown protocol versions, which release 0.3 cannot. */
+/**
+ * An extension type without content. It shows that the device can read a leaf that lists unknown protocol versions,
+ * which release 0.3 cannot.
+ */
 const ANY_VERSIONS = 0xf0c3
 
 export const capabilities: mls.Capabilities = {
