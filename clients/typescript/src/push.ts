@@ -36,14 +36,14 @@ export interface NotifiedMessage extends MessageSummary {
   /** The whole text. */
   text: string
   custom?: Custom
-  /** When it disappears. A closed app cannot take a notification back, so consider leaving the text out. */
+  /** When the message disappears. A closed app cannot withdraw a notification, so consider leaving the text out. */
   expiresAt?: string
 }
 
 /** What to show for a Web Push. */
 export interface PushContent extends NotifiedMessage {
   direct: boolean
-  /** Whether the account has yet to accept. Then `sender` is the inviter, and neither it nor the rest is verified. */
+  /** Whether the account has yet to accept. Then `sender` is the inviter, and no field is verified. */
   invitation: boolean
   /** For a direct invitation, its first message. Nothing proves who has written it, so `text` stays empty. */
   unverified?: UnverifiedMessage
@@ -51,23 +51,27 @@ export interface PushContent extends NotifiedMessage {
   sharedGroup?: string
   /** For a push of the kind `request`, how many people ask to join. Then only `convoId` and `name` have a meaning. */
   requests?: number
-  /** The invitation needed no answer, and has no message yet. Then only `convoId` and `name` have a meaning. */
+  /** Set if the invitation needed no answer, and has no message yet. Only `convoId` and `name` then apply. */
   joined?: true
   /** Set if this message is newer than the one that the push names. Use these values instead of the push's. */
   latest?: Pick<Push, 'seq' | 'unread'>
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
-  /** With a pushStore, its name. Anybody can choose any name. */
+  /** The display name of `sender`. It needs the option `pushStore`. Anybody can choose any name. */
   displayName?: string
   /** The account has since read or muted the conversation. Make no sound, and do not trust the push's badge. */
   settled?: true
-  /** The message mentions the account, and so passes its mute. Give findOutdated() the kind `mention` for it. */
+  /**
+   * Set if the message notifies despite a mute, because it mentions the account. Pass such a notification to
+   * findOutdated() with the kind `mention`.
+   */
   passesMute?: true
 }
 
 /**
  * Like readNotification, for the result of parsePush. It also describes invitations, for which it contacts only the
- * server. It resolves to undefined for a push to another account, for a test, and for a deletion, which it records.
+ * server. It resolves to undefined for a push to another account, for a test push, and for a push about a deletion,
+ * which it only records.
  */
 export async function readPush(
   options: Options,
@@ -80,7 +84,7 @@ export async function readPush(
   if (checked.did !== options.did || checked.kind === 'test') return undefined
   const [content] = await Promise.all([
     describe(options, checked, timeoutMs),
-    // After a failure, the next push asks again.
+    // A failure is ignored, because the next push asks for a session again.
     checked.newSession && startSession(options, checked, Math.min(SESSION_MS, timeoutMs)).catch(() => undefined),
   ])
   return content
@@ -157,7 +161,7 @@ async function readContent(
         return { ...about, invitation: false, sender: '', text: '', files: 0, ...(found.joined && { joined: true }) }
       const preview = previewOf(found, convoId, api.session.now())
       const settled = found.settled && { settled: true as const }
-      // readPush() still has to find the account's handle in the text.
+      // This is provisional: describe() still checks that the text shows the mention.
       const listed = found.awaitsMention && preview?.mentions?.includes(options.did) && { passesMute: true as const }
       const { item, unread } = found
       const latest = item.seq > seq && { latest: { seq: item.seq, unread } }

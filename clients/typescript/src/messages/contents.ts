@@ -9,7 +9,7 @@ export type Erasure = NonNullable<Item['erased']>
 
 /** Reads and erases the content of a conversation's stored and imported messages. */
 export class Contents {
-  /** Neighboring entries are usually in the same page. */
+  /** The page that was read last. Neighboring messages are usually in the same page. */
   #last?: { page: number; items: Promise<Item[]> }
 
   constructor(
@@ -21,7 +21,7 @@ export class Contents {
     return offset === undefined ? this.messages.read(position) : (await this.imported(position))[offset]
   }
 
-  /** Returns the entries of the log that have the message or a repetition of it. */
+  /** Returns the log entries that carry the message or a repetition of it. */
   async marksOf(location: Location): Promise<Mark[] | undefined> {
     const item = await this.read(location)
     return item && marksOf(this.records, this.messages.state.id, item)

@@ -1,4 +1,4 @@
-// A repetition has a seq of its own, so the device records where it has seen one.
+// A repetition of a message is a separate log entry with its own seq, so the device records each one that it sees.
 import { sha256, toUtf8 } from '../base/bytes.js'
 import type { LogEntry, Sending } from '../model/types.js'
 import type { Item, Mark } from '../state/snapshot.js'
@@ -13,7 +13,7 @@ export const duplicateKey = (sender: string, id: string | number) => `${sender} 
 export const keyOf = ({ sender, id, createdAt }: Omit<Item, 'data'>) =>
   duplicateKey(sender, id ?? Date.parse(createdAt))
 
-// A DID can be too long for the name of a file.
+// The key is hashed, because it contains a DID, which can be too long for a file name.
 const marksKey = async (convoId: string, key: string) => `copies/${convoId}/${(await sha256(toUtf8(key))).slice(0, 32)}`
 
 /** Returns the entries of a message and of its repetitions. */
@@ -22,7 +22,7 @@ export async function marksOf(records: Records, convoId: string, item: Item): Pr
   return [{ seq: item.seq, createdAt: item.createdAt }, ...(later ?? [])]
 }
 
-/** Returns all entries that a deletion takes off the server. */
+/** Returns all log entries that a deletion removes from the server. */
 export async function erasedEntries(records: Records, messages: MessagesView, deletion: Sending): Promise<LogEntry[]> {
   const { state } = messages
   const entries = [...(deletion.erasesElsewhere ?? [])]
@@ -33,11 +33,11 @@ export async function erasedEntries(records: Records, messages: MessagesView, de
   return entries
 }
 
-// A store cannot list its keys, so each of these records is numbered.
+// A store cannot list its keys, so the key of each record of repetitions is also stored under a running number.
 const countKey = (convoId: string) => `copies/${convoId}/count`
 const numberKey = (convoId: string, n: number) => `copies/${convoId}/number/${String(n)}`
 
-/** Returns the keys of all records about repetitions. Release 0.3 has not numbered its own. */
+/** Returns the keys of all records about repetitions, including those that release 0.3 stored without a number. */
 export async function repetitionKeysOf(records: Records, messages: MessagesView): Promise<string[]> {
   const { state } = messages
   const keys = [countKey(state.id)]
@@ -53,7 +53,7 @@ export async function repetitionKeysOf(records: Records, messages: MessagesView)
   return keys
 }
 
-/** Records an entry of the message with this duplicateKey(). */
+/** Records the log entry `mark` as a repetition. `message` is the result of duplicateKey(). */
 export async function addRepetition(records: Records, convoId: string, message: string, mark: Mark): Promise<void> {
   const key = await marksKey(convoId, message)
   const known = await records.get<Mark[]>(key)

@@ -1,5 +1,5 @@
-// The entries of a timeline that are no messages. They do not follow from the stored messages, so the update that causes
-// one also stores it, until the index has saved its row.
+// Events are the timeline entries that are not messages. They cannot be derived from the stored messages, so the update
+// that causes an event also stores it. The event stays stored until the index has saved its row.
 import { randomId } from '../base/bytes.js'
 import { both, minus } from '../protection/extension.js'
 import { whoPosts } from '../protection/extras.js'
@@ -23,20 +23,20 @@ type Change =
   | { kind: 'device'; did: string; deviceId: string }
   /** A commit has set a profile, which the device shows only once it has verified the signer. */
   | { kind: 'profile'; hash: string; did: string }
-  /** The device shows another name. Learning the first one is no renaming, unless it has seen the commit. */
+  /** The name that the device shows has changed. The first name counts as a renaming only if a commit was seen. */
   | { kind: 'name'; hash: string; name: string; isFirst: boolean }
 
-/** It belongs before the stored message at `position`. */
+/** The event comes before the stored message at `position`. */
 type Event = Change & { position: number; at: string }
 
 const eventsKey = (convoId: string) => headKey(convoId, 'events')
 
-/** Returns the time of the entry that an update has read, if any. */
+/** Returns the time of the log entry that an update has read, if any. */
 const timeOf = (before: Snapshot, { anchor }: Snapshot) => (anchor === before.anchor ? undefined : anchor?.createdAt)
 
 export class Events {
   #unsaved: Event[] = []
-  /** How many of those have their rows. */
+  /** How many of the unsaved events already have rows in the index. */
   #taken = 0
   #isStored = false
 
@@ -54,10 +54,10 @@ export class Events {
   async load(): Promise<void> {
     this.#unsaved = (await this.records.get<Event[]>(eventsKey(this.history.id))) ?? []
     this.#isStored = this.#unsaved.length > 0
-    this.#noteMembers(this.history.state.current, {}) // Earlier releases have stored none.
+    this.#noteMembers(this.history.state.current, {}) // Earlier releases did not store the members.
   }
 
-  /** Notes the events of an update, and returns the writes that must join it. */
+  /** Records the events of an update, and returns the writes that must be in the update's transaction. */
   writesFor(before: Snapshot, after: Snapshot, news: News): Write[] {
     const count = this.#unsaved.length
     this.#noteName(before, after, news)
@@ -67,7 +67,7 @@ export class Events {
     return this.#unsaved.length > count ? this.#writes() : []
   }
 
-  /** Returns the writes that must join a save of the index. */
+  /** Returns the writes that must be in the transaction that saves the index. */
   writesWithRows(): Write[] {
     const saved = this.#unsaved.splice(0, this.#taken)
     this.#taken = 0
@@ -115,7 +115,7 @@ export class Events {
     if (info.history !== before.info.history) note({ kind: 'history', shared: info.history === true, ...author })
   }
 
-  /** Only the roster counts, so the server cannot cause an entry. A departure has its own. */
+  /** Compares only the roster, so that the server cannot invent an event. A member who leaves gets no role event. */
   #noteRoles(before: Snapshot, after: Snapshot): void {
     const [old, next] = [rosterIn(before, this.history.did), rosterIn(after, this.history.did)]
     if (old.granted === next.granted || !hasStarted(old) || !hasStarted(next) || after.info.directWith !== undefined)
@@ -135,7 +135,7 @@ export class Events {
     }
   }
 
-  /** Who may post follows from both the profile and the policy. Learning them is no change. */
+  /** Who may post depends on both the profile and the policy. Receiving either for the first time causes no event. */
   #notePosting(before: Snapshot, after: Snapshot): void {
     const isKnown = ({ profile, info }: Snapshot) => profile && info.policy && info.accepted && !info.direct
     const who = whoPosts(after.info)
@@ -144,7 +144,7 @@ export class Events {
   }
 
   #note({ info }: Snapshot, change: Change, at = this.now()): void {
-    // An update of the members that is left out is made up for by the next one.
+    // If a change of the members is dropped here, the next change of the members includes it.
     if (this.#unsaved.length < MAX_WAITING) this.#unsaved.push({ ...change, position: info.messageCount, at })
   }
 
@@ -154,7 +154,7 @@ export class Events {
     return [this.#isStored ? put(key, this.#unsaved) : drop(key)]
   }
 
-  /** Those whom replace() brings along cause no entries. */
+  /** Members whom replace() carries over from the predecessor get no `joined` entry. */
   #addMembers({ members, changes }: MemberUpdate, now: string): void {
     const { rows } = this.history
     const { progress } = rows
@@ -167,7 +167,7 @@ export class Events {
     }
   }
 
-  /** The entry takes the place that its commit has kept. */
+  /** Fills in the placeholder row that the profile's commit has added, or else appends a new row. */
   async #addName({ hash, name, isFirst }: Extract<Change, { kind: 'name' }>, at: string): Promise<void> {
     const { rows } = this.history
     const kept = await rows.find(`profile/${hash}`)
@@ -177,7 +177,7 @@ export class Events {
     } else if (!isFirst) this.#append({ kind: 'renamed', id: randomId(), at, name })
   }
 
-  /** Unlike chain(), it finds the predecessor before the server has confirmed the link from this side. */
+  /** Returns the predecessor. Unlike chain(), this works before the server has confirmed the successor's link to it. */
   #replaced(): Snapshot | undefined {
     const all = Array.from(this.history.others.values(), ({ state }) => state.current)
     return all.find(snapshot => successorOf(snapshot) === this.history.id)

@@ -15,12 +15,12 @@ import { Index } from './queries.js'
 import { Cache } from './rows.js'
 import { countUnread } from './unread.js'
 
-/** Their last pages must fit into the cache. */
+/** How many conversations load() handles at once. Their last pages must all fit into the cache. */
 const LOADED_TOGETHER = 100
 const SAVE_DELAY_MS = 10_000
-/** While others use the index, missing texts are added only this often. */
+/** While the index is being read, missing search texts are added only this often. */
 const TEXT_PAUSE_MS = 1000
-// Timers stand still while a computer sleeps.
+// The longest wait for a timer. It is short because timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 1000
 
 /**
@@ -32,7 +32,7 @@ export class Follower {
   readonly histories = new Map<string, History>()
   readonly #cache: Cache
   readonly #behind = new Set<History>()
-  /** The conversations with hidden messages that are not erased yet, and when the app was last told. */
+  /** The conversations with overdue messages that are hidden but not yet erased, and when the app was last notified. */
   readonly #overdue = new Map<History, number>()
   readonly #task = new Task(
     () => this.#run(),
@@ -104,7 +104,7 @@ export class Follower {
     for (const history of all) if (!isShort(history)) this.#behind.add(history)
     for (const due = all.filter(isShort); due.length > 0;) {
       const batch = due.splice(0, LOADED_TOGETHER)
-      // The steps run one at a time. This fills the caches with what they need, in few transactions.
+      // The steps below run one at a time, so first load what they need into the caches, in few transactions.
       await Promise.all(batch.map(this.lastMessageOf))
       for (const history of batch) await this.read(history, () => undefined, 1)
     }
@@ -169,7 +169,7 @@ export class Follower {
     this.#reviewBy(this.#reviewAt)
   }
 
-  /** The texts of a long history take many reviews, so that messages expire on time in between. */
+  /** Saves only some search texts and schedules a review for the rest, so that messages expire on time in between. */
   async #save(history: History): Promise<void> {
     await history.saveWithTexts()
     history.contents.forget()
@@ -186,7 +186,7 @@ export class Follower {
     return done
   }
 
-  /** The text of a failed entry must not outlast its message. */
+  /** Discards each failed message or edit whose message was erased, so that its text does not stay on the device. */
   async #discardErased(history: History): Promise<void> {
     for (const owner of history.chain()) {
       for (const change of owner.state.current.failed) {
@@ -196,7 +196,7 @@ export class Follower {
     }
   }
 
-  /** While only the device's clock says that messages have disappeared, the app hears of each change of that. */
+  /** Refreshes the app regularly while messages are hidden only by the device's clock, and once more when that ends. */
   #noteOverdue(history: History): void {
     const isOverdue = history.isOverdue({ expiresAt: history.rows.nextDue?.time })
     if (isOverdue) void this.context.api.session.checkTime()
@@ -207,7 +207,10 @@ export class Follower {
     else this.#overdue.delete(history)
   }
 
-  /** Saves what is due, and tells the app. Predecessors come first, because a successor can apply its changes again. */
+  /**
+   * Saves the indexes that are due, and notifies the app. Predecessors are saved first: after a crash in between, a
+   * successor can apply its changes to them again.
+   */
   async #settle(history: History, publish = true): Promise<void> {
     const chain = history.chain()
     for (const owner of chain.toReversed()) await owner.save()

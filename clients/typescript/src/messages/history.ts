@@ -41,24 +41,24 @@ export interface Progress {
   members?: string[]
   /** Missing in an index of release 0.4 or earlier, until hideDisproved() has checked it. */
   membersChecked?: true
-  /** When the account first joined, or 0 if it was there from the start. */
+  /** When the account first joined, or 0 if it was a member from the start. */
   joinedAt?: number
-  /** When it last joined, if that was later. */
+  /** When the account last joined, if it has joined more than once. */
   rejoinedAt?: number
   /** The latest timer that the index has. */
   timer?: Setting
   /** What repair() has yet to check. An index of release 0.3 lacks it. */
   unchecked?: Unchecked
-  /** Content that the rows have given up, and that may still be in the store. */
+  /** Content that is marked as erased in the rows, but that may still be in the store. */
   erasing: { source: Source; why: Erasure }[]
-  /** How much content of each block has been erased. Without it, a backup would have to read every message to tell. */
+  /** The number of erasures in each block. A backup uses it to find the changed blocks without reading any message. */
   erasures?: Record<string, number>
   /** What clearHistory() has yet to remove: the stored messages in a range, and records. */
   clearing?: { next: number; end: number; keys: string[] }
   cleared?: Cleared
-  /** The ids of the rows that release 0.4 has made for gaps which are now computed. Its rows of older gaps stay. */
+  /** The ids of the rows that release 0.4 stored for gaps that are now computed. Its other gap rows are still shown. */
   computedGaps?: string[]
-  /** The stored messages and imported pages before these do not hold their files yet. Release 0.3 lacks it. */
+  /** The messages before this position and page have not been passed to holdFiles() yet. Missing in release 0.3. */
   unheld?: { position: number; page: number }
 }
 
@@ -67,8 +67,8 @@ const idsOf = ({ id, alias }: Fact) => (alias === undefined ? [id] : [id, alias]
 /**
  * Follows the stored and imported messages of a conversation, and keeps its index up to date.
  *
- * The index follows from the messages, so it is saved only now and then. What does not follow from them is saved at
- * once: events, and the decision to erase content, which is stored before the content goes.
+ * The index can be rebuilt from the messages, so it is saved only now and then. Two things cannot be rebuilt, and are
+ * saved at once: events, and the decision to erase content, which is stored before the content is erased.
  */
 export class History {
   readonly rows: Rows<Progress>
@@ -81,9 +81,9 @@ export class History {
   readonly #facts = new Map<number, Fact>()
   /** Whether something has changed that timelines or the inbox may show. */
   changed = true
-  /** What the server has last counted as unread. It applies once the device has read that far. */
+  /** The server's latest unread count. It is applied once the device has read the log up to its `lastSeq`. */
   counted?: Counted
-  /** The count that was applied last. An archive can bring its messages later. */
+  /** The count that was applied last. It is kept because an archive can bring the counted messages later. */
   #adopted?: Counted
   #hasUncountedImports = false
   /** When the device last stored a message, by performance.now(). */
@@ -130,7 +130,7 @@ export class History {
     return this.context.signer.did
   }
 
-  /** Reports whether a row has probably disappeared. It is hidden at once, and erased when that is certain. */
+  /** Reports whether a row has expired by the estimated time. Such a row is hidden, and erased once that is certain. */
   isOverdue({ expiresAt = Infinity }: { expiresAt?: number }): boolean {
     return expiresAt <= this.context.api.session.clock.estimate()
   }
@@ -175,12 +175,12 @@ export class History {
     return this.#follow(shownAfter)
   }
 
-  /** Returns the conversation that has the content. */
+  /** Returns the conversation that stores the content of `source`. */
   holderOf({ convoId }: Source): History | undefined {
     return convoId === undefined ? this : this.others.get(convoId)
   }
 
-  /** A message is about to be written. It counts only once a snapshot includes it. */
+  /** Caches a message that is about to be written. The message is indexed only once a stored snapshot includes it. */
   added(position: number, item: Item): void {
     this.arrivedAt = performance.now()
     this.#remember(position, factOf(item, this.id))
@@ -203,7 +203,7 @@ export class History {
     this.stored(this.state.current, false)
   }
 
-  /** Takes a snapshot that is in the store. Reports whether there is something to do. */
+  /** Records that a snapshot was stored. Reports whether the index has work to do. */
   stored(snapshot: Snapshot, gapsChanged: boolean): boolean {
     const before = this.#latest
     const { info } = snapshot
@@ -232,7 +232,7 @@ export class History {
     this.#unsaved += urgent ? MAX_UNSAVED : 1
   }
 
-  /** Records a change of the progress that nothing shows. */
+  /** Records a change of `progress` that is not visible to the app. */
   noteProgress(): void {
     this.#unsaved++
   }
@@ -263,13 +263,13 @@ export class History {
     return false
   }
 
-  /** Stores the index with `writes` if that is due or `force` is set, and then erases the content that it has given up. */
+  /** Stores the index with `writes` if a save is due or `force` is set. Then erases the content listed in `erasing`. */
   async save(force = false, writes: Write[] = []): Promise<void> {
     if (this.rows.progress.erasing.length > 0 || this.#unsaved >= (force ? 1 : MAX_UNSAVED))
       await this.#commit([...writes, ...(await this.texts.writesWithRows(false))])
   }
 
-  /** Stores the index if it has changed, with some of the texts that it lacks. Call it until `isSaved` is set. */
+  /** Stores the index if it has changed, with some of the missing search texts. Call it until `isSaved` is true. */
   async saveWithTexts(): Promise<void> {
     if (!this.isSaved) await this.#commit(await this.texts.writesWithRows(true))
   }
@@ -335,7 +335,7 @@ export class History {
     const keys = clearing.keys.splice(0, BATCH)
     this.cache.evict(keys)
     for (const key of keys) await this.context.records.delete(key)
-    // The texts for searching are among the keys, and must not outlast their messages.
+    // The keys include the search texts, which must not outlast their messages. So all keys are deleted first.
     const end = clearing.keys.length > 0 ? 0 : Math.min(clearing.end, clearing.next + BATCH)
     for (; clearing.next < end; clearing.next++) await this.messages.erase(clearing.next, 'cleared')
     if (clearing.next >= clearing.end && clearing.keys.length === 0) {

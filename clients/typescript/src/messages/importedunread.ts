@@ -1,4 +1,4 @@
-// Finds the unread messages among the imported ones. An archive may be old, so only the server's count can tell.
+// Finds the unread messages among the imported ones. An archive may be old, so this relies on the server's count.
 import type { MessageRow } from '../content/fold.js'
 import { coverageOf } from './coverage.js'
 import type { History } from './history.js'
@@ -8,7 +8,7 @@ import type { Counted } from './unread.js'
 
 const MAX_UNREAD = 5000
 
-/** Yields the messages of others that follow `seq`, stored or imported, newest first. */
+/** Yields the stored and imported messages of other accounts after `seq`, newest first. */
 async function* messagesAfter({ rows, ranges, did }: History, seq: number): AsyncGenerator<Found<MessageRow>, void> {
   for (const { list, from = 0, to = rows.count(list) } of ranges.toReversed()) {
     for await (const { index, row } of rows.walk(list, to - 1, -1)) {
@@ -20,7 +20,7 @@ async function* messagesAfter({ rows, ranges, did }: History, seq: number): Asyn
   }
 }
 
-/** The unread messages are the newest ones. Each entry of the log that the device lacks may be one of them. */
+/** Takes the newest `count` messages as the unread ones. Each log entry that the device lacks counts as one of them. */
 async function findUnread(history: History, { lastSeq, count }: Counted): Promise<MessageRow[]> {
   const { snapshot } = history
   const { seq: readSeq } = history.rows.progress.reading
@@ -42,7 +42,7 @@ async function findUnread(history: History, { lastSeq, count }: Counted): Promis
   return unread.reverse()
 }
 
-/** Makes as many imported messages unread as the server's count calls for. Reports whether that has changed any. */
+/** Marks as many imported messages as unread as the server's count requires. Reports whether anything has changed. */
 export async function countImported(history: History, counted: Counted): Promise<boolean> {
   const { reading } = history.rows.progress
   const before = new Set(reading.imported)

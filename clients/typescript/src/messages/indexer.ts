@@ -30,7 +30,7 @@ import { HIDDEN, MAIN, type Found, type ReferenceRow, type Row } from './rows.js
 import { listFor } from './runs.js'
 import { arrive, leave } from './unread.js'
 
-/** A receipt counts for this many messages. */
+/** A read receipt covers at most this many messages. */
 export const MAX_RECEIPT = 100
 const MAX_REPETITIONS = 10
 
@@ -40,7 +40,7 @@ export type Deletable = {
   typed: boolean
   imported: boolean
   position?: number
-  /** For a message of a predecessor, the admins there. The device may never have seen them in the successor. */
+  /** For a message of a predecessor, the predecessor's admins. They may never have been admins in the successor. */
   earlierAdmins?: string[]
 }
 
@@ -48,13 +48,13 @@ export type Deletable = {
 export interface Fact extends Omit<Item, 'data' | 'id'>, Omit<Meaning, Exclude<keyof MessageContent, 'mentions'>> {
   id: string
   summary: MessageSummary
-  /** The files that it holds. */
+  /** The uploaded files that the message refers to. */
   uploads: Upload[]
-  /** Its shared id, or the id that it may have on a device where release 0.2 has stored it. */
+  /** The message's shared id, or the id that it may have on a device where release 0.2 stored it. */
   alias?: string
 }
 
-/** It takes much less time than factOf(), which also computes the ids. */
+/** Returns only the summary of a message. This is much faster than factOf(), which also computes the ids. */
 export const summaryOf = (
   item: Item,
   content = meaningOf(item, 4 * SUMMARY_LENGTH),
@@ -112,7 +112,7 @@ export const withdrawalOf = ({ target = '', sender }: Fact, source: Source): Ref
 
 /** Adds a stored or an imported message to the index. */
 export async function add(history: History, fact: Fact, place: Pick<Source, 'position' | 'offset'>): Promise<void> {
-  // The index has what it has erased itself. Other messages were erased before they were stored.
+  // If the index erased the message, it already has the row. Otherwise the message was erased before it was stored.
   if (fact.erased) return
   const { id, sender, kind, target } = fact
   const source = { seq: fact.seq, at: fact.createdAt, ...place }
@@ -151,13 +151,14 @@ async function findKnown(history: History, fact: Fact, place: Location) {
   const known = await rows.find(id)
   const other = alias === undefined || (known && known.row.kind !== 'awaited') ? undefined : await rows.find(alias)
   if (other?.row.kind !== 'message' || (await differs(history, other, fact, place))) return known
-  // Two messages with the same time have the same alias of release 0.2.
+  // Release 0.2 gives the same id to two messages of one sender with the same time, so such an alias is no match.
   return other.row.id === alias || alias !== legacyIdOf(history, other.row) ? other : known
 }
 
 /**
- * Reports whether a message says something else than the one whose id it has. Only the id of a typed message follows
- * from its content. If the device merged the two, only newcomers would see the second.
+ * Reports whether a message has different content than the known message with the same id. That is possible because
+ * only the id of a typed message is derived from its content. If the device treated the second message as a repetition,
+ * only newcomers would see its content.
  */
 async function differs({ contents }: History, { row }: Found, fact: Fact, place: Location): Promise<boolean> {
   if (row.kind !== 'message' || (fact.typed && row.id === fact.id)) return false
@@ -165,7 +166,7 @@ async function differs({ contents }: History, { row }: Found, fact: Fact, place:
   return first !== undefined && second !== undefined && !first.erased && !second.erased && said(first) !== said(second)
 }
 
-/** Leaves out what differs if the same draft is uploaded twice. */
+/** Returns the content for a comparison, without the parts that differ when the same draft is uploaded twice. */
 function said(item: Item): string {
   const { text, custom, files } = meaningOf(item)
   return JSON.stringify([text, custom, files.map(({ name, type, size }) => [name, type, size])])
@@ -192,7 +193,7 @@ export async function otherIds(history: History, row: MessageRow): Promise<strin
   return [isKnown ? legacy : undefined, item && sharedIdOf(item, history.id)].flatMap(id => id ?? [])
 }
 
-/** Only a setting that comes into force and changes something gets an entry. */
+/** Adds a timeline entry for a timer setting, but only if the setting is the latest one and changes the duration. */
 function addTimer(history: History, fact: Fact): void {
   const timer = timerIn(fact, fact)
   const before = history.chain().find(({ rows }) => rows.progress.timer)?.rows.progress.timer
@@ -216,7 +217,7 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
     const isLive = (row?.kind === 'message' || (row?.kind === 'reference' && row.isReaction === true)) && !row.erased
     const item = isLive ? await owner?.contents.read(row.source) : undefined
     if (isLive) {
-      // The server can compute the ids of release 0.2.
+      // An id of release 0.2 does not count as typed, because the server can compute it.
       const typed = item?.typed === true && id !== legacyIdOf(owner ?? history, row)
       const imported = row.source.offset !== undefined
       const position = owner === history && !imported ? row.source.position : undefined
@@ -231,7 +232,7 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
   return all
 }
 
-/** The device can have the text of a message that it lacks, in an edit. */
+/** Finds an edit of a message that the device lacks. The edit has the whole text, so a deletion must erase it. */
 async function findEdited({ rows }: History, id: string): Promise<Deletable | undefined> {
   const { row } = (await rows.find(id)) ?? {}
   const edit = row?.kind === 'awaited' ? row.references.find(({ kind }) => kind === 'edit') : undefined
@@ -263,7 +264,7 @@ function addRepetition(history: History, found: Found, source: Source): void {
 const adminsOf = ({ state, did }: History, row: Row) =>
   adminsFor(state.current, did, 'source' in row && row.source.offset === undefined ? row.source.position : undefined)
 
-/** Whoever is an admin only in a successor has no say over the messages of a predecessor. */
+/** Adapts a reference whose target is in a predecessor. An admin of only the successor has no rights there. */
 function carry(reference: Reference, from: History, to: History, { row }: Found): Reference {
   if (from === to) return reference
   const admins = [...to.state.current.info.admins, ...adminsOf(to, row)]
@@ -293,7 +294,7 @@ async function refer(history: History, target: string, reference: Reference, fac
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))
   const isReceivedEdit = reference.kind === 'edit' && reference.source.offset === undefined
-  // A share may yet bring the message of an edit that has a proof.
+  // An edit that has a proof is kept, because a share may still bring its message.
   if (isReceivedEdit && !fact.proof && isForEarlierMembers(history, fact, fact.targetSent)) {
     history.erase([reference.source], 'cleared')
     return
@@ -346,7 +347,7 @@ async function retract(history: History, found: Found<ReferenceRow>, why: 'delet
   store(history, found, { row: { ...row, erased: why }, erase: [row.source] }, why)
   for (const owner of history.chain()) {
     const target = await owner.rows.find(row.target ?? '')
-    // Otherwise the server could bring an older version back, by making the edit expire first.
+    // The message disappears with its edit. Otherwise the server could restore an older version by expiring the edit.
     if (target?.row.kind === 'message' && disappearsWith(target.row, row.id))
       store(owner, target, erase(target.row, why), why)
     else if (target?.row.kind === 'message' || target?.row.kind === 'awaited')

@@ -23,7 +23,7 @@ export async function mentionsAccount(history: History, row: MessageRow): Promis
   return item?.typed === true && !item.erased && meaningOf(item).mentions?.includes(history.did) === true
 }
 
-/** Lets the mention follow an edit that has turned `found` into `edited`. One that was seen does not come back. */
+/** Updates the mentions after an edit turned `found` into `edited`. A mention that was already seen is not renewed. */
 export async function followEdit(history: History, found: Found, edited: MessageRow): Promise<void> {
   const { row } = found
   const { reading } = history.rows.progress
@@ -53,7 +53,7 @@ export async function openMentionsIn({ rows }: History): Promise<Found<MessageRo
     .slice(-MAX_KEPT)
 }
 
-/** Keeps those of the mentions that this device has marked as read, so that they outlast the read position. */
+/** Records which of the unseen `mentions` are before the read position, so that they still count as unseen. */
 export function keepUnseen(reading: Reading, mentions: Found<MessageRow>[]): void {
   const ids = mentions.flatMap(found => (isUnread(reading, found) ? [] : found.row.id))
   keep(reading, 'unseen', ids)

@@ -26,9 +26,9 @@ export type Location = Pick<Source, 'position' | 'offset'>
 /** What code outside the conversation's task can use. */
 export type MessagesView = Pick<Messages, 'state' | 'index' | 'read' | 'erase' | 'pack' | 'page'>
 
-/** The stored messages of one conversation. They are written by the updates of its state that count them. */
+/** The stored messages of one conversation. Each is written by the state update that raises `messageCount` for it. */
 export class Messages implements Watcher {
-  /** A notification reads without one. */
+  /** Missing while a push notification is read. */
   index?: Index
   /** Called before a message of this account is erased because it was deleted. */
   onOwnDeleted?: (position: number) => Promise<void>
@@ -78,7 +78,7 @@ export class Messages implements Watcher {
     const stored = await this.#pages.read(position)
     const item = withType(stored, this.#state.id)
     const { creator, info } = this.#state.current
-    // Release 0.2 has only plain groups, whose creator can delete the messages of others.
+    // Release 0.2 had only plain groups, in which the creator can delete the messages of others.
     return item !== stored && item.sender === creator && !info.direct ? { ...item, byAdmin: true } : item
   }
 
@@ -100,14 +100,15 @@ export class Messages implements Watcher {
     return this.#state.mailbox.request(async () => {
       const message = await this.read(position)
       if (message.erased) return
-      // This device may have edited what another has sent, and the deletion may name only the id of release 0.2.
+      // A plain message from another device of the account counts as own: this device may have edited it, and the
+      // deletion may name only its id of release 0.2.
       const isOwn = message.repeatable === true || (message.plain && message.sender === this.#state.self)
       if (isOwn && why === 'deleted') await this.onOwnDeleted?.(position)
       await this.#pages.replace(position, this.#erased(message, why))
     })
   }
 
-  /** Requests that these messages move into their pages, if those are full. */
+  /** Requests that the messages at these positions are moved into their pages, if the pages are full. */
   async pack(positions: number[]): Promise<void> {
     const state = this.#state
     // A conversation that is being forgotten refuses the request.
@@ -116,7 +117,7 @@ export class Messages implements Watcher {
       .catch(ignore('ConvoNotFound'))
   }
 
-  /** Notes that the members with a leaf have got a message after all. The caller stores the patch. */
+  /** Records that a copy of the message has reached the members who have a leaf. The caller stores the patch. */
   async noteSentAgain(position: number): Promise<Patch> {
     const state = this.#state
     state.mailbox.checkWriter()

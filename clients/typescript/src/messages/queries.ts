@@ -4,7 +4,7 @@ import type { Follower } from './follower.js'
 import type { History } from './history.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
 
-/** What the task of a conversation asks its index. Each answer waits until the index has all stored messages. */
+/** The queries of a conversation's task to its index. Each one waits until the index has all stored messages. */
 export class Index {
   constructor(
     private readonly follower: Follower,
@@ -34,7 +34,7 @@ export class Index {
     return (await this.#locate(id)) !== undefined
   }
 
-  /** Returns who has sent a message, where and when for the first time, also if it is erased. */
+  /** Returns the sender, the conversation and the original time of a message, even if the message is erased. */
   async originOf(id: string): Promise<{ sender: string; convoId: string; at: string } | undefined> {
     const { owner, row } = (await this.#locate(id)) ?? {}
     if (!owner || !row || !('sender' in row)) return undefined

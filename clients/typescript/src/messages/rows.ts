@@ -15,7 +15,7 @@ export const MAIN = 'main'
 /** The list of the rows that the timeline does not show. */
 export const HIDDEN = 'hidden'
 
-/** The member `did` has become an admin or is none any more, or `did` has changed the description. */
+/** For `role`, the member `did` has become an admin or stopped being one. For `described`, `did` is the author. */
 export type GroupChange =
   | { kind: 'role'; did: string; admin: boolean }
   | { kind: 'described'; did?: string }
@@ -26,7 +26,7 @@ export type GroupChange =
 
 export type MemberRow = Extract<EventRow, MemberChange>
 
-/** A `closed` row has turned out to be false, or keeps a place. Only release 0.4 and earlier have rows for gaps. */
+/** A `closed` row is hidden: it turned out false, or is a placeholder. Only releases up to 0.4 stored rows for gaps. */
 export type EventRow = { id: string; at: string; closed?: true } & (
   | MemberChange
   | { kind: 'device'; did: string; deviceId: string }
@@ -172,7 +172,7 @@ export class Rows<Progress> {
     return found
   }
 
-  /** Like put, for a row that has another id than before. */
+  /** Like put, for a row whose id has changed. */
   rename(found: Found): void {
     const list = this.lists[found.list]
     if (list) list.sealed = Math.min(list.sealed, pageOf(found.index) * PAGE_ROWS)
@@ -180,7 +180,7 @@ export class Rows<Progress> {
     this.put(found)
   }
 
-  /** Returns the row with this id or alias. It returns an awaited one only if the message has not arrived since. */
+  /** Returns the row with this id or alias. An `awaited` row is returned only if no other row has the id. */
   async find(id: string): Promise<Found | undefined> {
     if (this.#absent.has(id)) return undefined
     const print = fingerprint(id)
@@ -221,7 +221,7 @@ export class Rows<Progress> {
     }
   }
 
-  /** The page whose row expires next. */
+  /** The page that has the next row to expire. */
   get nextDue(): { list: string; page: number; time: number } | undefined {
     let next: { list: string; page: number; time: number } | undefined
     for (const [list, { due }] of Object.entries(this.lists))
@@ -230,7 +230,7 @@ export class Rows<Progress> {
     return next
   }
 
-  /** Calls `expire` for each row of a page whose time has come. */
+  /** Calls `expire` for each row of the page that has expired by `now`. */
   async sweep(name: string, page: number, now: number, expire: (found: Found) => Promise<void>): Promise<void> {
     const list = this.lists[name]
     if (!list) return
@@ -300,7 +300,7 @@ export class Rows<Progress> {
     }
   }
 
-  /** Adds the fingerprints of full pages to the segments, and those to `values`. */
+  /** Adds the fingerprints of full pages to the segments, and puts the changed segments into `values`. */
   async #seal(name: string, list: List, values: Map<string, unknown[]>): Promise<void> {
     const end = pageOf(list.count) * PAGE_ROWS
     while (list.sealed < end) {

@@ -3,7 +3,7 @@ import type { Api, Caller } from '../api/api.js'
 import type { Mailbox } from '../state/mailbox.js'
 import type { Messages } from './messages.js'
 
-/** What the steps of a conversation can use. Each way to the network leads through Mailbox.wait. */
+/** What the steps of a conversation's task can use. All network access goes through Mailbox.wait. */
 export interface TaskContext extends Readonly<
   Pick<WorkerContext, 'engine' | 'online' | 'protection' | 'records' | 'signer' | 'report'>
 > {

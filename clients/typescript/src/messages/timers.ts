@@ -12,7 +12,7 @@ import type { Item, Snapshot } from '../state/snapshot.js'
 import { basisOf, isNeverPlain } from '../state/standing.js'
 
 const MAX_TIMERS = 50
-/** An order is a time. One far in the future would keep everybody from changing the timer. */
+/** A setting's order is a time, which may be this far ahead. One far in the future would block all later changes. */
 export const MAX_LEAD_MS = 86_400_000
 
 export const timerRefused = () => new CatbirdError('NotAuthorized', 'only an admin can set the timer of this group')
@@ -28,7 +28,7 @@ export function timerIn(item: Omit<Item, 'data'>, { timer, order = 0 }: { timer?
   return timer !== undefined && !item.unauthorized && isValidTimer(found) ? found : undefined
 }
 
-/** Returns the patch that adds settings. Of two records of a setting, it keeps the stored or else the earlier one. */
+/** Returns the patch that adds settings. A known setting is replaced only by a version that is in the timeline. */
 export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): Patch {
   const isNews = (timer: Timer) =>
     !timers.some(known => compareSettings(known, timer) === 0 && (known.stored ?? !timer.stored))
@@ -54,8 +54,9 @@ export function noteTimer(before: Snapshot, item: Item, self: string): Patch {
 }
 
 /**
- * Returns the timer of the time when a message was sent, because its sender may not know of timers, or of this one.
- * That time is the server's word, so it never gives the message less than the timer that the timeline shows before it.
+ * Returns the timer that was in force when a message was sent. The receiver applies it, because the sender may not
+ * support timers, or may not have seen this one. The server supplies the time, and could backdate it. So an earlier
+ * timer never gives the message a shorter life than the timer that the timeline shows before the message.
  */
 function timerFor({ timers = [] }: Snapshot, item: Item): Timer | undefined {
   const byTime = timers.findLast(({ at }) => at <= sentAt(item))
@@ -73,7 +74,7 @@ export function withTimer(before: Snapshot, item: Item): Item {
   return timer ? { ...item, keptFor: timer.seconds } : item
 }
 
-/** Returns the message that puts a timer from a notice into the timeline, unless it or a later one is there. */
+/** Returns a message that adds a timer from a notice to the timeline, unless that timer or a later one is there. */
 export function entryOf({ timers = [], info, seq }: Snapshot, timer = timers.at(-1)): Item | undefined {
   if (!timer || timers.some(other => other.stored && compareSettings(other, timer) >= 0)) return undefined
   const { data } = composeTimer({ did: timer.by, convoId: info.id }, timer)
@@ -81,12 +82,12 @@ export function entryOf({ timers = [], info, seq }: Snapshot, timer = timers.at(
   return { sender: timer.by, deviceId: '', createdAt, data, seq, typed: true, late: true, fromNotice: true }
 }
 
-/** No message disappears by a timer that the timeline does not show. */
+/** Returns the timer entry to store before `item`, so that no message expires by a timer that the timeline lacks. */
 export function entryBefore(before: Snapshot, item: Item): Item | undefined {
   const timer = before.timers?.at(-1)?.stored ? undefined : timerFor(before, item)
   return timer && entryOf(before, timer)
 }
 
-/** Returns `expiresIn` for a new message, which may be from send(), or from before the timer was set. */
+/** Returns the `expiresIn` for the server. It applies the timer to messages from send() and to earlier queued ones. */
 export const expiryOnServer = ({ timers }: Snapshot, sending?: Sending) =>
   sending?.silent ? undefined : limitedBy(timers?.at(-1)?.seconds, sending?.expiresIn)

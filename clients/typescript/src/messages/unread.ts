@@ -1,4 +1,4 @@
-// Counts the unread messages of a conversation. A row is unread if it has that flag and is not before the marker.
+// Counts a conversation's unread messages: the rows that have the flag `unread`, and are not before `marker`.
 import type { MessageRow } from '../content/fold.js'
 import { MAIN, type Found, type Row, type Rows } from './rows.js'
 
@@ -11,13 +11,13 @@ export interface Reading {
   seq: number
   /** The highest seq of a message. */
   lastSeq: number
-  /** Set while the server does not have `seq`. */
+  /** Set until the server has stored `seq` as the read position. */
   unsent?: boolean
-  /** The latest messages that have mentioned the account. Finding them anew would read every unread message. */
+  /** The ids of the latest messages that mention the account. They are stored to avoid reading all unread messages. */
   mentions?: string[]
-  /** The mentions that are before the marker, and that the user has not seen. The server has only the position. */
+  /** The ids of the mentions before the marker that the user has not seen. The server stores only the read position. */
   unseen?: string[]
-  /** The seqs of the unread imported messages, oldest first. They follow from a count that only the server has. */
+  /** The seqs of the unread imported messages, oldest first. They are derived from the server's unread count. */
   imported?: number[]
 }
 
@@ -57,7 +57,7 @@ export function leave(reading: Reading, found: Found): void {
   else reading.imported = reading.imported?.filter(seq => seq !== row.source.seq)
 }
 
-/** Marks the messages up to `seq` as read. Returns the ids of the newest `wanted` of those that were unread. */
+/** Marks the messages up to `seq` as read. Returns the ids of the newest `wanted` messages that were unread. */
 export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<string[]> {
   const { reading } = rows.progress
   const ids: string[] = []
@@ -77,7 +77,7 @@ export async function readUpTo(rows: Index, seq: number, wanted = 0): Promise<st
   return ids
 }
 
-/** Catches up with what other devices have read. */
+/** Lowers the unread count to the server's count, which reflects what the account's other devices have read. */
 export async function adopt(rows: Index, { lastSeq, count }: Counted): Promise<void> {
   const { reading } = rows.progress
   // This also covers messages that are still held.

@@ -10,24 +10,24 @@ const VERSION = 1
 const LABEL = 'blue.catbird.mls.bookmark'
 const EPOCH_LABEL = 'blue.catbird.mls.bookmarkEpoch'
 const FORMER_LABEL = 'blue.catbird.mls.bookmarkFormer'
-/** What the server takes, less a signature and two lengths. */
+/** The server's size limit for a bookmark, minus the room for a signature and two length prefixes. */
 const MAX_BYTES = 1024 - 68
 
-/** The state in which a bookmark was signed. `hash` is that of its GroupContext. */
+/** The MLS state in which a bookmark was signed. `hash` is the hash of the state's GroupContext. */
 export interface SignedEpoch {
   epoch: number
   hash: string
-  /** Accounts that were members before. A bookmark takes as many of the first ones as fit. */
+  /** The accounts that were members earlier. A bookmark includes as many as fit, in this order. */
   former?: string[]
 }
 
 export const hashOfContext = (groupContext: Uint8Array) => toHex(sha256(groupContext))
 
-/** What a device of the own account has verified. */
+/** The content of a bookmark, which another device of this account has verified. */
 export interface Vouched {
   grants: Grant[]
   replaces?: string
-  /** Release 0.4 has signed none. */
+  /** Missing in bookmarks of release 0.4. */
   signedIn?: SignedEpoch
 }
 
@@ -60,7 +60,7 @@ export async function signBookmark(
   return concat([dated, former, vector(await engine.sign(signer, FORMER_LABEL, concat([content, former])))])
 }
 
-/** Reads what follows the first signature. */
+/** Reads and verifies the part of a bookmark after the first signature: the epoch and the former members. */
 async function openEpoch(engine: Engine, by: DeviceKey, content: Uint8Array, reader: Reader) {
   const signed = reader.bytes(40)
   if (!(await engine.verify?.(by, EPOCH_LABEL, concat([content, signed]), reader.vector()))) return undefined
@@ -72,8 +72,8 @@ async function openEpoch(engine: Engine, by: DeviceKey, content: Uint8Array, rea
 }
 
 /**
- * Returns the roster and the key that has signed it for this conversation, or undefined. The caller must look the key
- * up. It always has the account `self`, so the bookmark of another account fails there.
+ * Returns the roster and the key that signed it for this conversation, or undefined. The caller must look the key up.
+ * The key is always attributed to the account `self`, so that lookup fails for a bookmark of another account.
  */
 export async function openBookmark(
   engine: Engine,

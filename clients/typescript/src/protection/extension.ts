@@ -97,8 +97,8 @@ export function charterOf(group: Group | undefined, self: string): Charter | und
 }
 
 /**
- * Returns the extension for an epoch with the members and roles of `next`, in which `present` have a leaf.
- * It returns undefined if the current one can stay, because a new one needs an update path, which is large.
+ * Returns the extension for an epoch with the members and roles of `next`, in which the accounts in `present` have a
+ * leaf. Returns undefined if the current extension still fits, because a new one needs an update path, which is large.
  */
 export function amend(current: Charter, next: Omit<Charter, 'deviceless'>, present: string[]): Uint8Array | undefined {
   const deviceless = minus(next.members, present)

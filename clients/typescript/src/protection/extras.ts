@@ -8,7 +8,7 @@ export const MAX_PINS = 5
 const MAX_BYTES = 1024
 const ID_BYTES = 32
 
-/** A malformed map is an empty one. */
+/** A malformed map counts as empty. */
 function mapIn(bytes: Uint8Array): Map<unknown, unknown> {
   try {
     const map = bytes.length > 0 && bytes.length <= MAX_BYTES && decodeCbor(bytes)
@@ -31,7 +31,7 @@ export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' |
   return { pins: pins.length > 0 ? pins : undefined, announce: flag('announce'), history: flag('history') }
 }
 
-/** It keeps the keys that it does not know. */
+/** Returns the encoded map with the change applied. Unknown keys are kept. */
 export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce, history }: ExtrasChange): Uint8Array {
   const map = mapIn(bytes)
   const pins = new Set([...pinsIn(map).filter(id => !unpin.includes(id)), ...(pin ? [pin] : [])])
@@ -49,7 +49,7 @@ export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce, his
 export const whoPosts = ({ announce, policy }: ConversationInfo) =>
   announce && policy?.profile === 'admins' ? 'admins' : 'members'
 
-/** Reports whether new members may read earlier messages. A profile that is out of date allows nothing. */
+/** Reports whether new members may read earlier messages. It is false while the device lacks the current profile. */
 export const sharesHistory = ({ history, profileMissing, directWith }: ConversationInfo): boolean =>
   history === true && !profileMissing && directWith === undefined
 
@@ -59,7 +59,7 @@ export const notSharing = () => new CatbirdError('NotAuthorized', 'the group doe
 export const mayPost = (info: ConversationInfo, did: string): boolean =>
   whoPosts(info) === 'members' || info.admins.includes(did)
 
-/** Reports whether the account's new timer counts. In a protected group, it must be allowed to change the profile. */
+/** Reports whether the account may set the timer. In a protected group, that takes the right to change the profile. */
 export const maySetTimer = (
   { direct, policy, admins }: Pick<ConversationInfo, 'direct' | 'policy' | 'admins'>,
   did: string,

@@ -14,7 +14,7 @@ export function strangersIn(group: Group | undefined, other: string | undefined,
   return minus(charterOf(group, self)?.members ?? accountsOf(group.peers), [self, other])
 }
 
-/** Returns what an entry of getConvos says about the other accounts. The first `directWith` is final. */
+/** Returns the direct partner and the inviter from an entry of getConvos. Once known, `directWith` never changes. */
 export function relationsIn(view: ConvoView, info: ConversationInfo, self: string) {
   const addedBy = view.members?.find(member => member.did === self)?.addedBy?.split('#')[0]
   return {
@@ -23,7 +23,7 @@ export function relationsIn(view: ConvoView, info: ConversationInfo, self: strin
   }
 }
 
-/** Throws if the conversation is direct, and the change would put one member above the other or bring in a third. */
+/** Throws if the conversation is direct, and the change would make its members unequal or add a third account. */
 export function checkEquals({ directWith }: ConversationInfo, change: Intent, self: string): void {
   const refusal = directWith === undefined ? undefined : refusalOf(change, directWith, self)
   if (refusal) throw new CatbirdError('NotAuthorized', refusal)

@@ -23,7 +23,7 @@ export async function signProof(engine: Engine, signer: Signer, id: string, now:
   return signature && concat([time, signature])
 }
 
-/** Returns the signed time in milliseconds, or undefined unless the proof holds. */
+/** Returns the signed time in milliseconds, or undefined if the proof is invalid. */
 export async function openProof(engine: Engine, key: DeviceKey, id: string, proof: Uint8Array) {
   const time = proof.subarray(0, TIME_BYTES)
   try {

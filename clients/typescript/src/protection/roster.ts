@@ -8,14 +8,14 @@ import { writersAfter, type Writer } from './writers.js'
 const MAX_REMOVALS = 10_000
 const MAX_FORMER = 100
 
-/** A grant that the device has seen end. All times count the events of the conversation on this device. */
+/** A grant that was taken away. Its times are not clock times: they count the conversation's events on this device. */
 export interface Removal {
   grant: Grant
   at: number
-  /** When a commit, and when the user, last took it away. */
+  /** When a commit last took the grant away, and when the user last did. */
   byCommit?: number
   byUser?: number
-  /** No commit gives it back until the log has one that this device has signed after this time. */
+  /** While set, no commit restores the grant. A commit that this device signs after this time ends the lock. */
   lockedAt?: number
 }
 
@@ -25,15 +25,18 @@ export interface Roster {
   /** The part of `state` for which the device has proof. It is empty until the roster starts. */
   granted: Grant[]
   removed: Removal[]
-  /** `removed` cannot tell who was a member: it also has unproven grants, and lacks those of a roster that has ended. */
+  /**
+   * Other accounts whose messages count. They cannot be derived from `removed`, which also has unproven grants, and
+   * lacks the members of a roster that has ended.
+   */
   writers?: Writer[]
-  /** The accounts that were members according to the first bookmark. The server keeps only the latest one. */
+  /** The former members according to the first bookmark. The server keeps only the latest bookmark. */
   former?: string[]
-  /** The last admins that `granted` or its start had, while it has none. */
+  /** While `granted` has no admin, the last admins that it had, or the admins among the grants that it started from. */
   lastAdmins?: string[]
-  /** Whether bookmarks can still add to it. */
+  /** Whether bookmarks can still add grants to the roster. */
   provisional?: boolean
-  /** The hash of the profile to show, and of the last one that was set without the role for it. */
+  /** The hash of the profile to show, and the hash of the last profile whose author lacked the right to set it. */
   profile?: string
   refusedProfile?: string
 }
@@ -41,12 +44,12 @@ export interface Roster {
 /** `verified` says whether the key is in its account's record. It is missing until the lookup has answered. */
 export type Signed = { by?: DeviceKey; verified?: boolean }
 
-/** `signedAt` is set for a commit of this device, to the time of its signature. */
+/** `signedAt` is set only for a commit of this device. It is the roster's time when the commit was signed. */
 export type Happening =
   /** With `withRoles`, the grants name only members, and the roles are those of the state. */
   | { kind: 'start'; grants: Grant[]; withRoles?: boolean; provisional?: boolean }
   | { kind: 'bookmark'; grants: Grant[]; former?: string[] }
-  /** A commit that continues the device's state, or the one whose welcome has shown the members `welcomed`. */
+  /** A commit that continues the device's state, or the commit of a welcome. `welcomed` are a welcome's members. */
   | ({ kind: 'commit'; gained: Grant[]; lost: Grant[]; signedAt?: number; welcomed?: Grant[] } & Signed)
   /** Any other new state. `isFollowed` says that the device has verified every commit from its last state to this one. */
   | { kind: 'rejoin'; state: Grant[]; signedAt?: number; isFollowed?: boolean }
@@ -74,8 +77,8 @@ export function unprovenAmong({ granted }: Roster, accounts: string[]): string[]
 }
 
 /**
- * Returns who has removed the account since the user asked to add it at `since`. If it was in the state then, the
- * user meant to add it after a removal that the device had yet to read.
+ * Returns who has removed the account since the user asked to add it at the time `since`. A removal by a commit is
+ * ignored if the account was still in the state then: the user meant to undo a removal that the device had yet to read.
  */
 export function removedSince({ removed }: Roster, did: string, since: number, wasInState: boolean) {
   const { byUser = -1, byCommit = -1 } = removed.find(({ grant }) => grant === member(did)) ?? {}
@@ -107,7 +110,7 @@ function change(roster: Roster, event: RosterEvent, self: string): Roster {
     case 'commit':
       return commit(unlock(roster, event.signedAt), event, self)
     case 'rejoin': {
-      // The server can choose an old state, and then deliver the old additions that followed it.
+      // The server could return the device to an old state, and replay the additions after it. So removals are locked.
       const { at, signedAt = 0, state, isFollowed } = event
       const removed = roster.removed.map(old => (!isFollowed && old.at >= signedAt ? { ...old, lockedAt: at } : old))
       return take({ ...unlock({ ...roster, removed }, signedAt), state }, minus(roster.state, state), { at }, self)
@@ -115,7 +118,7 @@ function change(roster: Roster, event: RosterEvent, self: string): Roster {
     case 'profile': {
       const { hash, isNew } = event
       if (may(roster, event, 'profile')) return { ...roster, profile: hash }
-      // While the server can make any member an admin, a refusal would only keep out honest profiles.
+      // Without an admin, the server can appoint any member, so a refusal would only block honest profiles.
       if (isNew) return isVacant(roster) ? roster : { ...roster, refusedProfile: hash }
       return signerOf(roster, event) && hash !== roster.refusedProfile ? { ...roster, profile: hash } : roster
     }
@@ -136,32 +139,33 @@ function commit(before: Roster, event: Commit & { at: number }, self: string): R
   const { at, gained, lost } = event
   const state = before.state.length > 0 ? union(minus(before.state, lost), gained) : []
   const roster = take({ ...before, state }, lost, { at, byCommit: at }, self)
-  // The next invitation starts a new roster. This signer could have added its members anyway.
+  // This account was removed, so the next invitation starts a new roster. That is safe, because the signer has the
+  // right to add any members anyway.
   if (lost.includes(member(self)) && may(before, event, 'add') && may(before, event, 'remove'))
     return { ...NO_ROSTER, removed: roster.removed }
   const allowed = grantedBy(before, event)
   return allowed.length > 0 ? give(roster, minus(allowed, lockedIn(roster)), self) : roster
 }
 
-/** Returns those of a commit's gains for which the roster gives its signer the right. */
+/** Returns the grants that a commit adds, and that its signer has the right to give according to the roster. */
 export function grantedBy(roster: Roster, event: Commit): Grant[] {
   const mayAdd = may(roster, event, 'add')
   return event.gained.filter(grant => (isRole(grant) ? may(roster, event) : mayAdd))
 }
 
-/** Returns the signer's account, if that is a member and has the key. */
+/** Returns the signer's account if it is a member, and the key was verified as belonging to it. */
 function signerOf({ granted }: Roster, { by, verified }: Signed): string | undefined {
   return by && verified === true && granted.includes(member(by.did)) ? by.did : undefined
 }
 
-/** Without an action, it reports whether the signer is an admin. */
+/** Reports whether the signer may perform `action`. Without `action`, reports whether the signer is an admin. */
 function may(roster: Roster, event: Signed, action?: keyof Policy): boolean {
   const did = signerOf(roster, event)
   if (did === undefined) return false
   return roster.granted.includes(admin(did)) || (action !== undefined && roster.granted.includes(open(action)))
 }
 
-/** Reports whether the roster has no admin, and would take the successor that the server names. */
+/** Reports whether the roster has no admin, and would accept the new admin that the server names. */
 function isVacant(roster: Roster): boolean {
   const { granted, lastAdmins = [] } = roster
   return hasStarted(roster) && adminsIn(granted).length === 0 && !lastAdmins.some(did => granted.includes(member(did)))
@@ -169,7 +173,7 @@ function isVacant(roster: Roster): boolean {
 
 const lockedIn = ({ removed }: Roster) => removed.filter(old => old.lockedAt !== undefined).map(old => old.grant)
 
-/** Every commit after one that this device has signed at `signedAt` is newer than the locks before that time. */
+/** Ends the locks that are older than `signedAt`. Commits that follow this device's own commit cannot be replays. */
 function unlock(roster: Roster, signedAt = 0): Roster {
   const opened = ({ lockedAt, ...rest }: Removal) => (lockedAt === undefined || lockedAt < signedAt ? rest : undefined)
   return signedAt === 0 ? roster : { ...roster, removed: roster.removed.map(old => opened(old) ?? old) }
@@ -181,7 +185,7 @@ function start(roster: Roster, grants: Grant[], self: string): Roster {
   return { ...give(roster, minus(grants, removed), self), lastAdmins }
 }
 
-/** Adds those of the grants that the state has. Only a member can be an admin. */
+/** Adds the grants that are also in the state. Only a member can be an admin. */
 function give(roster: Roster, grants: Grant[], self: string): Roster {
   const all = new Set([...roster.granted, ...both(grants, roster.state), member(self)])
   for (const did of adminsIn(grants)) if (!all.has(member(did))) all.delete(admin(did))
@@ -198,12 +202,12 @@ function take(roster: Roster, grants: Grant[], how: Omit<Removal, 'grant'>, self
     ...roster.removed.filter(({ grant }) => !lost.has(grant)),
     ...Array.from(lost, grant => ({ ...known.get(grant), grant, ...how })),
   ]
-  // The server can invent removals. They must not push out those of the user.
+  // The server can invent removals, so the user's own removals are the last to be dropped from a full list.
   if (removed.length > MAX_REMOVALS) removed.sort((a, b) => (a.byUser ?? -1) - (b.byUser ?? -1))
   return { ...roster, granted: roster.granted.filter(grant => !lost.has(grant)), removed: removed.slice(-MAX_REMOVALS) }
 }
 
-/** Only the server knows who succeeds the last admin. It cannot depose one who stays a member. */
+/** Accepts the server's choice of a new admin once the last admin has left, but not while that admin is a member. */
 function succeed(roster: Roster, before: Roster, self: string): Roster {
   if (!hasStarted(roster) || adminsIn(roster.granted).length > 0) return { ...roster, lastAdmins: undefined }
   const lastAdmins = roster.lastAdmins ?? adminsIn(before.granted)

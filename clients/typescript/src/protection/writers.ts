@@ -1,18 +1,21 @@
-// Whose messages count besides those of the roster's members. Pure. See docs/protocol.md.
+// Tracks the accounts outside the roster whose messages are still shown. Pure. See docs/protocol.md.
 import { both, minus, union } from './extension.js'
 import { member, membersIn, type Grant } from './grants.js'
 import type { Roster, RosterEvent } from './roster.js'
 
 const MAX_WRITERS = 10_000
 
-/** An account that was a member until the time `until`. Without that, it is in the state, and only a welcome or a bookmark proves it. */
+/**
+ * An account that was a member until the roster's time `until`. If `until` is missing, the account is still in the
+ * state, but the only evidence for it is a welcome or a bookmark.
+ */
 export type Writer = { did: string; until?: number }
 
 /** Reports whether the account has been a member at the time `since`, or later. */
 export const isWriter = ({ granted, writers = [] }: Roster, did: string, since: number) =>
   granted.includes(member(did)) || writers.some(old => old.did === did && (old.until ?? Infinity) >= since)
 
-/** Returns the accounts that the roster, or its bookmark, has had and lost. Those that have left last come first. */
+/** Returns the former members according to the roster and its bookmark. The ones who left last come first. */
 export function formerMembers({ granted, writers = [], former = [] }: Roster): string[] {
   const ended = writers.filter(old => old.until !== undefined).sort((a, b) => (b.until ?? 0) - (a.until ?? 0))
   return minus(
@@ -24,7 +27,7 @@ export function formerMembers({ granted, writers = [], former = [] }: Roster): s
   )
 }
 
-/** Returns the writers after an event. `welcomed` are the members of a welcome that counts. */
+/** Returns the writers after an event. `welcomed` are the members in a welcome whose signer may add members. */
 export function writersAfter(
   before: Roster,
   after: Roster,
@@ -38,7 +41,7 @@ export function writersAfter(
   const ended = membersIn(minus([...before.granted, ...minus(named, present(named))], after.granted))
   const vouched = after.provisional ? minus(after.former?.map(member) ?? [], named) : []
   const added = membersIn(minus(present([...welcomed, ...vouched]), after.granted))
-  // An approval can cross the departure of its account.
+  // The user may approve an account that has just left. Its messages from before the departure then count.
   const approved = event.kind === 'approve' ? minus(event.grants, after.state) : []
   const gone = after.removed
     .filter(old => approved.includes(old.grant))

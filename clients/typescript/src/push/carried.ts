@@ -1,4 +1,4 @@
-// Decides whether the contents of a push can stand in for a request.
+// Decides whether the entries that a push carries can be used without a request to the server.
 import type { Entry } from '../api/api.js'
 import { Clock, type Reading } from '../api/clock.js'
 import type { Reading as Read } from '../messages/unread.js'
@@ -33,7 +33,7 @@ export async function noteDeletion({ at = 0 }: Push, pushStore?: PushStore): Pro
   if (at > ((await pushStore?.get<number>(LAST_DELETION)) ?? 0)) await pushStore?.set(LAST_DELETION, at)
 }
 
-/** Reports whether the device has learned since the push was sent that its message may be deleted or read. */
+/** Reports whether the device has newer information than the push: its message may have been deleted or read. */
 export async function isOvertaken(
   { at = 0, convoId, seq }: Pick<Push, 'at' | 'convoId' | 'seq'>,
   records: Records,
@@ -46,7 +46,7 @@ export async function isOvertaken(
   return at < deletedAt || seq <= (timeline?.progress?.reading?.seq ?? 0)
 }
 
-/** Reports whether the device knows all about the conversation that it would otherwise request. */
+/** Reports whether the stored state matches the push, so that the device need not request the conversation. */
 export const isCurrentFor = (log: PushLog, snapshot: Snapshot, self: string): boolean =>
   isEstablished(snapshot, self) && log.protected === snapshot.guarded && log.timerAt === snapshot.timersAt
 

@@ -10,10 +10,10 @@ import type { StoreView } from './view.js'
 
 const LABEL = 'blue.catbird.mls.checkpoint'
 const SAVE_EVERY_MS = 500
-/** It is enough for about 40,000 messages. */
+/** The size limit of a checkpoint, which is enough for about 40,000 messages. */
 const MAX_BYTES = 16 << 20
 
-/** `writes` turn the app's records of the conversation into its state just before the entry `next`. */
+/** Applying `writes` to the app's records of the conversation gives its state just before the log entry `next`. */
 interface Saved {
   next: Mark
   writes: [key: string, value: Uint8Array | null | undefined][]
@@ -28,18 +28,18 @@ interface Stores {
 }
 
 /**
- * How far the notifications have read a conversation beyond the app. It has keys, but no content of any message,
- * because the push about a deletion may never arrive.
+ * The state that notifications have reached in a conversation, ahead of the app. It contains keys, but no message
+ * content, because the push about a deletion may never arrive.
  *
- * It is encrypted with a hash of the app's secrets that it was derived from. So it reveals nothing that they do not,
- * and nobody can open it once the app has moved on.
+ * The checkpoint is encrypted with a hash of the app's secrets that it was derived from. So it reveals no more than
+ * those secrets do, and nobody can open it once the app has replaced them.
  */
 export class Checkpoint {
   /** Whether the view has the checkpoint instead of the app's state. */
   isRestored = false
   /** When the reading began, or was last saved. */
   #savedAt?: number
-  /** What is saved in the place of a value of the view. */
+  /** Maps a value of the view to the version without message content that is saved instead. */
   readonly #blanked = new WeakMap<Uint8Array, Uint8Array>()
 
   private constructor(
@@ -57,7 +57,7 @@ export class Checkpoint {
     return new Checkpoint(stores, convoId, pushedSeq, { name, key, saved: opened && (decode(opened) as Saved) })
   }
 
-  /** Puts the checkpoint into the view, unless it has already used the key of the pushed message. */
+  /** Applies the checkpoint to the view, unless the checkpoint is past the pushed message, whose key is then gone. */
   async restore(): Promise<void> {
     const { saved } = this.record
     if (!saved || saved.next.seq > this.pushedSeq) return
@@ -85,7 +85,7 @@ export class Checkpoint {
     if (this.#isFurther(createdAt)) await this.#save({ seq: seq + 1, createdAt })
   }
 
-  /** A restored server uses a seq again, so only the time shows which checkpoint is further. */
+  /** Compares times instead of seqs, because a restored server uses seqs again. */
   #isFurther(createdAt: string): boolean {
     return createdAt >= (this.record.saved?.next.createdAt ?? '')
   }
@@ -104,7 +104,7 @@ export class Checkpoint {
     await pushStore.set(this.record.name, await seal(this.record.key, this.convoId, bytes))
   }
 
-  /** Returns the record of a message, or of a page of them, without their content. */
+  /** Returns the record of a message, or of a page of messages, with the content removed. */
   async #blank(key: string, value: Uint8Array): Promise<Uint8Array> {
     const { storeKey } = this.stores
     const known = this.#blanked.get(value)
@@ -125,7 +125,10 @@ export class Checkpoint {
   }
 }
 
-/** The key packages open the conversation's welcomes. The tree is large and public, and the rest has its hash. */
+/**
+ * Derives the checkpoint's key from the app's secrets. These include the key packages, which open the conversation's
+ * welcomes. The ratchet tree is left out: it is large and public, and the other parts contain its hash.
+ */
 async function deriveKey({ records, view }: Stores, convoId: string): Promise<Key> {
   const keys = ['device', 'keyPackages', ...(await new Parts(records, `conversation/${convoId}`).storedKeys())]
   const values = (await view.getAll(keys.filter(key => !key.endsWith('/g.tree')))).map(value =>

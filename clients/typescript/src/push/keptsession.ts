@@ -7,13 +7,13 @@ import type { PushStore } from './pushstore.js'
 const RECORD = 'session'
 /** An access token is valid for an hour. */
 const MAX_AGE_MS = 55 * 60_000
-/** Google delays the pushes of a device without `maxSize` that has not started a session for more than this many. */
+/** Without `maxSize`, start a new session after this many pushes. Otherwise Google's service delays later ones. */
 const MAX_PUSHES = 10
 const MAX_DEVICES = 1000
 
 type Stored = Resumable & { pushes: number }
 
-/** By device, so that concurrent calls start one session. */
+/** One queue for each device, so that concurrent calls start only one session. */
 const turns = new BoundedMap<string, Serial>(MAX_DEVICES)
 
 /** What a call needs of the session. */
@@ -44,7 +44,7 @@ export class KeptSession {
     private readonly needs: SessionNeeds,
   ) {}
 
-  /** Resumes the stored session, or starts and stores one. It never rejects: the next request reports the failure. */
+  /** Resumes the stored session, or starts and stores one. If the start fails, the next request reports the failure. */
   begin(): Promise<void> {
     const { needs, session, store } = this
     const { pushes = 0 } = needs

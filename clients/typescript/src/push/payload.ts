@@ -29,7 +29,7 @@ export interface Push {
   did: string
   /** Empty for a `test`. */
   convoId: string
-  /** The position of the message. For an invitation, it may be 0, or not that of a message. */
+  /** The seq of the message. For an invitation, it may be 0, or the seq of an entry that is not a message. */
   seq: number
   /** The unread messages in this conversation. */
   unread: number
@@ -39,7 +39,7 @@ export interface Push {
   at?: number
   /** The server asks the device to start a session, which readPush() does. */
   newSession?: true
-  /** The ends of the ids of the conversations that have an invitation or unread messages, and are not muted. */
+  /** The id suffixes of the conversations that have an invitation or unread messages, and are not muted. */
   unreadIn?: string[]
   /** The same for the conversations that are muted except for mentions. */
   mentionsIn?: string[]
@@ -63,7 +63,7 @@ function isLog(value: unknown): value is PushLog {
   return Array.isArray(entries) && entries.every(isEntry)
 }
 
-/** A field that has another form counts as missing, so the device asks the server. */
+/** A malformed field counts as missing, so the device asks the server instead. */
 function contentsOf({ at, newSession, unreadIn, mentionsIn = [], log }: Record<string, unknown>): Partial<Push> {
   if (!isCount(at)) return {}
   return {

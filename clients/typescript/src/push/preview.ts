@@ -3,7 +3,7 @@ import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { summarize } from '../content/summary.js'
 import type { Found } from './reader.js'
 
-/** Returns what a message shows at the time `now`, or undefined if that is nothing. */
+/** Returns what to show for a message at the time `now`, or undefined if there is nothing to show. */
 export function previewOf({ item, later }: Found, convoId: string, now: number) {
   if (item.erased) return undefined
   const first = meaningOf(item)

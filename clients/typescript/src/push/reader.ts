@@ -74,7 +74,7 @@ const ALWAYS_READ = [
 /** How far back from the end of the log to look for the latest message. */
 const MAX_SEARCHED = 100
 
-/** The view was changed while it was being read. */
+/** Signals that the attempt must be repeated, usually because the app changed the store while it was being read. */
 const RETRY = Symbol()
 
 /**
@@ -86,9 +86,9 @@ export class Reader {
   #hasAccepted = false
   #onServer?: { convo: ConvoView; entry?: Entry }
   #checkpoint?: Checkpoint
-  /** Cleared if the checkpoint has not led to the message, as after a restore of the server. */
+  /** Whether to start from the checkpoint. Cleared if that did not find the message, as after a server restore. */
   #resumes = true
-  /** Cleared if the push's own entries have not led to the message. */
+  /** The log entries that the push carries. Cleared if they were not enough to find the message. */
   #carried?: PushLog
   private readonly convoId: string
   private readonly seq: number
@@ -126,7 +126,8 @@ export class Reader {
   }
 
   async #attempt(options: Options, records: Records, view: StoreView, storeKey?: Key): Promise<Result | typeof RETRY> {
-    await replayJournal(view) // It is the first value that isStale() reads again, so no transaction passes unnoticed.
+    // The journal is read first, so that isStale() rereads it first, and detects every transaction of the app.
+    await replayJournal(view)
     await view.getAll([...ALWAYS_READ, `conversation/${this.convoId}`])
     const context = await openContext(options, this.lifetime, records, this.api)
     const actors = new StoppedActors(context)
@@ -163,13 +164,13 @@ export class Reader {
     await this.#observe(context, actors, onServer.convo)
     await actor.readOnly(onServer.entry.sender, this.#checkpoint?.beforeEntry)
     const found = await findItem(actor, onServer.entry)
-    // The app may have used the welcome in the meantime. Then the store has the keys.
+    // The app may have used the welcome in the meantime. Then the store has the keys, and a retry finds the message.
     if (!found) return (await this.#deservesRetry(view)) ? RETRY : undefined
     const { muted = false, exceptMentions = false, unreadCount: unread } = onServer.convo
     return { ...found, unread, settled: muted || unread === 0, awaitsMention: exceptMentions && unread > 0 }
   }
 
-  /** Makes no request. Only the right keys decrypt the message, so a restored server cannot mislead it. */
+  /** Reads the message from the push, without a request. Only the right keys decrypt it, so a restore does no harm. */
   async #readCarried(
     log: PushLog,
     context: WorkerContext,
@@ -269,7 +270,7 @@ export class Reader {
     return entry && { convo, entry }
   }
 
-  /** An invitee gets no push after the first message, so that one stands for all until the device has accepted. */
+  /** Returns the latest message to show. The server sends an invitee only one push, however many messages follow. */
   async #latestMessage({ id: convoId, lastSeq }: ConvoView): Promise<Entry | undefined> {
     const sinceSeq = Math.max(this.seq - 1, lastSeq - MAX_SEARCHED, 0)
     const page = await this.api
@@ -278,14 +279,14 @@ export class Reader {
     return page?.messages.findLast(e => e.messageType === 'app' && !e.silent && e.sender !== this.options.did)
   }
 
-  /** Usually, the page with which the device would continue has the message, and is the only request. */
+  /** Fetches the next page together with the conversation. Usually, no other request is needed for the message. */
   async #readAhead(actors: StoppedActors) {
     const { current } = (await actors.load(this.convoId)).state
     if (!isEstablished(current, this.options.did) || this.seq === 0) return undefined
     const page = await this.api
       .readAhead(pageInput(this.convoId, beforeAnchor(current)))
       .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
-    // Its conversation has no members, which are needed after a new invitation or a change of its kind.
+    // The page's conversation has no member list. That list is needed after a new invitation or a change of protection.
     return page?.convo?.accepted && page.convo.protected === current.guarded ? page : undefined
   }
 
@@ -308,7 +309,7 @@ export class Reader {
 async function invitationIn(context: WorkerContext, actor: Actor, { members, creator }: ConvoView): Promise<Invited> {
   const { info, locked } = actor.state.current
   const addedBy = members?.find(({ did }) => did === context.signer.did)?.addedBy
-  // A plain conversation holds its messages. Without a sender to verify, reading them looks up nobody.
+  // A plain conversation holds its messages, so read them. The empty sender means that no account is looked up.
   if (info.direct && !locked) await actor.readOnly('')
   const preview = await readPreview(context, actor.state.current)
   return { info, inviter: info.invitedBy ?? addedBy ?? creator, first: preview?.messages[0] }

@@ -19,7 +19,10 @@ const ALLOWED: Method[] = [
   'putPushSubscription',
 ]
 
-/** Leaves everything on the server as the app expects to find it. The app registers its subscription at each connect. */
+/**
+ * An Api that leaves the server as the app expects to find it. It may replace the push subscription, because the app
+ * registers that again at each connect.
+ */
 export class ReadOnlyApi extends Api {
   kept?: KeptSession
   #begun?: Promise<void>
@@ -38,7 +41,10 @@ export class ReadOnlyApi extends Api {
     await this.session.accessToken()
   }
 
-  /** An account has a limited number of sessions, so one that is not kept must not displace those of its devices. */
+  /**
+   * Stores the session, or else deletes it. An account has a limited number of sessions, so a leftover one could
+   * displace the session of a device.
+   */
   async finish(): Promise<void> {
     if (this.session.latest && !(await this.kept?.save())) await super.call('deleteSession', {}, 1)
   }
@@ -49,7 +55,7 @@ export class ReadOnlyApi extends Api {
     attempts?: number,
     origin?: Origin,
   ): Promise<Output<M>> {
-    // The welcome must stay available, because the keys that it has yielded here are not stored.
+    // The welcome must stay on the server for the app, because a notification does not store the keys from it.
     if (method === 'confirmWelcome') return { confirmed: true } satisfies Output<'confirmWelcome'>
     if (!ALLOWED.includes(method)) throw new CatbirdError('Unexpected', `a notification must not call ${method}`)
     if (method === 'getMessages' && this.#ahead?.input === JSON.stringify(input)) {

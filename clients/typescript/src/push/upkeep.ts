@@ -36,16 +36,17 @@ function asDevice<T>(
   })
 }
 
-/** Starts a session, unless one has started since the push was sent. It shows the server that pushes arrive. */
+/** Starts a session, unless one has started since the push was sent. A session shows the server that pushes arrive. */
 export const startSession = (options: Options, { at }: Push, timeoutMs: number): Promise<void> =>
   asDevice(options, { timeoutMs, startedAfter: at }, (_, { api }) => api.startSession())
 
 /**
- * Returns those of the notifications whose conversation was read, muted or left, or whose message was deleted or has
- * expired. An invitation has the seq 0. One of the kind `request` is outdated once nobody waits, and one of the kind
- * `mention` outlasts a mute with `exceptMentions`. It decrypts nothing, and writes nothing to the store.
+ * Returns the notifications whose conversation was read, muted or left, or whose message was deleted or has expired.
+ * Pass the seq 0 for an invitation. A notification of the kind `request` is outdated once nobody asks to join. One of
+ * the kind `mention` stays valid under a mute with `exceptMentions`. The call decrypts nothing, and writes nothing to
+ * the store.
  *
- * A fresh `push` usually saves the request, for the notifications that have the `at` of their own push.
+ * A fresh `push` usually avoids the request, for the notifications that include the `at` of their own push.
  */
 export async function findOutdated<T extends Shown>(
   options: Options,
@@ -63,7 +64,7 @@ export async function findOutdated<T extends Shown>(
   })
 }
 
-/** Returns undefined if only the server can tell. */
+/** Reports whether the push shows a notification to be outdated. Returns undefined if the server must be asked. */
 function isOutdatedBy(push: Push, { at, convoId, kind }: Shown): boolean | undefined {
   const { unreadIn, mentionsIn = [] } = push
   if (!unreadIn || at === undefined || kind === 'request') return undefined
@@ -91,7 +92,7 @@ async function findSettled(api: Api, shown: Shown[]): Promise<Shown[]> {
   return shown.filter((_, i) => settled[i])
 }
 
-/** For a mention, which can outlast a mute. */
+/** Reports whether the notification of a mention is outdated. Unlike others, it stays valid under `exceptMentions`. */
 async function isSettled(api: Api, { convoId, seq }: Shown): Promise<boolean> {
   const { conversations } = await api.call('getConvos', { convoId, members: false })
   const convo = conversations.find(({ id }) => id === convoId)

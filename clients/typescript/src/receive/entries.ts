@@ -65,7 +65,7 @@ export class Entries {
     this.#repetitions = new Repetitions(context.messages, holds)
   }
 
-  /** Applies the next entry. If the device's keys do not fit it, it drops them instead, and the entry stays unread. */
+  /** Applies the next entry. If the device's keys do not fit the entry, the keys are dropped, and it stays unread. */
   async apply(entry: Entry): Promise<void> {
     const { context, state } = this
     await state.mailbox.serve()
@@ -80,11 +80,11 @@ export class Entries {
     await this.erasures.noteRepetition(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
 
-    // An earlier attempt was stored, but the device has lost its record of it.
+    // The entry may be an earlier attempt at a queued change, which the server stored but the device has no record of.
     const own = entry.sender === context.signer.did ? this.outbox.find(header?.messageId) : undefined
     if (own && !(own.kind === 'resend' && own.forRejoined)) {
       const settled = [keysMayBeUsed(state.current), pending?.completes === own.key && queue.unstage()]
-      // That attempt may have named other uploads. Its content is then read like that of any other message.
+      // The earlier attempt may have named other uploads. Its content is then read like that of any other message.
       const differs = own.kind === 'send' && header?.reportTag && !equal(header.reportTag, reportTag(own.data))
       if (!differs) return this.#complete(own, mark, message, [read, settled])
       await this.outbox.finish(own, settled)
@@ -123,7 +123,7 @@ export class Entries {
       const profile = pending.profile && matchProfile(pending.profile.hash, pending.profile.bytes)
       if (profile) patch.push(this.guard.noteProfile(profile))
       if (pending.rotates) patch.push(afterRotation({ ...state.current, group }))
-      // The report of the loss counts as sent even if the engine has ignored it, or the device would commit for ever.
+      // The loss counts as reported even if the engine left the report out. Otherwise the device would commit forever.
       if (loss?.notice === 'due' && pending.announces) patch.push(queue.lossReported(loss, mark))
     }
     if (pending.position !== undefined)
@@ -137,7 +137,7 @@ export class Entries {
     await (change && !stays ? this.#complete(change, mark, pending.message, patch) : state.update(patch))
   }
 
-  /** Returns the patch that records which own messages the new leaves of the next epoch lack. */
+  /** Returns the patch that records which of this account's messages the new leaves of the next epoch lack. */
   noteLeaves(next: Group): Promise<Patch> {
     return noteAudience(this.context.messages, next, async leaf => (await this.trust.checkSender(leaf)) === false)
   }
@@ -175,7 +175,8 @@ export class Entries {
         const sent = noteSent(this.state.current, change.key, item)
         if (isTombstone(this.state.current, mark)) {
           item.late = true
-          // Only a member's deletion erases a message that does not disappear.
+          // The server has already deleted the message. A disappearing message is erased now. Any other message is
+          // erased only by a member's deletion.
           if (change.typed?.expiresIn !== undefined)
             Object.assign(item, { messageId: idOf(item, this.state.id), data: new Uint8Array(), erased: 'expired' })
         }
@@ -232,7 +233,7 @@ export class Entries {
     ]
   }
 
-  /** The server can add a leaf in anybody's name, so only a verified signer is named. */
+  /** Names the signer only if its key is verified, because the server can add a leaf in anybody's name. */
   async #noteTurnover(turnover: Turnover | undefined, { peers }: Group, entry: Entry, header?: Header): Promise<Patch> {
     if (!turnover) return []
     const signer = peers.find(leaf => leaf.index === header?.senderIndex)
@@ -251,7 +252,7 @@ export class Entries {
     if (await this.#isDuplicate(entry, id, header)) {
       const result = await group.process(message).catch(() => undefined)
       if (result?.kind !== 'application') return []
-      // Any member can reuse an id, also for other content, and the entry's sender is only the server's word.
+      // Any member can reuse an id for other content, and the server can claim any sender. So both are compared.
       if (result.sender.did === entry.sender && (await this.#isDuplicate(entry, id, header, result.data))) {
         const sentAgain = header?.isSentAgain && (await this.#noteSentAgain(result.sender, header))
         return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header), sentAgain]
@@ -268,7 +269,8 @@ export class Entries {
     const { did, deviceId } = result.sender
     const item: Item = { seq, createdAt, sender: did, deviceId, data: result.data, id }
     if (did === this.context.signer.did) Object.assign(item, this.#missedBy())
-    // It follows the timer of the time when it was written. Only a disappearing message states that as `firstSent`.
+    // A copy follows the timer of the time when its original was sent. The header has that time in `firstSent` for a
+    // disappearing message, and otherwise in `mayRepeatSince`.
     const firstSent = header?.isSentAgain && (header.firstSent ?? header.mayRepeatSince)
     if (firstSent) item.firstSent = firstSent
     if (header?.reportTag) {
@@ -280,7 +282,7 @@ export class Entries {
     const trusted = await this.#checkSender(result.sender)
     const linked = await followLink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item, trusted)
-    // The notice of its deletion may have come first.
+    // The notice of this message's deletion may have arrived before the message, so the notices must be read again.
     const mayBeDeleted =
       (header?.firstSent ?? item.firstSent) !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
     return [keysUsed(result.group), linked, delivered, mayBeDeleted]
@@ -307,7 +309,7 @@ export class Entries {
     return []
   }
 
-  /** Returns the patch for a message of which the members with a leaf have got a copy. */
+  /** Returns the patch that records that a copy of the message has reached the members who have a leaf. */
   async #noteCopy(position: number): Promise<Patch> {
     const delivered = await this.context.messages.noteSentAgain(position)
     const { current } = this.state
@@ -333,7 +335,7 @@ export class Entries {
     return isNeverPlain(current) ? this.guard.isAdmin(did) : current.creator === did
   }
 
-  /** Only a clone of this device's store can have sent with its key, and may have used more keys than the log shows. */
+  /** Reports whether the sender is a clone of this store, which may have used more keys than the log shows. */
   #isClone(sender: Leaf): boolean {
     return fingerprint(sender) === fingerprint(this.context.signer)
   }
@@ -364,7 +366,10 @@ export class Entries {
       : noteGapAt('keysLost', entry)
   }
 
-  /** A repetition is also of no concern to a device that is newer than the original. Without `data`, the ids decide. */
+  /**
+   * Reports whether an entry repeats a known message, or one from before this device existed. Without `data`, only the
+   * ids are compared.
+   */
   async #isDuplicate({ sender }: Entry, id: string, header?: Header, data?: Uint8Array): Promise<boolean> {
     if (!header?.isSentAgain && (header?.firstSent ?? Infinity) < this.context.registration.since) return true
     const keys = [id, header?.firstSent ?? id].map(key => duplicateKey(sender, key))

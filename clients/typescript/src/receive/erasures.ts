@@ -13,10 +13,10 @@ import type { TaskContext } from '../messages/taskcontext.js'
 
 const MAX_DELETED_AT_ONCE = 100
 const MAX_NOTIFIED = 20
-/** More than the user can queue, so that a full outbox still takes a retraction. */
+/** This limit is higher than the user's, so that a retraction still fits into a full outbox. */
 const MAX_QUEUED_WITH_RETRACTIONS = 500
 
-/** Deletes entries of the log. `notify` are the accounts that they mention. */
+/** Deletes entries of the log. `notify` are the accounts that the deleted messages mention. */
 async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1, notify?: string[]): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -30,20 +30,21 @@ async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts 
   }
 }
 
-/** Deletes an entry that the account may no longer have the right to, as in a predecessor. */
+/** Deletes an entry, and ignores a refusal. The account may have lost the right to delete it, as in a predecessor. */
 export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
   deleteEntries(api, entry.convoId, [entry], attempts).catch(
     ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized'),
   )
 
 /**
- * After a restore, a seq can belong to another message. So it compares each entry with the log first, and fails with a
- * temporary error if contact with the server was interrupted since then.
+ * Deletes the entries that are still in the log. After a restore, a seq can belong to another message, so each entry is
+ * compared with the log first. Throws a temporary error if the connection is interrupted between the comparison and the
+ * deletion.
  */
 async function compareAndDelete(api: Api, convoId: string, marks: Mark[], notify: string[] = []): Promise<void> {
   const { interruptions } = api
   const seqs: number[] = []
-  // A shared message has no seq.
+  // A message from a share has no seq.
   for (const { seq, createdAt } of marks.filter(mark => mark.seq > 0)) {
     const query = { convoId, sinceSeq: seq - 1, limit: 1, markRead: false, deleted: true }
     const [entry] = (await api.call('getMessages', query, 1)).messages
@@ -71,7 +72,7 @@ export class Erasures {
   async noteRepetition({ sender, seq, createdAt }: Entry, header?: Header): Promise<void> {
     if (!header?.messageId) return
     const { group, loss } = this.state.current
-    // The original of a later repetition, which a device that is rejoining after a restore cannot read.
+    // A device that is rejoining after a restore cannot read the entry. It may be the original of a later repetition.
     const unreadable = !group && loss !== undefined
     if (!unreadable && (header.firstSent ?? header.mayRepeatSince) === undefined) return
     await addRepetition(this.context.records, this.state.id, duplicateKey(sender, header.messageId), { seq, createdAt })
@@ -85,7 +86,7 @@ export class Erasures {
       const item = await this.context.messages.read(position)
       marks.push(...(await marksOf(this.context.records, this.state.id, item)))
       const { kind, mentions = [] } = meaningOf(item, 0)
-      // The server has not learned the mentions of an edit.
+      // The mentions of an edit are never sent to the server.
       if (kind === 'message') mentioned.push(...mentions)
     }
     const notify = [...new Set(mentioned)].slice(0, MAX_NOTIFIED)
@@ -110,7 +111,7 @@ export class Erasures {
       )
   }
 
-  /** Deletes the messages in `erasing`. No caller waits for that, so a refusal is reported as an event. */
+  /** Deletes the messages in `erasing`. No caller waits for the result, so a refusal is reported as an event. */
   async eraseQueued(): Promise<void> {
     const { context, state } = this
     const positions = state.current.erasing?.slice(0, MAX_DELETED_AT_ONCE) ?? []

@@ -32,7 +32,7 @@ export class Joiner {
   ) {}
 
   /**
-   * Reads the log with one welcome after the other. There is one for each time that the account was added.
+   * Reads the log, using each welcome in turn. There is one welcome for each time that the account was added.
    * Afterwards the device is up to date, or has no keys and no welcome.
    */
   async readWithWelcomes(): Promise<void> {
@@ -73,7 +73,8 @@ export class Joiner {
   /** An unusable welcome is confirmed too, because the server would keep returning it. */
   async confirmWelcome(): Promise<void> {
     const { api, keyPackages, signer } = this.context
-    if (this.state.current.welcome) await this.log.confirm() // After a restore, its seq may be that of another welcome.
+    // Check the log first, because after a restore the welcome's seq may belong to another welcome.
+    if (this.state.current.welcome) await this.log.confirm()
     const { welcome } = this.state.current
     if (!welcome) return
     if (welcome.keyPackage) await keyPackages.consume(welcome.keyPackage)
@@ -83,7 +84,7 @@ export class Joiner {
     await this.state.update(patchPosition({ welcome: undefined }))
   }
 
-  /** A sender can add a member's new device, which then lacks messages that the account could read. */
+  /** Reports whether the account was a member before `seq`. The welcome there then only added this new device. */
   async #wasMemberBefore(seq: number): Promise<boolean> {
     const { api } = this.context
     if (!this.state.current.guarded) return false
@@ -92,7 +93,7 @@ export class Joiner {
     return periods.some(({ fromSeq, toSeq = seq }) => fromSeq < seq && seq <= toSeq)
   }
 
-  /** Verifies the commit of a welcome as a device without keys does, which shows the guard that its state is no old one. */
+  /** Verifies a welcome's commit against the public state, which proves that the welcome is not an old one. */
   async #followCommit(epoch: number): Promise<void> {
     const { guard, state } = this
     if (!state.current.observed || !hasStarted(guard.roster)) return
@@ -118,9 +119,9 @@ export class Joiner {
       .call('getWelcome', { convoId: state.id, deviceId: signer.deviceId, afterSeq })
       .catch(ignore(...NO_WELCOME))
     if (!found || found.seq <= afterSeq) return false
-    // Another device may have accepted. After a removal, nothing but an unconfirmed welcome shows that.
+    // Another device may have accepted. Once the account is removed, only an unconfirmed welcome still shows that.
     if (found.accepted) await state.ensure(membership.accepted(true))
-    // Each commit raises both numbers, and each message only the seq.
+    // A commit raises the seq and the epoch, and a message only the seq. So a higher seq means earlier messages.
     const isLate = found.seq > found.epoch
     const isNewDevice = state.current.seq === 0 && isLate && found.accepted && (await this.#wasMemberBefore(found.seq))
     if ((state.current.seq > 0 || isNewDevice) && !(await this.log.skipTo(found.seq))) return true

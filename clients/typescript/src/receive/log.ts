@@ -24,11 +24,11 @@ const MAX_BUFFERED = 100
 const SHORT_BACKLOG = 20
 /** A new device reads this many entries before its own commit, to see whether it has already missed a message. */
 const NEW_DEVICE_LOOKBACK = 10
-/** An unknown conversation that is this old was deleted after everybody had left, rather than lost in a restore. */
+/** An unknown conversation that was idle this long was deleted after everybody left, and not lost in a restore. */
 const ABANDONED_MS = 7 * 86_400_000
-/** How long a missing message waits for its deletion, which a member sends after the server has deleted it. */
+/** How long a missing message waits for its deletion, which a member sends after the server has deleted the entry. */
 const DELETION_PATIENCE_MS = 5000
-/** The same while the log has more pages. */
+/** The wait instead of DELETION_PATIENCE_MS while the log has more pages. */
 const BACKLOG_PATIENCE_MS = 60_000
 
 /** Returns the input of getMessages with which a Log reads a page. */
@@ -40,10 +40,10 @@ export const pageInput = (convoId: string, sinceSeq: number, limit = 100) => ({
   deleted: true,
 })
 
-/** Returns the sinceSeq of a page that repeats the device's last entry, and so shows whether the log still has it. */
+/** Returns a sinceSeq whose page starts with the device's last entry, to check that the log still has that entry. */
 export const beforeAnchor = ({ seq, anchor }: Snapshot) => (seq === 0 ? 0 : (anchor?.seq ?? seq) - 1)
 
-/** A page that has come with the listing, and the value of api.interruptions when that was requested. */
+/** A page that came with the response of getConvos, and the value of api.interruptions at that request. */
 export interface Ahead {
   sinceSeq: number
   page: Page
@@ -69,7 +69,7 @@ export class Log {
   #listed?: Pick<ConvoView, 'lastSeq' | 'lastMessageAt'>
   /** Up to this entry, the log has no message that is newer than the device. The first entry is always a commit. */
   #earlierUpTo = 1
-  /** Set if getConvos has named another time for the anchor's seq. */
+  /** Set if getConvos has reported a different time for the anchor's seq, which means that a restore has reused it. */
   #reused?: { anchor: Mark; createdAt: string }
 
   constructor(
@@ -85,7 +85,7 @@ export class Log {
     return this.#lastSeq
   }
 
-  /** Whether the server has no entry that notify() has not announced. */
+  /** Whether notify() has announced every entry that the server has. */
   get isCurrent(): boolean {
     return this.context.online && this.#confirmed
   }
@@ -152,7 +152,7 @@ export class Log {
 
   /**
    * Applies the entries of a push, and skips the messages between them without recording gaps. So only a notification
-   * may call it, on its view of the store. It returns false if the device lacks a commit.
+   * may call this, on its own view of the store. Returns false if the device lacks a commit.
    */
   applyPushed(entries: Entry[]): Promise<boolean> {
     const { state } = this
@@ -162,7 +162,7 @@ export class Log {
         if (entry.seq <= before.seq) continue
         if (before.group?.epoch !== entry.epoch - (entry.messageType === 'commit' ? 1 : 0)) return false
         const skipped = entry.seq - before.seq - 1
-        // A review would only request the timers, and the caller has checked that the device has them.
+        // A review of the notices would only request the timers, and the caller has checked that the device has them.
         await state.updateSoon(reviewed(), skipped > 0 ? [keysSkipped(before, skipped), forgetSenders()] : [])
         await this.entries.apply(entry)
       }
@@ -177,7 +177,7 @@ export class Log {
     return page !== undefined && page.lastSeq > seq
   }
 
-  /** Records what the device has missed before `seq`, where it gets new keys. It stops early if the log was restored. */
+  /** Records what the device has missed before `seq`, where it gets new keys. Returns false if it detects a restore. */
   async skipTo(seq: number): Promise<boolean> {
     const { state } = this
     if (state.current.seq === 0 && seq > 2) await this.#skipEarlier(seq)
@@ -197,7 +197,8 @@ export class Log {
       !isTombstone(state.current, entry) &&
       !parseHeader(bytesOf(entry.ciphertext))?.isProposal
     const [last, message] = [entries.at(-1), entries.findLast(isMessage)]
-    // The messages may be further back, or have expired. If a newer one hides that, only the whole log can tell.
+    // Earlier messages may be further back, or have expired. `lastMessageAt` shows whether there were any, unless the
+    // last message is newer than the device. Then the caller has to read the whole log.
     const listed = this.#listed
     const isKnown = listed !== undefined && (listed.lastMessageAt === undefined || isEarlier(listed.lastMessageAt))
     if (isKnown) this.#earlierUpTo = listed.lastSeq
@@ -238,7 +239,7 @@ export class Log {
     for (; ; ahead = undefined) {
       const announced = this.#lastSeq
       const page = await this.#nextPage(canApply() ? undefined : 1, ahead)
-      // An announcement that the server does not confirm is from a log that has been lost.
+      // A higher seq that was announced before this request was lost in a restore, so the page's `lastSeq` wins.
       this.#lastSeq = this.#lastSeq === announced ? page.lastSeq : Math.max(this.#lastSeq, page.lastSeq)
       if (page.messages.length > SHORT_BACKLOG) {
         state.noteLoading('log', true)
@@ -251,14 +252,14 @@ export class Log {
     }
   }
 
-  /** An archive has nothing beyond the last page, whatever seqs the server has told the device that made it. */
+  /** Handles the end of the log. If an archive claims to cover seqs beyond that end, the claim is dropped. */
   async #finish({ lastSeq, periods }: Page, end: number): Promise<void> {
     await this.#skipExpired(Math.min(lastSeq, end), periods)
     const { current } = this.state
     if (lastSeq <= end && coversUnread(current)) await this.state.update(forgetCoverage(current, current.seq + 1))
   }
 
-  /** Reports whether it has reached the end of the page. */
+  /** Applies the entries of a page, and reports whether it has reached the end of the page. */
   async #applyPage({ messages, periods }: Page, canApply: () => boolean, end: number): Promise<boolean> {
     for (const entry of messages) {
       if (entry.seq <= this.state.current.seq) continue
@@ -278,7 +279,7 @@ export class Log {
       const { interruptions } = context.api
       const confirmed = this.#confirmed && anchor !== undefined
       const sinceSeq = confirmed ? seq : beforeAnchor(state.current)
-      // The page must be as good as a new response: no interruption, doubt or announcement has come since its request.
+      // The page in `ahead` is used only if there was no interruption, doubt or newer entry since it was requested.
       const isRecent = ahead?.interruptions === interruptions && !this.#suspect && ahead.page.lastSeq >= this.#lastSeq
       const given = isRecent && ahead?.sinceSeq === sinceSeq ? withTombstones(ahead.page) : undefined
       this.#ahead = undefined
@@ -319,20 +320,23 @@ export class Log {
     }
   }
 
-  /** An expired anchor proves nothing, because another entry may have had its seq. Commits outlast messages. */
+  /** Detects a restore by the epoch's commit if the anchor has expired. Commits are kept longer than messages. */
   async #commitsDiffer({ messages }: Page): Promise<boolean> {
     const { anchor, epochStart, group } = this.state.current
     if (!group || !anchor || !epochStart || messages[0]?.seq === anchor.seq) return false
     const { messages: kept } = await this.#page(epochStart.seq - 1)
-    // A later epoch has begun in the place of entries that the device has read.
+    // The log has a later epoch at seqs where the device has read other entries.
     if (kept.some(e => e.seq < anchor.seq && e.epoch > group.epoch && e.createdAt > anchor.createdAt)) return true
     const [entry] = kept
     if (entry?.seq === epochStart.seq) return entry.createdAt !== epochStart.createdAt
-    // The commit may have expired too, but then nothing after it is from an earlier epoch or starts the same one.
+    // The commit may have expired too. In that case, no later entry belongs to an earlier epoch or starts this one.
     return entry !== undefined && entry.epoch - (entry.messageType === 'commit' ? 1 : 0) < group.epoch
   }
 
-  /** The entries that replaced the lost ones have expired, so neither can be told from the rest of the epoch. */
+  /**
+   * Reports the whole epoch as lost. The entries that replaced the lost ones have expired, so the exact range cannot be
+   * found.
+   */
   async #reportReuse(): Promise<void> {
     if (!this.#reused) return
     const { anchor, createdAt } = this.#reused
@@ -346,7 +350,7 @@ export class Log {
     )
   }
 
-  /** A welcome names the position of its commit, but not its time. */
+  /** Takes the anchor from the log after a welcome, which has the seq of its commit, but not the time. */
   async #adoptAnchor(entry?: Entry): Promise<void> {
     if (entry?.seq !== this.state.current.seq) return
     const anchor = { seq: entry.seq, createdAt: entry.createdAt }
@@ -370,7 +374,7 @@ export class Log {
     await this.state.update(
       skipped,
       keysSkipped(before, seq - read),
-      // A clone of this device's store may have sent some of them.
+      // A clone of this device's store may have sent some of the expired entries.
       keysMayBeUsed(before),
       queue.mayRepeat(before, anchor ? Date.parse(anchor.createdAt) : 0),
       pending && queue.stage({ ...pending, mayHaveExpired: true }),

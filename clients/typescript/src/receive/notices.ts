@@ -54,9 +54,9 @@ export class Notices {
   #holeAt?: number
   /** Whether the server lacks the current timer, as in a successor or after a restore. */
   #mustPublish = false
-  /** When a notice last deleted a message. An entry of getConvos that was requested earlier may not show that notice. */
+  /** When a notice last deleted a message. A getConvos response that was requested earlier may not show that notice. */
   #appliedAt = -Infinity
-  /** A review that could not finish, and until when it rests. */
+  /** A review that could not finish, and when to try it again. */
   #postponed?: { missed: Review; held: number; until: number; failures: number }
 
   constructor(
@@ -79,7 +79,7 @@ export class Notices {
     await this.state.update(isOutdated ? mayHaveMissed(current, did) : noteLateDeletion(current, did, lateDeletionAt))
   }
 
-  /** Carries out the deletion of an own message by its notice alone, when no message can be sent. Reports whether it did. */
+  /** Deletes an own message by only storing its notice, for when no message can be sent. Reports whether it did. */
   async deleteLate(change: Queued): Promise<boolean> {
     const { context, state } = this
     const { deletes: target, erases = [], erasesElsewhere = [] } = (change.kind === 'send' && change.typed) || {}
@@ -92,11 +92,12 @@ export class Notices {
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()
     await this.#storeDeletion({ by: context.signer, createdAt, stamped }, target, false)
-    await state.update(unwatch()) // A restore may lose it.
+    // A restore may lose the notice, so the schedule for rereading the notices starts over.
+    await state.update(unwatch())
     return true
   }
 
-  /** Returns those of the ids that a deletion names. Each is that of a message of the account which is not stored. */
+  /** Takes unstored messages of this account by id, and returns the ids for which the server has a deletion notice. */
   async findDeleted(messages: Map<string, { typed: boolean }>): Promise<string[]> {
     const found: string[] = []
     for await (const page of this.#pages('deletion')) {
@@ -112,7 +113,7 @@ export class Notices {
     return found
   }
 
-  /** Brings the timers up to date. Call it before each entry of the log, so that no message gets an outdated one. */
+  /** Brings the timers up to date. Call it before each log entry, so that no message gets an outdated timer. */
   async readTimers(mayRead = this.#mayRead): Promise<void> {
     const { context, state } = this
     const isDue = this.#listed ?? (mayLackTimers(state.current) && this.#timersReadAt !== context.api.interruptions)
@@ -125,7 +126,7 @@ export class Notices {
     if (after && (!before || compareSettings(before, after) < 0)) this.#mustPublish = true
   }
 
-  /** Applies what the device has missed. Call it after reading the log, which usually has it. */
+  /** Applies the notices that the device has missed. Read the log first, which usually has the same changes. */
   async review(): Promise<void> {
     const { state } = this
     await this.#watchHoles()
@@ -143,7 +144,7 @@ export class Notices {
     if (this.#mayRead) await this.#fetchTimers()
     await this.#settleTimer()
     const isDecided = !mayHaveHistory(state.current) || (await this.#applyDeletions(missed))
-    // A held message is not in the timeline yet.
+    // A held message is not in the timeline yet, so the review must run again after it is released.
     if (isDecided && held === 0) return state.ensure(state.current.missed === missed && reviewed())
     const failures = (last?.failures ?? 0) + 1
     const wait = isDecided ? MAX_RETRY_MS : backoff(failures + 3, MAX_RETRY_MS)
@@ -151,7 +152,7 @@ export class Notices {
     this.task.wakeWithin(wait)
   }
 
-  /** A device stores the notice before it erases a message, and may end before it sends the deletion. */
+  /** Starts a review when a message is missing. Its author may have stored a notice, but never sent the deletion. */
   async #watchHoles(): Promise<void> {
     const { current, self } = this.state
     const at = current.heard?.waiting.at(-1)?.at
@@ -160,7 +161,7 @@ export class Notices {
     await this.state.update(mayHaveMissed(current, self))
   }
 
-  /** The signers of an invitation must not be looked up. */
+  /** Whether the notices may be read. That looks up their signers, which must not happen for an open invitation. */
   get #mayRead(): boolean {
     const { current } = this.state
     return current.info.accepted && !current.locked && !isUndecided(current, this.context.signer.did)
@@ -192,8 +193,9 @@ export class Notices {
   }
 
   /**
-   * Returns the timer if it counts. Without proof, it does for a device that is new or invited, from a member who
-   * cannot be checked now, and after a gap: the others follow it although its signer has left, or was stolen since.
+   * Returns the timer if it is valid. It is returned as `unproven` if this device has no messages yet, if the signer is
+   * a member whose key cannot be checked now, or if the device may have missed timers. The other members still follow
+   * such a timer even if its signer has since left, or the signer's key was stolen.
    */
   async #checkTimer({ by, isSigned }: Listed, timer: Timer): Promise<Timer | undefined> {
     const { current } = this.state
@@ -214,12 +216,15 @@ export class Notices {
     const timer = state.current.timers?.at(-1)
     if (!timer || timer.unproven || !this.#mustPublish || !this.#mayRead || state.current.info.status !== 'active')
       return
-    // The server takes it only from those who may set the timer.
+    // The server accepts the notice only from members who may set the timer.
     await putNotice(context, state.id, { kind: 'timer', ...timer }).catch(ignore(...NO_ACCESS, 'NotAuthorized'))
     this.#mustPublish = false
   }
 
-  /** Also passes on those that the server has lost. Returns false if that or the check of a signer has to wait. */
+  /**
+   * Applies the deletion notices, and stores again the ones that the server has lost. Returns false if it must run
+   * again, because the server has no room for them or a signer cannot be checked now.
+   */
   async #applyDeletions(missed: Review): Promise<boolean> {
     const { context, state } = this
     let isDecided = true
@@ -244,8 +249,9 @@ export class Notices {
   }
 
   /**
-   * Makes all members read the notices, because the signer may have ended before it sent the deletion. They have been
-   * told of those up to `announcedAt`, whose next value it returns. A former member does not reveal that it is online.
+   * Makes all members read the notices, because the signer may have stopped before it sent the deletion. The notices up
+   * to `announcedAt` are already announced. Returns the new value of `announcedAt`. A former member announces nothing,
+   * so as not to reveal that it is online.
    */
   async #announce({ by, stamped, createdAt }: Listed, announcedAt = ''): Promise<string> {
     const isAnnounced = Date.parse(createdAt) <= Date.parse(announcedAt)
@@ -254,7 +260,10 @@ export class Notices {
     return createdAt
   }
 
-  /** Describes a message that only a link names. The author of a reaction's parent can be any member. */
+  /**
+   * Describes a missing message that is known only from another message's link. If the target is the parent of a
+   * missing reaction, its author can be any member.
+   */
   #missing(target: string, signer: string): Deletable | undefined {
     const { current } = this.state
     const hole = holeFor(current, shortId(target))
@@ -264,15 +273,16 @@ export class Notices {
     return { sender, typed: false, imported: false }
   }
 
-  /** The next step closes the hole. */
+  /** Records that a missing message was deleted. The task's next step then closes its hole. */
   async #excuse(target: string, { sender }: Deletable): Promise<void> {
     await this.state.update(addDeletions(this.state.current, [{ target: shortId(target), by: sender }]))
     this.task.wake()
   }
 
   /**
-   * Returns undefined if that cannot be found out now. The server does not know the id of a typed message before it is
-   * deleted, so the id shows that a member was involved. That must do where no other proof can exist.
+   * Reports whether the notice may delete the message, or returns undefined if that cannot be checked now. The server
+   * does not know the id of a typed message before it is deleted, so the id proves that a member was involved. That is
+   * accepted where no other proof can exist.
    */
   async #mayDelete({ by, admin, isSigned }: Listed, message: Deletable, missed: Review): Promise<boolean | undefined> {
     const { current } = this.state
@@ -288,12 +298,15 @@ export class Notices {
     return isGenuine === undefined && isAuthor && message.typed ? this.#mayBeGenuine(by) : isGenuine
   }
 
-  /** Waits for a slow lookup. That of a deactivated account fails for ever. */
+  /** Waits for a slow lookup. A failed lookup counts as a yes, because it always fails for a deactivated account. */
   #mayBeGenuine(key: DeviceKey): Promise<boolean> {
     return this.context.wait(async ({ lookups }) => (await lookups.ofSender(key).catch(() => undefined)) !== 'rejected')
   }
 
-  /** A key that was genuine once stays so for notices: its record goes when its device is removed or its account erased. */
+  /**
+   * A key that was genuine once stays valid for notices, because its record disappears when its device is removed or
+   * its account is erased.
+   */
   #isGenuine(key: DeviceKey): Promise<boolean | undefined> {
     return this.context.wait(async ({ lookups }) => {
       if (await lookups.verdicts.find(key)) return true
@@ -308,7 +321,8 @@ export class Notices {
     byAdmin: boolean,
   ): Promise<void> {
     const { context, state } = this
-    // A predecessor can refuse the deletion. With the same salt, the next review recognizes it.
+    // The salt is fixed, so that the next review finds this deletion instead of storing another. That matters if the
+    // message is in a predecessor where the deletion has no effect.
     const salt = toUtf8((await sha256(toUtf8(target))).slice(0, 16))
     const { data } = composeDeletion({ did: by.did, convoId: state.id }, { replaces: target, salt })
     if (await context.wait(async () => context.messages.index?.has(contentId(data, by.did, roomUri(state.id))))) return

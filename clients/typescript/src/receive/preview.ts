@@ -54,7 +54,7 @@ async function lastSeqOf(context: WorkerContext, { info, locked, seq }: Snapshot
   return locked ? ((await pageAfter(context, info.id, knownSeq, 1))?.lastSeq ?? 0) : seq
 }
 
-/** In a plain conversation, the device has joined already, and holds the messages of devices that it does not know. */
+/** Reads the held messages. In a plain conversation, the device has already joined, and holds unverified messages. */
 async function readHeld({ records }: WorkerContext, snapshot: Snapshot): Promise<Read> {
   const holds = snapshot.holds.filter(hold => hold.sender.did === snapshot.info.directWith)
   const keys = heldKeysOf({ ...snapshot, holds })
@@ -85,7 +85,7 @@ async function readLog(context: WorkerContext, snapshot: Snapshot): Promise<Read
   return { items, more: page.cursor !== undefined, lastSeq: page.lastSeq }
 }
 
-/** Only the welcome that the invitation shows counts, because accepting takes that one. It stays unused. */
+/** Opens the welcome that the invitation shows, without using it up. Accepting will use the same welcome. */
 async function openWelcome(
   context: WorkerContext,
   snapshot: Snapshot,

@@ -5,12 +5,12 @@ import type { Item } from '../state/snapshot.js'
 import type { Holds } from '../trust/holds.js'
 import { MAX_COMPARED } from './rewind.js'
 
-/** Stands for the content of an erased message without a type. Whatever else has its id is erased too. */
+/** The hash for an erased untyped message. It matches any content, so a later message with that id is dropped too. */
 const ANY = ''
 
 /**
- * The hashes of the held messages and of the stored ones from `position` on, by their keys. No earlier one is newer
- * than `olderThan`.
+ * The content hashes, by duplicateKey(), of the held messages and of the stored messages from `position` on. No message
+ * before `position` is newer than `olderThan`.
  */
 type Known = { hashes: Map<string, string[]>; count: number; position: number; olderThan: number }
 
@@ -33,8 +33,8 @@ export class Repetitions {
   }
 
   /**
-   * Reports whether the device has a message with one of the keys, and with the same `content` if that is known. A
-   * sender chooses its keys freely. It looks for messages that were sent at `since` or later.
+   * Reports whether the device has a message with one of the keys that was sent at `since` or later. If `content` is
+   * given, it must match too, because a sender chooses its keys freely.
    */
   async has(keys: string[], since: number, content?: Pick<Item, 'sender' | 'data'>): Promise<boolean> {
     const known = (this.#known ??= await this.#start())

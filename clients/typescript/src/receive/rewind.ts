@@ -61,7 +61,10 @@ class ServerLog {
     return this.#entries.get(seq)
   }
 
-  /** Reports whether the server has the entry, or may have deleted it because of its age. No newer entry precedes it then. */
+  /**
+   * Reports whether the server has the entry, or the entry may have expired. It cannot have expired if an entry with a
+   * lower seq is newer.
+   */
   async keeps({ seq, createdAt }: Mark): Promise<boolean> {
     const entry = await this.entry(seq)
     if (entry) return entry.createdAt === createdAt
@@ -111,7 +114,7 @@ type Lost = Omit<Item, 'data'> & { position: number }
 async function compareMessages(messages: MessagesView, log: ServerLog, atLeast = Infinity) {
   const { messageCount } = messages.state.current.info
   const lost: Lost[] = []
-  const known: string[] = [] // All messages after the common one, which the device may read again.
+  const known: string[] = [] // The keys of all messages after `common`. The device may read these again.
   let common: Mark | undefined
   for (let position = messageCount - 1; position >= Math.max(0, messageCount - MAX_COMPARED); position--) {
     if (common && position < atLeast) break
@@ -137,13 +140,16 @@ async function latestOwnDeleted(messages: MessagesView): Promise<number[]> {
   return positions
 }
 
-/** Returns the previous loss, unless the log up to `fork` has everything with which the device has handled it. */
+/** Returns the previous loss, unless the log up to `fork` still has all entries that reported or repeated it. */
 function unsettledLoss({ loss, redo }: Snapshot, fork?: Mark): KnownLoss | undefined {
   if (!loss || !fork || loss.notice === 'due' || redo.some(change => change.kind === 'resend')) return loss
   return Date.parse(fork.createdAt) < (loss.handledAt ? Date.parse(loss.handledAt) : loss.until) ? loss : undefined
 }
 
-/** The result ends later than any entry that was lost, so that no device takes its report for one that it has read. */
+/**
+ * Merges two losses. The result's `until` is later than any lost entry, so that no device mistakes its report for one
+ * that it has already read.
+ */
 const combine = (earlier: KnownLoss, later: KnownLoss, now: number): KnownLoss => ({
   ...later,
   fromSeq: Math.min(earlier.fromSeq, later.fromSeq),
@@ -171,7 +177,7 @@ export async function hasRead(messages: MessagesView, report: Loss): Promise<boo
 
 /** Returns this device's lost changes of the members, unless a later change, also lost, has undone them. */
 async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, self: string) {
-  // An evicted account keeps its leaves until the next commit, which a broken group never has.
+  // An evicted account keeps its leaves until the next commit, and a broken group never gets one.
   const evicted = before.evicted?.map(([did]) => did) ?? []
   const readers = readersOf(before).flatMap(([did]) => (evicted.includes(did) ? [] : [did]))
   // A member without a device has no leaf, and one who has left or was erased has leaves until the next commit.
@@ -193,7 +199,7 @@ async function lostChanges(before: Snapshot, log: ServerLog, forkSeq: number, se
     if (change.kind === 'create' || change.kind === 'add')
       redo.push({ ...change, ...again, dids: change.dids.filter(did => members.has(did)), allowMissing: true })
   }
-  // The role may have passed to this account, or another of its devices may have created the conversation.
+  // The role of creator may have passed to this account, or another of its devices may have created the conversation.
   const dids = before.rosterLog ? both([...members], named) : [...members]
   if (log.isEmpty && before.creator === self && dids.length > 0 && !redo.some(change => change.kind === 'create')) {
     const again = () => ({
@@ -257,10 +263,10 @@ export async function rewind(
       repeatable && id && !erased ? [{ kind: 'resend' as const, id, key: id, position, lostAt }] : [],
     )
     .slice(-MAX_REPEATED)
-  // These must leave the server even if their deletions cannot be repeated.
+  // These deleted messages must be removed from the server even if their deletions cannot be repeated.
   const undeleted = [...lost.flatMap(({ sending }) => sending?.erases ?? []), ...(await latestOwnDeleted(messages))]
   const changes = await lostChanges(before, log, forkSeq, did)
-  // A protected group takes no message and no addition while a removed account is back.
+  // Removals go first, because a protected group allows no message or addition while a removed account is back in it.
   const order = (change: { kind: string; position: number }) =>
     before.rosterLog && change.kind === 'remove' && !log.isEmpty ? -1 : change.position
   const redo = [...changes.redo, ...resends].sort((a, b) => order(a) - order(b))
@@ -297,14 +303,14 @@ export async function rewind(
     queue.unstage(),
     queue.repeat(state.current, redo, 'first'),
     queue.recordLoss(earlier ? combine(earlier, loss, now) : loss),
-    // Only members can read the reports of those who had received more.
+    // A former member cannot read the loss reports of members who had received more entries, so it records a gap.
     !stillMember && noteGaps('restored', range),
   ]
 }
 
 /**
- * Returns the patch for a device that has rejoined because the restore lost its epoch. It could not read what was
- * sent since then, so the senders repeat that.
+ * Returns the patch that repeats this device's messages for another device, which has rejoined because a restore lost
+ * its epoch. That device could not read the messages that were sent since the restore.
  *
  * Any member can claim a loss. So a device repeats messages only if it has seen the restore itself, and recently.
  */

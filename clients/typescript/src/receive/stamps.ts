@@ -28,7 +28,7 @@ export class Stamps {
     return stamped
   }
 
-  /** Stores the notice of a deletion that is repeated. A new stamp would have today's role and members. */
+  /** Stores the original notice of a repeated deletion again. A new stamp would reflect today's roles and members. */
   async repeat(position: number): Promise<Stamped | undefined> {
     const first = await this.#at(position)
     await this.passOn(first)
@@ -52,7 +52,7 @@ export class Stamps {
     return all.filter(stamp => !hasExpired(stamp))
   }
 
-  /** Makes the server announce notices, and store those that it has lost. Returns false if it has no room for them. */
+  /** Makes the server announce the notices, and store any that it has lost. Returns false if it has no room. */
   async passOn(stamps: Stamp[]): Promise<boolean> {
     const { context, state } = this
     for (const kept of stamps) {
