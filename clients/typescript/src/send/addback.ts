@@ -13,10 +13,10 @@ import type { Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 
 const PATIENCE_MS = 3000
-/** The lookups end earlier, so that one slow PDS does not keep the other devices out. */
+/** The lookups end this long before the deadline, so that one slow PDS does not keep the other devices out. */
 const CHECKS_MS = 500
 const MAX_BACKOFF_MS = 300_000
-/** Members can disagree about a PDS, and would add and remove its devices in turn. */
+/** The pause before a device is added again. Members who disagree about its key would add and remove it in turns. */
 const REST_MS = 3_600_000
 const MAX_DEVICES = 50
 const MAX_REMEMBERED = 2000
@@ -27,7 +27,7 @@ export const addsBack = (pending?: Pending) =>
 export class AddBack {
   readonly #tried = new BoundedMap<string, { failures: number; dueAt: number }>(MAX_REMEMBERED)
   #message = { key: '', deadline: 0 }
-  /** The devices of the latest commit. */
+  /** The devices that the latest commit adds. */
   #added: string[] = []
 
   constructor(
@@ -67,7 +67,7 @@ export class AddBack {
     return found
   }
 
-  /** The server has not stored the commit. After a lost race, the same message can try again. */
+  /** Records that the server refused the commit. After a conflict with another commit, a retry is allowed at once. */
   refused(isConflict: boolean): void {
     if (isConflict) this.#postpone(0)
     else this.#backOff(this.#added)

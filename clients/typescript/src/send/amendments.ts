@@ -26,7 +26,7 @@ import type { TaskContext } from '../messages/taskcontext.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 
-/** Readers skip the first byte. */
+/** The first byte is unused, and readers skip it. */
 const welcomeData = (profile?: EncodedProfile) => concat([[0], profile?.bytes ?? []])
 
 /** How long a conversation that may be a successor stays plain, so that its creator can still add older devices. */
@@ -37,13 +37,13 @@ type Configure = Extract<Queued, { kind: 'configure' }>
 
 /** What a commit changes, apart from dropping the accounts that have left. */
 export interface Amendment {
-  /** The accounts that it adds, and those among them that get a leaf. */
+  /** The accounts that the commit adds, and the accounts that get a leaf. */
   added?: string[]
   withLeaf?: string[]
   removed?: string
   admins?: string[]
   policy?: Policy
-  /** The profile that it sets or passes on to the group. */
+  /** The profile that the commit sets or passes on to the group. */
   profile?: EncodedProfile
 }
 

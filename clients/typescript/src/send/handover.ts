@@ -7,13 +7,13 @@ import type { Guard } from '../trust/guard.js'
 import type { Roster } from '../trust/roster.js'
 import type { Requests } from './requests.js'
 
-/** Other members' commits must not keep the user from leaving. */
+/** The attempts are limited, so that other members' commits cannot keep the user from leaving. */
 const MAX_ATTEMPTS = 5
 const LOOKBACK = 100
 
 /**
- * Lets an admin who leaves appoint another member if the remaining admins have no device. The server cannot do that:
- * no roster accepts a successor while an admin stays.
+ * Lets a departing admin appoint another member if the remaining admins have no device. The server cannot appoint one,
+ * because a roster accepts the server's choice only when no admin is left.
  */
 export class Handover {
   #attempts = { key: '', count: 0 }
@@ -24,7 +24,7 @@ export class Handover {
     private readonly parts: { roster: Roster; guard: Guard; requests: Requests },
   ) {}
 
-  /** Reports whether it has prepared a commit that must come before the departure with this key. */
+  /** Prepares the commit that must precede the `leave` change with this key, if any. Reports whether it did. */
   async prepare(key: string): Promise<boolean> {
     const { guard, requests, roster } = this.parts
     const { current } = this.messages.state

@@ -22,7 +22,7 @@ export interface Listed {
 
 /** What the server has for a device that is not in a protected conversation yet. */
 export interface Preview {
-  /** The place of the newest welcome, even an unusable one. */
+  /** The seq of the newest welcome, even an unusable one. */
   seq?: number
   welcomed?: Welcomed
   vouched?: Vouched
@@ -58,9 +58,9 @@ export class Invitation {
   }
 
   /**
-   * Reports whether the device should accept without asking: because the account has accepted the predecessor or
-   * the successor, or because a restore has undone its consent. That is the case unless the account was added again
-   * after the last entry that the device has read.
+   * Reports whether the device should accept without asking: because the account has accepted the predecessor or the
+   * successor, or because a restore has undone its consent. The consent counts as undone unless the account was added
+   * again after the last entry that the device has read.
    */
   mustRenew(listed: Listed, carriesConsent: boolean): boolean {
     const { info, anchor } = this.state.current
@@ -111,7 +111,10 @@ export class Invitation {
   }
 }
 
-/** Reads the newest welcome or the first after a seq, which stays unused. The own account's is as good as its bookmark. */
+/**
+ * Reads the newest welcome, or the first one after `afterSeq`, without using it up. A welcome that this account has
+ * signed is trusted like its bookmark.
+ */
 export async function previewWelcome(context: WorkerContext, convoId: string, afterSeq?: number): Promise<Preview> {
   const { api, keyPackages, lookups, signer } = context
   const found = await api

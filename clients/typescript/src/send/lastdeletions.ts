@@ -7,7 +7,10 @@ import { deleteIfAllowed } from '../receive/erasures.js'
 import { NO_ACCESS, putDeletion, type NoticeContext } from '../receive/putnotice.js'
 import { isDeletion } from '../state/outbox.js'
 
-/** A notice is not encrypted, so it waits for no lookup and no earlier change. This changes no state. */
+/**
+ * Stores notices for the queued deletions, and deletes their entries from the server. A notice is not encrypted, so it
+ * need not wait for lookups or earlier changes. The conversation's state does not change.
+ */
 export async function deleteByNotices(device: WorkerContext, messages: MessagesView): Promise<void> {
   const context: NoticeContext = { ...device, messages, wait: work => work(device) }
   const deletions = messages.state.current.outbox.filter(isDeletion).map(change => change.typed ?? {})

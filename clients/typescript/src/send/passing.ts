@@ -3,13 +3,13 @@ import { decodeContent } from '../content/mimi.js'
 import { hasUnsentFiles } from '../state/renames.js'
 import type { Queued, Snapshot } from '../state/snapshot.js'
 
-/** A smaller file is usually a photo, which the next text describes. */
+/** A smaller file is usually a photo that the next text describes, so that text must not overtake it. */
 const LARGE_FILE_BYTES = 1_000_000
 
 /**
- * Returns the first message that may go before the uploads ahead of it. It passes no message that it refers to, and no
- * change of the members or the timer, because those decide who reads it and for how long. Nor does it pass a
- * message whose files are all small.
+ * Returns the first message that may overtake the uploads ahead of it. A message never overtakes one that it refers to,
+ * or one whose files are all small. Nor does it overtake a change of the members or the timer, because these decide who
+ * reads the message and for how long.
  */
 export function nextToPass({ outbox, info }: Snapshot, sender: string): Queued | undefined {
   const waiting = new Set<string | undefined>()

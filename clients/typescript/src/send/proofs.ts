@@ -5,7 +5,7 @@ import { sharesHistory } from '../protection/extras.js'
 import { mayHaveProof, signProof } from '../protection/proof.js'
 import type { Queued } from '../state/snapshot.js'
 
-/** Returns the proof for the header of a message that does not disappear. A repetition or a copy has its original's. */
+/** Returns the proof for the header of a message that does not disappear. A repetition or a copy reuses the proof. */
 export async function proofFor(context: TaskContext, change: Queued, copied?: { position: number }) {
   const { engine, messages, signer } = context
   const { state } = messages
@@ -18,7 +18,7 @@ export async function proofFor(context: TaskContext, change: Queued, copied?: { 
   const { anchor, info } = state.current
   const raw = { sender: signer.did, data: change.data, typed: true, createdAt: new Date(0).toISOString() } as const
   if (!change.typed || !change.shareable || !sharesHistory(info) || !mayHaveProof(meaningOf(raw, 0))) return undefined
-  // The device's reading of the server's clock lags, and an answer must not come before its question.
+  // The estimate of the server's clock lags. The time is raised so that an answer is not dated before its question.
   const time = Math.max(state.now(), anchor ? Date.parse(anchor.createdAt) + 1 : 0)
   return signProof(engine, signer, idOf(raw, state.id), time)
 }

@@ -19,8 +19,8 @@ import type { Host } from './host.js'
 export const MAX_ADDED_AT_ONCE = 50
 
 /**
- * Returns the hash of a profile that the device lacks. One that has no keys, or has never been in the protected group,
- * makes a hash up, so that the members keep showing the profile that they have.
+ * Returns the hash of the profile if the device lacks the profile. A device that has no keys, or has never been in the
+ * protected group, returns a random hash, so that the members keep showing the profile that they have.
  */
 function lackedHash(snapshot: Snapshot, self: string): string | undefined {
   const { group, lastProfileHash, profile, info } = snapshot
@@ -29,7 +29,10 @@ function lackedHash(snapshot: Snapshot, self: string): string | undefined {
   return lackedHashIn(snapshot, self)
 }
 
-/** Creates the successor, links it, and adds the members. They come last, so that a caller who loses the race has invited nobody. */
+/**
+ * Creates the successor, links it, and adds the members. The members come last, so that a caller who loses a race for
+ * the link has invited nobody.
+ */
 export async function replace(
   context: TaskContext,
   state: State,
@@ -65,7 +68,7 @@ export async function replace(
   const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
   try {
     if (successorOf(state.current) !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
-      // A restore may have lost the successor. Its next change waits until it has been created again.
+      // A restore may have lost the successor. This change waits until the successor has been created again.
       await change({ kind: 'updateKeys', id: randomId() })
       await link()
     }
@@ -80,14 +83,14 @@ export async function replace(
     const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
-  // The server passes on the time only for the members who are added after the link.
+  // The server passes `archivedAt` on only for members who are added after the link, which excludes this account.
   if (info.muted && info.archivedAt !== undefined)
     await context.api.call('archiveConvo', { convoId: successor }).catch(() => undefined)
 }
 
 /**
- * Reports whether a change that the replacement has overtaken belongs in the successor. A message becomes a failed
- * entry instead, which the user can retry. The other changes would be lost unseen.
+ * Reports whether a change that was still queued at the replacement moves to the successor. Edits, deletions and timers
+ * do, because they would otherwise be lost silently. A message becomes a failed entry that the user can retry.
  */
 export async function movesOn(context: TaskContext, change: Outgoing): Promise<boolean> {
   if (!change.typed) return false
@@ -100,7 +103,10 @@ export async function movesOn(context: TaskContext, change: Outgoing): Promise<b
 export const successorsOf = ({ id, current }: StateView, { snapshotOf }: Host): Snapshot[] =>
   trustedFrom(successorOf(current), other => (other === id ? undefined : snapshotOf(other)))
 
-/** Returns this device's deletions in the successors that concern this conversation, which a restore has unlinked. */
+/**
+ * After a restore has undone the replacement, returns this device's deletions in the successors whose targets are in
+ * this conversation, as changes to send here.
+ */
 export async function moveBack({ signer }: TaskContext, state: State, host: Host): Promise<Queued[]> {
   const changes: Queued[] = []
   for (const { info, stamped = [] } of successorsOf(state, host)) {
@@ -119,7 +125,7 @@ export async function moveBack({ signer }: TaskContext, state: State, host: Host
   return changes
 }
 
-/** Sends such a change in the successor. Sending it twice does no harm. */
+/** Sends a change for which movesOn() is true in the successor. Sending it twice does no harm. */
 export async function moveOn(
   context: TaskContext,
   state: State,

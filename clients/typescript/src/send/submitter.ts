@@ -22,7 +22,7 @@ import { isTombstone } from '../state/tombstones.js'
 import { addsBack } from './addback.js'
 import { ensureEvicted } from './evictions.js'
 
-/** The server has refused the request, or stored it. For a message, it says where. */
+/** The server has refused the request, or stored it. For a message, `stored` is its log entry. */
 type Outcome = { refusal?: CatbirdError; stored?: Mark }
 
 /** Sends the pending request until its outcome is known, and then reads the log up to its entry. */
@@ -66,7 +66,7 @@ export class Submitter {
     const change = refusal ? undefined : this.outbox.find(pending.completes)
     await (change ? this.outbox.finish(change, queue.unstage()) : state.update(queue.unstage()))
     if (refusal) throw refusal
-    // The next step has the same reason to commit.
+    // The pause prevents a busy loop, because the next step has the same reason to commit.
     if (!change) await this.context.wait(({ lifetime }) => lifetime.sleep(backoff(++this.#vanished)))
   }
 
@@ -92,7 +92,7 @@ export class Submitter {
       } catch (cause) {
         const error = toError(cause)
         if (!error.temporary) return { refusal: error }
-        // A message must not wait until the group has room for another commit.
+        // Give up adding devices at once, because the message behind this commit must not wait for a rate limit.
         if (attempt === 1 && addsBack(pending) && hasCode(error, 'RateLimitExceeded', 'KeyPackageLimit'))
           return { refusal: error }
         if (attempt >= MAX_ATTEMPTS || !isWorthRepeating(error)) throw error
@@ -124,9 +124,9 @@ export class Submitter {
   async #sendTyped(message: Input<'sendMessage'>, sending: Sending, repeated?: number) {
     const { api } = this.context
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
-    // The account may have lost the right since the original.
+    // The account may have lost the necessary right since it sent the original.
     const unlessRepeated = ignore(...(repeated === undefined ? [] : ['NotAuthorized']))
-    // This comes first, so that a restore which brings the messages back also loses the deletion, and is detected.
+    // Erase first. A restore that brings the messages back then also loses the deletion, and the device detects that.
     if (erases.length > 0) await this.erasures.erase(erases).catch(unlessRepeated)
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
     await this.context.wait(device => device.api.session.accessToken())

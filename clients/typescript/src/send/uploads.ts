@@ -11,19 +11,19 @@ import type { Outgoing, Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import { nextToPass } from './passing.js'
 
-/** How often one message has its files checked after the server has missed one. */
+/** How often the files of one message are checked again after the server has reported one as missing. */
 const MAX_DOUBTS = 3
 /** How long leaving waits for an upload that makes no progress. */
 const LEAVE_PATIENCE_MS = 15_000
 const STALL_CHECK_MS = 1000
-/** Until then, a remark stays behind the large file that it is about. */
+/** A message overtakes an upload only after this time, because it may be a remark about the file. */
 const SLOW_MS = 5000
 
 /** The uploads for one change. */
 interface Job {
   key: string
   doubts: number
-  /** Whether the server has missed a file since the last attempt began. */
+  /** Whether the server has reported a file as missing since the last attempt began. */
   doubted: boolean
   attempt?: Attempt
 }
@@ -40,8 +40,8 @@ interface Attempt {
 }
 
 /**
- * Uploads the files of the next message in the background, so that the task goes on reading the log. It starts only
- * when the message is next, because the server deletes an upload that no message has after a day.
+ * Uploads the files of the next message in the background, so that the task can keep reading the log. An upload starts
+ * only when its message is next, because the server deletes uploads that no message refers to after a day.
  */
 export class Uploads {
   readonly #jobs = new Map<string, Job>()
@@ -88,7 +88,7 @@ export class Uploads {
     task.wakeWithin(Math.max(0, left))
   }
 
-  /** No step gets here while the device is offline or asleep, so that time does not count. */
+  /** Reports whether the upload has made no progress for too long. Time offline or asleep does not count. */
   #hasStalled(key: string, attempt: Attempt): boolean {
     const [{ stall }, now] = [attempt, performance.now()]
     const done = this.context.uploader.progress.get(key)?.done ?? 0

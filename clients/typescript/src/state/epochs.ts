@@ -42,10 +42,10 @@ export const epochStarted = (epochStart: Mark) =>
     patchKeys({ epochStart, arrival: arrival && { ...arrival, at: arrival.at ?? epochStart.createdAt } }),
   )
 
-/** The account has come with a welcome that `inviter` has signed. It must follow enterEpoch(). */
+/** Records that the account joined with a welcome that `inviter` signed. Apply this patch after enterEpoch(). */
 export const invitedBy = (inviter?: string) => lazily(({ arrival }) => patchKeys({ arrival: { ...arrival, inviter } }))
 
-/** The group after it has encrypted or decrypted a message of its epoch. */
+/** Stores the group after it has encrypted or decrypted a message of its epoch. */
 export const keysUsed = (group: Group) => patchKeys({ group })
 
 /** Entries of this epoch have expired unread. */
@@ -67,7 +67,10 @@ export const keepReaders = (before: Snapshot) => patchKeys({ readers: readersOf(
 export const readersOf = ({ group, entered, readers }: Snapshot): readonly Reader[] =>
   group ? readersIn(group, entered) : readers
 
-/** What `known` lacks has entered at the position `now`. Without that, it is as old as the device, or as its account. */
+/**
+ * Returns the group's readers. An account or a key that is not in `known` has entered at the position `now`. Without
+ * `now`, such an account gets the position 0, and such a key gets the position of its account.
+ */
 function readersIn({ peers }: Group, known: readonly Reader[], now?: number): Reader[] {
   const before = new Map(known.map(reader => [reader[0], reader]))
   const readers = new Map<string, Reader>()
@@ -90,7 +93,7 @@ export function couldAllRead({ peers }: Group, readers: readonly Reader[], posit
   })
 }
 
-/** Deletes the group's keys. The accounts that could read lost messages stay the same until those are repeated. */
+/** Deletes the group's keys. `readers` stays unchanged while lost changes are waiting to be repeated. */
 export const dropGroup = (before: Snapshot): Patch =>
   patchKeys({
     group: undefined,

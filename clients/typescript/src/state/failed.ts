@@ -12,7 +12,7 @@ const MAX_FAILED = 100
 interface Failure {
   change: Outgoing
   error: CatbirdError
-  /** Whether a caller gets the error. It still has the text. */
+  /** Whether a caller receives the error. That caller still has the text. */
   isAwaited: boolean
 }
 
@@ -20,13 +20,13 @@ interface Failure {
 export const mayHaveArrived = ({ error, mayRepeatSince }: Outgoing) =>
   error?.code === 'OutcomeUnknown' || mayRepeatSince !== undefined
 
-/** Returns the ids of the messages whose deletion also ends a failed entry: its own, and the one that it edits. */
+/** Returns the ids whose deletion also discards a failed entry: its own ids, and that of the message it edits. */
 export const subjectsOf = (change: Outgoing, self: string, convoId: string): string[] => [
   ...(mayHaveArrived(change) ? possibleIds(change, self, convoId) : []),
   ...(change.editOf === undefined ? [] : [change.editOf]),
 ]
 
-/** The change must have left the outbox of `before`. */
+/** Returns the patch that keeps a failed change. The change must already be gone from the outbox of `before`. */
 export function noteFailure(before: Snapshot, self: string, { change, error, isAwaited }: Failure): Patch {
   const keep = (message: Outgoing) =>
     patchQueue({ failed: [...before.failed, { ...message, error: toData(error) }].slice(-MAX_FAILED) })

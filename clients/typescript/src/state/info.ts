@@ -92,11 +92,11 @@ function standingIn(snapshot: Snapshot, listed: string[], self: string): Partial
   const isShown = seed?.kind === 'invitation' && !(info.accepted && hasBasis(snapshot, self))
   if (isShown) {
     const { members, ...roles } = standingOf(seed.grants)
-    // A direct conversation can have nobody else, so it can show that the inviter has left.
+    // A direct invitation has only one other member, so the server's list may be used to show that the inviter left.
     const gone = minus(info.directWith === undefined ? [] : [info.directWith], listed)
     return { ...(!seed.withRoles && roles), members: minus(members, gone) }
   }
-  // Between two sets of keys, the group is taken to be as it was.
+  // While the device has no keys, the group is assumed to be unchanged.
   const isPlain = snapshot.group !== undefined && !charterOf(snapshot.group, self)
   const inGroup = info.accepted && !isPlain ? membersIn(roster.state) : []
   const roles = hasStarted(roster) ? roster.granted : (vouched ?? (seed?.withRoles ? undefined : seed?.grants))
@@ -106,12 +106,12 @@ function standingIn(snapshot: Snapshot, listed: string[], self: string): Partial
 const isRemoval = ({ kind }: Queued) => kind === 'remove' || kind === 'configure'
 const isRemoving = ({ outbox, redo }: Snapshot) => outbox.some(isRemoval) || redo.some(isRemoval)
 
-/** Leaves out the accounts that have left, and what the user's own changes are about to take away. */
+/** Returns the unconfirmed grants, except those of departed accounts and those that the user is about to remove. */
 function doubtsIn(snapshot: Snapshot, members: string[], self: string): Unconfirmed | undefined {
   const roster = rosterIn(snapshot, self)
   if (!hasStarted(roster) || hasSuccessor(snapshot)) return undefined
   const going = isRemoving(snapshot) ? roster.removed.filter(old => old.byUser).map(old => old.grant) : []
-  // The creator of a group that has lost its protection renews it only for the members of its roster.
+  // If a group has lost its protection, its creator protects it again only once all members are in the roster.
   const mustUpgrade = snapshot.creator === self && snapshot.group !== undefined && !charterOf(snapshot.group, self)
   const unproven = mustUpgrade ? unprovenAmong(roster, members).map(member) : unconfirmedIn(roster)
   const all = toLists(minus(unproven, going))

@@ -52,7 +52,8 @@ export const WHOLE_GROUP = '-'
 /** Splits a snapshot into the values that Parts stores. Empty lists are left out. */
 export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = {}): Record<string, unknown> {
   const { members, gaps, unconfirmed, unreachable: _derived, ...shown } = snapshot.info
-  const { picture: _picture, pins: _pins, announce: _announce, history: _history, ...info } = shown // The profile has these.
+  // These fields are stored in the profile.
+  const { picture: _picture, pins: _pins, announce: _announce, history: _history, ...info } = shown
   const main: Record<string, unknown> = { ...snapshot, info, group: undefined, outbox: snapshot.outbox.map(c => c.key) }
   const parts: Record<string, unknown> = {}
   const set = (name: string, value: unknown) => {
@@ -70,7 +71,7 @@ export function toParts(snapshot: Snapshot, group: Record<string, Uint8Array> = 
   return { ...parts, main }
 }
 
-/** Is the inverse of toParts. The MLS state is returned separately, because only the engine can decode it. */
+/** The inverse of toParts. The MLS state is returned separately, because only the engine can decode it. */
 export function fromParts(id: string, parts: Record<string, unknown>) {
   const main = parts.main as Omit<Snapshot, 'outbox' | 'failed'> & { outbox: string[]; failed?: string[] }
   const pick = (...names: string[]) => Object.fromEntries(names.filter(n => n in parts).map(n => [n, parts[n]]))

@@ -39,7 +39,7 @@ export const listed = (before: Snapshot, members: string[]): Patch => [
   before.info.status === 'removed' && joining(),
 ]
 
-/** The server's list with this tag has the accounts that the device has stored. */
+/** Records the tag of a server's member list that has the same accounts as the device has stored. */
 export const tagged = (membersTag: string | undefined) => patchMembership({ membersTag })
 
 /** The server's list lacks the devices of these leaves. */
@@ -50,7 +50,7 @@ export const unlisted = (before: Snapshot, names: string[]): Patch =>
 export const leavesChanged = (before: Snapshot, { peers }: Group): Patch =>
   unlisted(before, before.unlisted?.filter(name => peers.some(leaf => nameOf(leaf) === name)) ?? [])
 
-/** This device has created the conversation. A protected one has its name in the profile instead. */
+/** Records that this device created the conversation. A protected one has no `name`, because the profile has it. */
 export const created = (self: string, others: string[], name?: string) =>
   patchMembership({
     creator: self,
@@ -59,16 +59,22 @@ export const created = (self: string, others: string[], name?: string) =>
 
 export const direct = (directWith: string | undefined) => patchMembership({ info: { directWith } })
 
-/** This device has ended the membership that began at `joinedAt`. Undefined forgets that. */
+/** Records that this device has ended the membership that began at `joinedAt`. Pass undefined to clear the record. */
 export const left = (joinedAt: string | undefined) => patchMembership({ left: joinedAt })
 
-/** This device ends the membership of `did` that began at `joinedAt`, without a commit. Undefined forgets that. */
+/**
+ * Records that this device ends the membership of `did` that began at `joinedAt`, without a commit. Pass undefined to
+ * clear the record.
+ */
 export function evicted(before: Snapshot, did: string, joinedAt: string | undefined): Patch {
   const others = before.evicted?.filter(([other]) => other !== did) ?? []
   return patchMembership({ evicted: joinedAt ? [...others.slice(1 - MAX_EVICTED), [did, joinedAt]] : others })
 }
 
-/** Only an invitation is active without keys, or replaced before the device could read its log. */
+/**
+ * Reports whether the device must still join the group. Only an invitation can be active without keys, or be replaced
+ * before the device could read its log.
+ */
 const mustJoin = ({ group, info, locked }: Snapshot) =>
   info.status === 'replaced' ? locked === true : info.status === 'active' && !group
 
@@ -78,7 +84,7 @@ export const consented = (before: Snapshot): Patch => [
   mustJoin(before) && joining(),
 ]
 
-/** The device has learned in another way whether the account has accepted. */
+/** Records whether the account has accepted, when this device did not send the acceptance itself. */
 export const accepted = (value: boolean) => patchMembership({ info: { accepted: value } })
 
 /** The server refuses the log until the account accepts, or has stopped doing so. */
@@ -88,8 +94,8 @@ export const locked = (value: boolean) => patchMembership({ locked: value || und
 export const consentLost = (value: boolean) => patchMembership({ lostConsent: value || undefined })
 
 /**
- * Merges an entry of getConvos, which may be older than the snapshot. So its members are taken only if none are
- * known. `isAccepted` replaces its `accepted`, and `hasProfile` says that the name is not the server's to tell.
+ * Merges an entry of getConvos. The entry may be older than the snapshot, so its members are used only if none are
+ * known. `isAccepted` overrides the entry's `accepted`. With `hasProfile`, the server's name for the group is ignored.
  */
 export function viewed(before: Snapshot, view: ConvoView, self: string, isAccepted: boolean, hasProfile: boolean) {
   const { acceptedUntil, info, seq } = before
@@ -117,7 +123,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
 
 /** Describes a conversation that the device knows only from an archive. The server can still make it active. */
 export function archived({ info, outbox }: Snapshot, from: ArchivedConversation, self: string): Patch {
-  // The device also knows nothing of a successor that the account has left.
+  // A successor that the account has left is also unknown to the device, and so has no members.
   const isUnknown = info.members.length === 0 && outbox.length === 0
   if (!isUnknown && info.status !== 'removed') return []
   const links = joinLinks(info, from)

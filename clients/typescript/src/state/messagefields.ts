@@ -13,13 +13,13 @@ export interface Missing extends Gap {
 export type Range = [first: number, last: number]
 
 interface Sender {
-  /** The start of the device's signature key. */
+  /** A prefix of the sending device's signature key. */
   key: string
-  /** The number of the first message that was no repetition. The device is owed all later ones. */
+  /** The number of the first message that was not a repetition. This device should receive all later ones. */
   first?: number
   /** The numbers that have arrived or were found missing, in order. */
   known: Range[]
-  /** The place of the latest message. */
+  /** The seq and the epoch of the latest message. */
   seq: number
   epoch: number
 }
@@ -40,9 +40,9 @@ export interface Hole extends Earlier {
 
 /** What the device has received since it joined the group, or since a gap that can stand for any sender's messages. */
 export interface Heard {
-  /** The device is owed all messages from this epoch on. */
+  /** The device should have received all messages from this epoch on. */
   since: number
-  /** The least recent one comes first. */
+  /** The sender whose last message is oldest comes first. */
   senders: readonly Sender[]
   /** The holes that a deletion may still explain. */
   waiting: readonly Hole[]
@@ -55,7 +55,7 @@ export interface Trail {
   attempt?: { key: string; number: number; epoch: number }
   /** The messages that the server has stored, oldest first, with the keys of their changes. */
   stored: readonly (Earlier & { key: string })[]
-  /** The latest devices that this one has seen joining since it has entered the group itself. */
+  /** The latest devices that this device has seen join since it entered the group. */
   joins?: readonly Join[]
 }
 
@@ -66,20 +66,20 @@ export interface Timer extends Setting {
   by: string
   /** When the server received it. */
   at: number
-  /** Set once the timeline has it. */
+  /** Set once the setting has an entry in the timeline. */
   stored?: true
-  /** Its place in the log, if the timeline has it. */
+  /** The setting's seq in the log, if it has an entry in the timeline. */
   seq?: number
-  /** Set if it is only the server's word. The device follows it, but never signs it. */
+  /** Set if only the server vouches for the setting. The device follows it, but never signs a notice for it. */
   unproven?: true
 }
 
-/** Who was there for which messages. A later state of the group cannot tell, and the server may lie. */
+/** Records who was in the group for which messages. A later group state does not show that, and the server may lie. */
 export interface Audience {
-  /** Where the memberships began that are newer than the device's own. */
+  /** The position and the seq at which each member joined, for the members who joined after this device. */
   joined: [did: string, position: number, seq: number][]
-  /** The starts of the keys that have lost their leaves while their accounts stayed. */
+  /** The prefixes of the keys that have lost their leaves while their accounts stayed members. */
   dropped: [key: string, position: number][]
-  /** The own messages and edits that a new leaf of the account lacks, and when the newest one was sent. */
+  /** This account's messages and edits that a new leaf of `did` lacks, and when the newest of them was sent. */
   lacking: { did: string; positions: number[]; at: number }[]
 }

@@ -16,7 +16,7 @@ const MAX_FINISHED = 200
 export const isDeletion = (change?: Queued): change is Outgoing =>
   change?.kind === 'send' && change.typed?.deletes !== undefined
 
-/** A change that is stored. */
+/** Shows that a change is stored. `outcome` settles when the change has been sent or has failed. */
 export type Ticket = { outcome: Promise<void> }
 
 /** What code outside the conversation's task can use. Each method records a request. */
@@ -35,8 +35,8 @@ export class Outbox {
   ) {}
 
   /**
-   * The next change. Those that the server has lost come first, but wait while the device cannot be in the group.
-   * A removal also overtakes their messages, and a deletion does not wait for an upload.
+   * The next change to send. Changes that the server has lost come first, but wait while the device cannot be in the
+   * group. A removal overtakes lost messages, and a deletion overtakes a message that waits for an upload.
    */
   get first(): Queued | undefined {
     const { info, outbox, redo } = this.state.current
@@ -126,8 +126,8 @@ export class Outbox {
   }
 
   /**
-   * Takes back an unsent message with its edits and reactions. Their calls resolve. It returns false if somebody may
-   * have the message, which then needs a deletion.
+   * Cancels an unsent message with its edits and reactions, and resolves the calls that wait for them. Returns false if
+   * somebody may already have the message, which then needs a deletion.
    */
   cancel({ key }: Outgoing): Promise<boolean> {
     return this.state.mailbox.request(async () => {
@@ -204,7 +204,7 @@ export class Outbox {
 
   /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
   async finish(known: Queued, patch: Patch = [], refusal?: CatbirdError): Promise<boolean> {
-    const change = this.find(known.key) ?? known // It may have been revised.
+    const change = this.find(known.key) ?? known // The change may have been revised.
     const { outbox, redo, loss } = this.state.current
     const error = refusal && change.maybeLost ? unknownOutcome(refusal) : refusal
     if (change.lostAt) {
@@ -219,7 +219,7 @@ export class Outbox {
       )
       return false
     }
-    // After an error that can pass, the same id can be tried again.
+    // An error that may go away is not recorded, so that the same id can be tried again.
     const outcome =
       error?.temporary || hasCode(error, 'NotAccepted', 'NotProtected', 'QuotaExceeded', 'UnconfirmedMembers')
         ? []
@@ -251,8 +251,9 @@ function unknownOutcome(cause: CatbirdError): CatbirdError {
 }
 
 /**
- * A removal overtakes the changes that wait, so that the account reads none of them. The roster then drops an addition
- * of that account. A plain conversation has none, and keeps the order.
+ * Returns the outbox with the change added. A removal overtakes the waiting changes, so that the removed account reads
+ * none of them. The roster then drops a waiting addition of that account. A plain conversation has no roster, so there
+ * the removal stays behind such an addition.
  */
 function enqueue({ outbox, rosterLog }: Snapshot, change: Queued): Queued[] {
   if (change.kind === 'leave' && change.urgent) {

@@ -21,7 +21,7 @@ declare const opaque: unique symbol
 /** Changes that are stored together. In a list, later ones win. */
 export type Patch = { readonly [opaque]: true } | readonly (Patch | false | undefined)[]
 
-/** What an update has to tell the timeline, which the snapshot after it does not show. */
+/** Facts about an update that the timeline needs, and that the resulting snapshot does not show. */
 export interface News {
   turnover?: Turnover
   /** A commit that `did` has signed has set the profile with this hash. */
@@ -64,7 +64,7 @@ export const withNews = (news: News) => seal({ news })
 
 type Lazy = (current: Snapshot, self: string) => Patch
 
-/** Makes a patch when it is applied, from the snapshot with the patches before it. So two can add to one list. */
+/** Makes a patch that is computed when it is applied, and sees the patches before it. So two can add to one list. */
 export const lazily = (make: Lazy) => make as unknown as Patch
 
 const isList = (patch: Patch) => Array.isArray(patch)

@@ -22,7 +22,7 @@ export const mayRepeat = ({ outbox }: Snapshot, since: number) =>
     outbox: outbox.map(change => (change.kind === 'send' ? { mayRepeatSince: since, ...change } : change)),
   })
 
-/** A message that was written before the first connection has the time of the device's clock, which may be ahead. */
+/** Caps a message's `queuedAt` at `now`, because it may come from a device clock that is ahead. */
 export function writtenBy({ outbox }: Snapshot, key: string, now: number): Patch {
   const ahead = outbox.find(change => change.key === key && (change.queuedAt ?? 0) > now)
   return ahead ? patchQueue({ outbox: outbox.map(c => (c === ahead ? { ...c, queuedAt: now } : c)) }) : []
@@ -40,7 +40,10 @@ export function mayBeLost({ outbox, pending, trail }: Snapshot, until = Infinity
 export const evicting = ({ outbox }: Snapshot, { key }: Queued, eviction: Queued['eviction']) =>
   patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, eviction } : change)) })
 
-/** Notes that sendAgain() has sent the version at `position` of its first message, or else that it is done with it. */
+/**
+ * Records the progress of sendAgain(): with `position`, that version of its first message was sent. Without `position`,
+ * its first message is done.
+ */
 export function copying({ outbox }: Snapshot, key: string | undefined, position?: number): Patch {
   const advance = (change: Queued): Queued => {
     if (change.key !== key || change.kind !== 'sendAgain') return change
@@ -52,7 +55,7 @@ export function copying({ outbox }: Snapshot, key: string | undefined, position?
   return patchQueue({ outbox: outbox.map(advance) })
 }
 
-/** Repeats changes that the server has lost, before or after the others. They replace those with the same key. */
+/** Queues changes that the server has lost, first or last in `redo`. They replace the changes with the same key. */
 export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | 'last'): Patch {
   const others = redo.filter(old => !changes.some(({ key }) => key === old.key))
   return patchQueue({ redo: place === 'first' ? [...changes, ...others] : [...others, ...changes] })

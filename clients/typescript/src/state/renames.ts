@@ -27,7 +27,7 @@ export const currentName = ({ renames = [] }: Pick<Snapshot, 'renames'>, name: s
 export const firstName = ({ renames = [] }: Pick<Snapshot, 'renames'>, name: string) =>
   renames.reduceRight((current, [from, to]) => (current === to ? from : current), name)
 
-/** Such a message has never been encrypted. */
+/** Reports whether a message has files that are not uploaded yet. Such a message has never been encrypted. */
 export const hasUnsentFiles = ({ typed }: Outgoing) => typed?.attachments?.some(isUnsent) === true
 
 /** Returns the ids under which others have a queued message, if a clone of the store has sent it. */
@@ -49,13 +49,13 @@ export class Renamer {
     this.#renames = [...(before.renames ?? []), ...added.filter(([from, to]) => from !== to)]
   }
 
-  /** The patch for the names that it has given. */
+  /** The patch that stores the renames which this Renamer has added. */
   get patch(): Patch {
     const isSame = this.#renames.length === (this.before.renames?.length ?? 0)
     return isSame ? [] : patchQueue({ renames: this.#renames.slice(-MAX_RENAMES) })
   }
 
-  /** Returns the patch for the failed messages, and for the outbox from `start` on. An encrypted message must stay. */
+  /** Returns the patch that updates the failed messages, and the outbox from `start` on, except the pending message. */
   updateAll(outbox = this.before.outbox, start = 0): Patch {
     const { failed, pending } = this.before
     const lists = {

@@ -7,14 +7,14 @@ import type { Item, Recipient, Snapshot } from './snapshot.js'
 
 const MAX_UNFETCHED = 8
 
-/** The device has added these accounts. */
+/** Records that the device has added these accounts, and so must share the history with them. */
 export const oweShare = ({ info, owedShare = [] }: Snapshot, dids: string[]): Patch =>
   sharesHistory(info) ? patchQueue({ owedShare: union(owedShare, dids) }) : []
 
 export const settleShare = ({ owedShare = [] }: Snapshot, dids: string[]): Patch =>
   patchQueue({ owedShare: minus(owedShare, dids) })
 
-/** Only an admin and the adder's account can share with a member, so other devices keep no record. */
+/** Updates the recipients. Only an admin or the account that added a member may share, so other devices keep none. */
 export const changeRecipients = (change: (recipients: readonly Recipient[], seq: number) => Recipient[]): Patch =>
   lazily(({ info, recipients = [], seq }, self) => {
     const mayShare = ({ by }: Recipient) => sharesHistory(info) && (by === self || info.admins.includes(self))

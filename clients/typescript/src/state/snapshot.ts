@@ -23,7 +23,7 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   key: string
   /** Set if the change is repeated because the server has lost it. It holds the original's createdAt. */
   lostAt?: string
-  /** For a lost removal, how many members the device knew, including those whom it had removed. */
+  /** For a lost removal, the number of members that the device knew, including the ones that it had removed. */
   groupSize?: number
   /** Set if entries since this time have expired unread. A clone of the store may have sent the message among them. */
   mayRepeatSince?: number
@@ -33,7 +33,7 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   eviction?: 'started' | 'done'
   /** Set if the user has deleted the message while the server may have stored it. It is not sent again. */
   canceled?: true
-  /** For a message, when it was written. Once it is encrypted, that time has come on the server's clock. */
+  /** For a message, when it was written. Once it is encrypted, this is no later than the time on the server's clock. */
   queuedAt?: number
   /** For a message, whether the group shared its history when it was written. */
   shareable?: true
@@ -48,7 +48,7 @@ export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData; 
 export interface Purge {
   did: string
   rows: number
-  /** Whether the user has also removed the account, which can write until that is done. */
+  /** Whether the user has also removed the account, which can still write until the removal is done. */
   removes: boolean
 }
 
@@ -66,9 +66,9 @@ export interface Pending {
   rotates?: boolean
   /** Whether the commit reports the loss that was due. */
   announces?: boolean
-  /** Whether entries have expired since the request was prepared, so that it may be among them. */
+  /** Whether entries have expired since the request was prepared. The request's own entry may be among them. */
   mayHaveExpired?: boolean
-  /** The tombstones of this account's messages since the request was prepared. It may be among them. */
+  /** The tombstones of this account's messages since the request was prepared. One may be the request's own entry. */
   tombstones?: Mark[]
   /** The profile with which the commit protects the conversation. */
   profile?: EncodedProfile
@@ -120,19 +120,25 @@ export interface Item extends StoredMessage {
   proofSince?: number
   /** The author's signature, without which the message cannot be shared. It is checked only by those who get a share. */
   proof?: Proof
-  /** The account whose share has brought it. */
+  /** The account whose share brought this message. */
   sharedBy?: string
   /** For a shared poll, the seq up to which the sharer says that the share had every vote. */
   votesUpTo?: number
 }
 
-/** An account, and the position of the first message that it could read. `keys` has that for signature keys of its leaves. */
+/**
+ * An account, and the position of the first message that it could read. `keys` has the same position for each signature
+ * key of its leaves.
+ */
 export type Reader = [did: string, position: number, keys?: [key: string, position: number][]]
 
-/** The messages of a device that cannot be verified yet, or whose account is not in the roster. They have the numbers from `first` to before `next`. */
+/**
+ * The held messages of a device that cannot be verified yet, or whose account is not in the roster. They are numbered
+ * from `first` to `next` - 1.
+ */
 export type Hold = { id: string; sender: DeviceKey; first: number; next: number; since: number }
 
-/** A loss that this device has detected. It had read the lost entries from the time `after` on. */
+/** A loss that this device has detected. The lost entries that it had read are newer than the time `after`. */
 export interface KnownLoss extends Loss {
   after: number
   /** Whether a commit must report the loss to the others. The field keeps the name under which stores have it. */
@@ -173,9 +179,9 @@ export interface Keys {
   group?: Group
   /** The commit that started the group's epoch. */
   epochStart?: Mark
-  /** When the device last entered the group, and who has signed its account's welcome. Later epochs show neither. */
+  /** When the device last entered the group, and who signed its account's welcome. The MLS state keeps neither. */
   arrival?: { at?: string; inviter?: string }
-  /** The accounts that have left, and that no commit has removed yet. Only a list of the group's epoch shows them. */
+  /** The accounts that have left, but that no commit has removed. They are found in a member list of the same epoch. */
   departed?: string[]
   /** The number of entries of this epoch that expired unread. */
   skipped: number
@@ -193,13 +199,13 @@ export interface Keys {
   observed?: Uint8Array
   /** The profile's hash in the last protected state that the device has left. A restore can make the group plain. */
   lastProfileHash?: string
-  /** The accounts that came after this device, and the keys that came after their account. */
+  /** The accounts that joined after this device, and the keys that joined after their account. */
   entered: readonly Reader[]
   /** All accounts and keys that were in the group when this device lost it or detected a restore. Release 0.4 kept no keys. */
   readers: readonly Reader[]
 }
 
-/** What shows that the server has withheld a message. `messages/` owns it: see trail and heard. */
+/** The data with which the device detects withheld messages. `messages/` owns it: see trail and heard. */
 export interface Trails {
   trail?: Trail
   heard?: Heard
@@ -209,7 +215,7 @@ export interface Trails {
   holes?: readonly Hole[]
 }
 
-/** What the server's notices can complete. `state/` owns it: see review. */
+/** What the device has read, or has yet to read, of the server's notices. `state/` owns it: see review. */
 export interface Noted {
   /** The `timerAt` of getConvos when the device last read the timers. Empty while a newcomer has yet to read them. */
   timersAt?: string
@@ -222,22 +228,28 @@ export interface Noted {
   hasImports?: true
   /** The positions of the latest messages that have `stamped`. */
   stamped?: readonly number[]
-  /** The latest ones that archives have brought. */
+  /** The latest stamped notices from imported archives. */
   importedStamps?: readonly Stamp[]
-  /** The accounts that were admins, with proof if the conversation has any, and the messageCount up to which they were. */
+  /** The former admins, with the messageCount when each role ended. In a protected group, only proven roles count. */
   formerAdmins?: readonly [did: string, position: number][]
 }
 
-/** A member who was added or has a new device. Its best share has had `count` entries, from the log up to `seq`. */
+/**
+ * A member who was added or has a new device. The largest share that the member has received had `count` entries, and
+ * covered the log up to `seq`.
+ */
 export interface Recipient {
   did: string
-  /** The account that has added it. */
+  /** The account that added the member. */
   by?: string
   seq: number
   count: number
-  /** It waits for its adder's share, is due for a check, has got what this device has, or is in `toShareWith`. */
+  /**
+   * With `added`, the member waits for a share from `by`. With `due`, this device must check what the member lacks.
+   * With `served`, the member has all that this device has. With `offered`, the member is in `toShareWith`.
+   */
   step: 'added' | 'due' | 'served' | 'offered'
-  /** When it was added or has got its share, in milliseconds. */
+  /** When the member was added or received its share, in milliseconds. */
   at: number
 }
 
@@ -259,13 +271,16 @@ export interface Queue {
   purges?: readonly Purge[]
   /** The accounts that this device has added, until it has shared the history with them. */
   owedShare?: string[]
-  /** The members for whom this device checks that a share has given them what it has itself. */
+  /** The members for whom this device checks whether a share has given them all the messages that this device has. */
   recipients?: readonly Recipient[]
-  /** The positions of the messages that announce a share for this device, until it has stored that. */
+  /** The positions of the messages that announce a share for this device, until the device has stored the share. */
   unfetched?: readonly number[]
 }
 
-/** A response of getMembers, with which the next one needs only the changes. `tag` is the `membersTag` before it. */
+/**
+ * A stored response of getMembers, so that the next request fetches only the changes. `tag` is the `membersTag` that
+ * the server had listed before the request.
+ */
 export type KnownMembers = { members: Member[]; cursor?: string; tag?: string }
 
 /** What the device has verified, and what waits for that. `trust/` owns it. */
@@ -278,9 +293,9 @@ export interface Evidence {
   knownMembers?: KnownMembers
   /** Set once the conversation is protected, and never cleared. */
   rosterLog?: RosterLog
-  /** When the device entered its epoch, in the time of `rosterLog`. The server can choose the number of an epoch. */
+  /** When the device entered its epoch, in the time of `rosterLog`. The server could manipulate an epoch number. */
   epochAt?: number
-  /** The seed from which the roster can start, until it has. The field keeps the name under which stores have it. */
+  /** The seed of the roster, until the roster has started. The field keeps the name under which stores have it. */
   offer?: Seed
   /** The grants of the account's bookmark, for as long as they can add to the roster. */
   vouched?: Grant[]
@@ -288,7 +303,7 @@ export interface Evidence {
   vouchedIn?: SignedEpoch
   /** When the user last changed the roster, in the time of `rosterLog`. */
   changedAt?: number
-  /** The hashes of the roster that this device has last signed and of its reason, and when the next one is due. */
+  /** The hashes of the last bookmark's roster and of its occasion (see occasionIn), and when the next one is due. */
   bookmarked?: { roster: string; occasion: string; dueAt?: number }
   profile?: EncodedProfile
   /** The profile of the group's state, until the roster allows showing it. */
@@ -301,9 +316,9 @@ export interface Evidence {
 
 /** The account's part in the conversation, as the server reports it. `state/` owns it: see membership and chain. */
 export interface Membership {
-  /** The account that the server last named as the creator. It creates the conversation again if the server loses it. */
+  /** The account that the server last named as the creator. That account recreates the conversation after a restore. */
   creator?: string
-  /** The accounts that the server lists, unless they are `info.members`. Set `info.members` in a patch to change it. */
+  /** The accounts that the server lists, if they differ from `info.members`. To change them, patch `info.members`. */
   listed?: string[]
   /** The server's tag of a list that had the same accounts. Only the server can compute it. */
   membersTag?: string
@@ -331,13 +346,13 @@ export interface Membership {
 
 /** What follows from the stored and imported messages. `messages/` owns it: see gaps, coverage and timers. */
 export interface Messages {
-  /** What the device or an archive could not read. It says where and why, which nothing else does afterwards. */
+  /** The gaps of the device and of its archives. Their places and reasons cannot be reconstructed later. */
   missing?: readonly Missing[]
   /** The latest settings of the timer. The last one is in force. */
   timers?: readonly Timer[]
   /** The parts of the log that archives have filled. */
   imported?: readonly Covered[]
-  /** Rises when a copy has changed a stored message's `missedBy`, so that timelines read that again. */
+  /** Rises when a copy has changed a stored message's `missedBy`, so that timelines read the message again. */
   redelivered?: number
 }
 

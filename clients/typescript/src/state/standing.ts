@@ -32,7 +32,7 @@ export function basisOf(snapshot: Snapshot, self: string): Grant[] {
 export const isUndecided = (snapshot: Snapshot, self: string) =>
   snapshot.info.protected && !hasSuccessor(snapshot) && !hasBasis(snapshot, self)
 
-/** Reports whether a commit has ended the roster, and the server has yet to say if the account is out or invited again. */
+/** Reports whether a commit has ended the roster, and it is not yet known if the account is out or invited again. */
 const isBeingRemoved = (snapshot: Snapshot, self: string) =>
   snapshot.info.status === 'joining' &&
   (!snapshot.offer || snapshot.offer.endedAt !== undefined) &&
@@ -44,7 +44,7 @@ export function shownInfo(snapshot: Snapshot, self: string): ConversationInfo {
   const accepted = info.accepted && (!isUndecided(snapshot, self) || isBeingRemoved(snapshot, self))
   if (accepted || !info.protected) return info
   const invitation = seed?.kind === 'invitation' ? seed : undefined
-  // The members can be known before the welcome has been read. A new invitation must not appear without it.
+  // The members can be known before the welcome is read. A new invitation stays hidden until the welcome is read.
   const isEarly = !info.accepted && isNeverPlain(snapshot) && (!seed || seed.endedAt !== undefined)
   const status = isEarly ? 'removed' : info.status
   return {

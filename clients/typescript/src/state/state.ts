@@ -19,7 +19,7 @@ import { isUndecided, shownInfo } from './standing.js'
 
 /** Follows what a State writes. */
 export interface Watcher {
-  /** An update is about to be committed. The result returns the writes that join it, and is called just before that. */
+  /** Called before an update is committed. The returned function runs just before the commit, and adds writes to it. */
   written(before: Snapshot, after: Snapshot, news: News): Promise<() => Write[]>
   stored(snapshot: Snapshot): void
 }
@@ -100,8 +100,8 @@ export class State {
   }
 
   /**
-   * Like update, for an entry that the device would read again after a crash. Within batch(), a later write includes
-   * the change. Until then, the app does not see it.
+   * Like update, for an entry that the device would read again after a crash. Within batch(), the change is stored with
+   * a later write, and the app does not see it until then.
    */
   async updateSoon(...patches: Patch[]): Promise<void> {
     const fields = fieldsOf(patches, this)

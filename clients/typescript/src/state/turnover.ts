@@ -7,9 +7,9 @@ import { patchKeys, withNews, type Patch } from './patch.js'
 import { noteRecipients } from './sharing.js'
 import type { Snapshot } from './snapshot.js'
 
-/** How a commit or a welcome has changed the members. A later state of the group cannot tell. */
+/** How a commit or a welcome has changed the members. This cannot be derived from a later state of the group. */
 export interface Turnover {
-  /** The account that has signed it, if the device could verify that. */
+  /** The account that signed the commit or the welcome, if the device could verify the signer. */
   by?: string
   /** The commit's createdAt. A welcome has none. */
   at?: string
@@ -20,7 +20,7 @@ export interface Turnover {
   left: string[]
   /** For a welcome, whether the log has messages before it. */
   isLate?: boolean
-  /** Set if they were added between the account's bookmark and this device's first state. */
+  /** Set if the accounts in `added` joined between this account's bookmark and this device's first state. */
   isRetraced?: true
 }
 

@@ -10,7 +10,7 @@ function isUnsent(change: Queued): boolean {
   return kind === 'edit' || kind === 'deletion' || kind === 'reaction'
 }
 
-/** One action, such as a changed vote, can take several silent messages. Their ids differ after the last slash. */
+/** Groups the silent messages of one action, such as a changed vote. Their ids differ only after the last slash. */
 const actionOf = (change: Queued) =>
   change.kind === 'send' && change.typed?.silent ? change.id.replace(/\/\d+$/, '') : change
 

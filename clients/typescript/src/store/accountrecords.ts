@@ -34,7 +34,7 @@ export class AccountRecords<T> {
     return value
   }
 
-  /** It is synchronous, so that the reads and writes of several accounts are next to each other in the queue. */
+  /** The hash is synchronous, so that the store operations of several accounts queue up together and are batched. */
   #key(did: string): string {
     return `${this.prefix}/${toHex(sha256(toUtf8(did))).slice(0, 32)}`
   }

@@ -1,6 +1,7 @@
 // Makes several writes one transaction, also in a store that can only replace single values.
 //
-// There, they are stored together in one record, and then applied. Whoever opens the store first applies them again.
+// In such a store, the writes are first saved together in one record, the journal, and then applied. After a crash, the
+// next process to open the store applies them again.
 import { decode, encode } from '@msgpack/msgpack'
 import type { OpenStore, Write } from './store.js'
 
@@ -13,7 +14,7 @@ export type Commit = (writes: Write[]) => Promise<void>
 
 /**
  * Adds `commit` to a built-in store. An app may replace `set` or `delete`, in the object, a clone or a proxy, and then
- * expects to see every write. So `commit` is not cloned, and counts only while both are the original ones.
+ * expects to see every write. So `commit` is not enumerable, and is used only while both methods are the original ones.
  */
 export const withCommit = (store: OpenStore, commit: Commit): OpenStore =>
   Object.defineProperties(store, {
@@ -58,7 +59,7 @@ export async function replayJournal(store: OpenStore): Promise<void> {
   )
 }
 
-/** The journal is emptied, because a deletion need not be durable. If it came back, it would undo later writes. */
+/** The journal is emptied, not deleted, because a deletion need not be durable. An old journal would undo writes. */
 async function finish(store: OpenStore, writes: Write[]): Promise<void> {
   await apply(store, writes)
   await store.set(JOURNAL, encode([]).slice())

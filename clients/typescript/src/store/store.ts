@@ -34,13 +34,13 @@ export interface OpenStore {
   close(): Promise<void>
 }
 
-/** Without a value, it deletes the key. */
+/** A write without a value deletes the key. */
 export type Write = [key: string, value: Uint8Array | undefined]
 
 export const put = (key: string, value: unknown): Write => [key, pack(value)]
 export const drop = (key: string): Write => [key, undefined]
 
-/** The key of a record, never encrypted, that moveFileStore keeps in a store that must not be used. */
+/** The key of an unencrypted record with which moveFileStore marks a store that must not be used. */
 export const MOVING = 'moving'
 
 /** Opens a store for a device. */
@@ -91,7 +91,7 @@ export function memoryStore(): Store {
 export const STORE_TIMEOUT_MS = 120_000
 const RESUME_TIMEOUT_MS = 10_000
 
-/** Limits an operation. The limit has two parts, because one timer is already overdue when a suspended app resumes. */
+/** Times out an operation in two stages, because a single timer is already overdue when a suspended app resumes. */
 function inTime<T>(operation: Promise<T>): Promise<T> {
   const timedOut = () => Promise.reject(new Error(`no result after ${STORE_TIMEOUT_MS / 1000} s`))
   const lastChance = () => within<unknown>(RESUME_TIMEOUT_MS, operation, timedOut)
@@ -100,7 +100,7 @@ function inTime<T>(operation: Promise<T>): Promise<T> {
 
 /** How many values are read at once. Each can be a message of 10 MiB. */
 export const MAX_READ_TOGETHER = 16
-/** The same for pages, which are small, and for values that stay in memory anyway. */
+/** The limit instead of MAX_READ_TOGETHER for pages, which are small, and for values that stay in memory anyway. */
 export const MAX_SMALL_TOGETHER = 128
 
 const LARGE_BYTES = 1 << 16
@@ -112,7 +112,7 @@ export function pack(value: unknown): Uint8Array {
   const [name, large] = fields.find(([, field]) => field instanceof Uint8Array && field.length > LARGE_BYTES) ?? []
   if (!(large instanceof Uint8Array)) return encode(value, { ignoreUndefined: true }).slice()
 
-  // To copy a message only once, encode it last, as an empty value of two bytes, and replace those.
+  // To write the large field only once, encode it last as an empty value, and then replace that value's two bytes.
   const start = pack(Object.fromEntries([...fields.filter(field => field[0] !== name), [name, new Uint8Array()]]))
   const bytes = new Uint8Array(start.length + 3 + large.length)
   bytes.set(start)
@@ -142,7 +142,8 @@ export class Records {
 
   /** Reads that wait next to each other run together, up to the lowest `limit` among them. */
   get<T>(key: string, limit = MAX_READ_TOGETHER): Promise<T | undefined> {
-    if (!this.store.commit) limit = MAX_READ_TOGETHER // A store that was written for release 0.4 expects no more.
+    // A store that was written for release 0.4 expects no more concurrent reads than this.
+    if (!this.store.commit) limit = MAX_READ_TOGETHER
     if (!this.#read || this.#read.keys.length >= Math.min(limit, this.#read.limit)) {
       const keys: string[] = []
       const values = this.#enqueue(`read ${key}; check storeKey`, () => {
@@ -185,7 +186,7 @@ export class Records {
     return this.commit([put(key, value)])
   }
 
-  /** Stores a value with the next commit, if there is one. Until then, get() returns the old one. */
+  /** Stores a value together with the next commit, if one comes. Until then, get() returns the old value. */
   setLater(key: string, value: unknown): void {
     this.#later.set(key, pack(value))
   }

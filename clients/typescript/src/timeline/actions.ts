@@ -26,7 +26,7 @@ export const notFound = (id: string) => new CatbirdError('MessageNotFound', `thi
 
 const entryOf = (owner: History, { convoId = owner.id, seq, at }: Source) => ({ convoId, seq, createdAt: at })
 
-/** Says where the server has these versions of a message of `owner`, for a deletion in `history`. */
+/** Returns the log entries of these versions of a message in `owner`, for a deletion that is sent in `history`. */
 async function entriesOf(history: History, owner: History, sources: Source[]) {
   const sent = sources.filter(source => source.queued === undefined)
   const here = sent.filter(source => owner.holderOf(source) === history && source.offset === undefined)
@@ -44,7 +44,7 @@ const idsIfSent = ({ did, id }: History, change: Outgoing) =>
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
-/** Returns the messages that carry out an action. There are none if it is already done. `now` must not be too late. */
+/** Returns the messages for an action, or none if it is already done. `now` must not be ahead of the server. */
 export async function plan(
   history: History,
   view: View,
@@ -80,7 +80,7 @@ export async function plan(
       if (text === before.text && isSame) return []
       const poll = await view.pollOf(message)
       if (poll) checkOpen(poll)
-      // The device's own clock, because the server must have no say in the order.
+      // The order comes from the device's own clock, so that the server cannot influence it.
       const edit = {
         replaces: row.id,
         order: nextOrder(row, Date.now()),
@@ -91,7 +91,8 @@ export async function plan(
         { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn },
         edit,
       )
-      // A newcomer's device keeps an edit that has a proof, because it expects the message in a share.
+      // An edit gets a proof only if its message has one. A newcomer's device keeps an edit with a proof, because it
+      // expects the message in a share.
       const isShareable =
         owner === history && (change ? change.shareable : (await owner.contents.read(row.source))?.proof)
       return [isShareable ? composed : { ...composed, typed: { ...composed.typed, unshareable: true } }]
@@ -138,7 +139,7 @@ export function isSameAction(change: Queued, action: Action): change is Extract<
   return kind === wanted && target === action.target
 }
 
-/** Returns an unsent message as a new one of `history`, which may be its successor. `edit` changes it. */
+/** Composes an unsent message anew for `history`, which is its conversation or a successor, with `edit` applied. */
 export async function carryOver(
   history: History,
   view: View,

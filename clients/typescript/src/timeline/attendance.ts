@@ -1,6 +1,6 @@
 // Works out who has joined or left a conversation since a bot last looked. Pure.
 //
-// Only the server's list shows an acceptance. Who is a member follows from the group, so the list alone causes no event.
+// Only the server's list shows who has accepted. Membership comes from MLS, so the list alone causes no event.
 import type { Member } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { minus } from '../protection/extension.js'
@@ -8,12 +8,12 @@ import type { Item, Snapshot } from '../state/snapshot.js'
 import { accountsIn } from '../state/turnover.js'
 import type { Passage } from './types.js'
 
-/** The time of a member of the predecessor whom the successor has not listed yet. */
+/** The time in `present` for a member of the predecessor whom the successor has not listed yet. */
 const CARRIED = 0
 
-/** The stored record of a conversation. It says what the app has been told, which nothing else does. Times are in ms. */
+/** The stored record of a conversation: the only place that says which events the app has got. Times are in ms. */
 export interface Attendance {
-  /** The accounts that count as joined, with this one, and a time within each membership. */
+  /** The accounts that count as joined, including this account, each with a time during its membership. */
   present: [did: string, time: number][]
   /** The events that the app has yet to handle, in order. Each comes before the messages that are later than `at`. */
   waiting: (Passage & { at: number })[]
@@ -51,8 +51,8 @@ export function expectedIn({ present }: Attendance, members: Member[]): Member[]
 }
 
 /**
- * Adds the events that the server's list shows. The device must have read the log up to the list's epoch.
- * `isComplete` says that replace() adds nobody else.
+ * Adds the events that the server's list shows. The device must have read the log up to the list's epoch. `isComplete`
+ * says that replace() will add no more members.
  */
 export function compare(
   before: Attendance,
@@ -88,7 +88,7 @@ export function compare(
   return { ...before, present: [...present], waiting: waiting.sort((a, b) => a.at - b.at) }
 }
 
-/** A message shows that its sender has accepted, also if no list does yet, or the sender has left since. */
+/** A message shows that its sender has accepted, even if no list shows that yet, or the sender has left since. */
 export function noteSender(before: Attendance, { sender, createdAt, late, fromNotice }: Item): Attendance {
   const time = Date.parse(createdAt)
   const isKnown = before.present.some(([did]) => did === sender) || before.waiting.some(({ did }) => did === sender)

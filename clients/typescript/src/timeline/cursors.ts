@@ -1,5 +1,5 @@
-// How far Catbird.messages() has come in each conversation. A cursor is an index of the stored messages. Those only
-// grow at their end, also when a held message is released, and imported ones are not among them.
+// How far Catbird.messages() has read in each conversation. A cursor is an index into the stored messages. That list
+// grows only at its end, even when a held message is released, and it does not contain imported messages.
 import type { Lifetime } from '../base/async.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import type { Item } from '../state/snapshot.js'
@@ -12,7 +12,7 @@ import { View, type Message } from './view.js'
 
 /** Once this record exists, a conversation without a cursor is read from its start. */
 const STARTED = 'cursors'
-/** How many messages one step skips, and how many a restart skips again. */
+/** How many messages one step can skip. The cursor is also saved after this many skipped messages. */
 const MAX_SKIPPED = 100
 /** How long the messages of a successor wait for a predecessor whose log makes no progress. */
 const PATIENCE_MS = 10_000
@@ -22,7 +22,7 @@ export const cursorKey = (convoId: string) => `cursor/${convoId}`
 interface Cursor {
   next: number
   saved: number
-  /** The conversation that has waited longest has the lowest. */
+  /** The conversation that has waited longest has the lowest turn. */
   turn: number
 }
 
@@ -56,8 +56,9 @@ export class Cursors {
   }
 
   /**
-   * Returns the next message, and the same one until it is handled. Conversations take turns. It skips those in `busy`
-   * with their predecessors and successors. With `members`, joins and departures come between the messages.
+   * Returns the next message, and keeps returning it until it is handled. Conversations take turns. The conversations
+   * in `busy` are skipped, with their predecessors and successors. With `members`, joins and departures are returned
+   * between the messages.
    */
   async next(all: boolean, busy: string[] = [], members = false): Promise<Next | NextPassage | undefined> {
     await (this.#started ??= this.exclusive(() => this.#start()))
@@ -71,8 +72,8 @@ export class Cursors {
   }
 
   /**
-   * Returns the message that follows another in its conversation or a successor. It moves no cursor. A passage is
-   * followed by those of other accounts, and then by the messages.
+   * Returns the message after the given one, in its conversation or a successor, without moving a cursor. After a join
+   * or a departure come first the joins and departures of other accounts, and then the messages.
    */
   async after({ convoId, index, id }: Handled, all: boolean): Promise<Next | NextPassage | undefined> {
     const first = this.histories.get(convoId)
@@ -113,7 +114,7 @@ export class Cursors {
     })
   }
 
-  /** A program that starts to use the stream must not get its whole history. */
+  /** On first use, moves the cursors past the stored messages, so that a program does not get its whole history. */
   async #start(): Promise<void> {
     if (await this.records.get(STARTED)) return
     for (const history of [...this.histories.values()]) {
@@ -136,7 +137,10 @@ export class Cursors {
     return undefined
   }
 
-  /** Returns how long to wait for more messages of a predecessor. An invitation is read only after its successor. */
+  /**
+   * Returns how long to wait for more messages of a predecessor. If it was an invitation, its log is read only after
+   * the successor is accepted.
+   */
   #patienceWith(history: History): number {
     const { info, locked, seq } = history.state.stored
     const isRead = info.status === 'replaced' && !locked

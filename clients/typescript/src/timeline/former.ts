@@ -13,7 +13,7 @@ export async function messagesOf(history: History, did: string): Promise<string[
   return ids
 }
 
-/** Like messagesOf, but of the messages since the request, it returns only those from before the account's removal. */
+/** Like messagesOf, but a message that arrived after the request counts only if it precedes the account's removal. */
 export async function toPurge(history: History, { did, rows, removes }: Purge): Promise<string[]> {
   let ids: string[] = []
   let hasGone = !history.state.current.info.members.includes(did)

@@ -13,7 +13,7 @@ export function joinedAtIn({ members, createdAt }: ConvoView, self: string): num
   return joinedAt > createdAt ? Date.parse(joinedAt) : 0
 }
 
-/** Offline, it returns the last list that the device has stored, if any. */
+/** Returns the server's list of the members, or when offline, the last list that the device has stored, if any. */
 export async function listedMembers({ api }: Context, { id, state }: History) {
   const asked = api.call('getMembers', { convoId: id }, 1).catch(() => undefined)
   return ((await within(PATIENCE_MS, asked, () => undefined)) ?? state.current.knownMembers)?.members

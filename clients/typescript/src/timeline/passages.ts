@@ -25,10 +25,10 @@ import type { Passage } from './types.js'
 const STARTED = 'attendance'
 /** With this many unhandled events, a conversation's members are not compared until the app has caught up. */
 const MAX_WAITING = 1000
-/** No event announces an acceptance. The list is polled after this share of the newest invitation's age. */
+/** No event announces an acceptance, so the list is polled after this fraction of the newest invitation's age. */
 const POLL_SHARE = 0.1
 const MAX_POLL_MS = 30_000
-/** With many conversations, each is polled so rarely that old invitations cost one request in this time. */
+/** With many conversations, the interval grows, so that old invitations together cause one request in this time. */
 const POLL_SPACING_MS = 1000
 /** A large successor is complete once nobody has been added for this long. */
 const SUCCESSOR_PATIENCE_MS = 5 * 60_000
@@ -40,7 +40,7 @@ interface Watch {
   list: MemberList
   /** What the last comparison has read from the snapshot. */
   inputs: unknown[]
-  /** When to compare again even if those stay the same, by performance.now(). */
+  /** When to compare again even if `inputs` stay the same, by performance.now(). */
   dueAt: number
   failures: number
   /** When the conversation was last seen as an invitation, until the next comparison. */
@@ -105,7 +105,7 @@ export class Passages {
   }
 
   /**
-   * Returns the event that comes before the message, or without one the next event. Call it while the index is locked,
+   * Returns the event that comes before `item`, or without `item`, the next event. Call it while the index is locked,
    * and only after the predecessors have had their turn.
    */
   async before(history: History, item?: Item): Promise<Passage | undefined> {

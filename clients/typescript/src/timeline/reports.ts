@@ -12,15 +12,15 @@ import type { Reacted } from './types.js'
 import { View } from './view.js'
 
 const MAX_REASON = 2000
-/** What one report can have. */
+/** The limits of one report. */
 const MAX_VERSIONS = 100
 const MAX_BYTES = 10 << 20
-/** Fits into one report, whatever the characters. */
+/** A text of this length fits into one report, whatever its characters. */
 const MAX_TEXT = 1 << 20
 
 interface Version {
   convoId: string
-  /** The entries of the log that may prove it. A restore can leave only a repetition. */
+  /** The log entries that may prove this version. After a restore, only a repetition may be left. */
   marks: Mark[]
   content: Uint8Array
   untyped: boolean
@@ -120,7 +120,7 @@ async function inputOf(context: Context, { convoId, marks, content, untyped }: V
   return { convoId, seq, content: { $bytes: toBase64(content) }, untyped }
 }
 
-/** After a restore, a seq can belong to another message. */
+/** Returns the first mark that the log still has, or else the last one. After a restore, a seq can be reused. */
 async function firstInLog({ api }: Context, convoId: string, marks: Mark[]): Promise<Mark | undefined> {
   for (const mark of marks.slice(0, -1)) {
     const query = { convoId, sinceSeq: mark.seq - 1, limit: 1, markRead: false, deleted: true }

@@ -24,7 +24,7 @@ export function scanStarts(histories: Iterable<History>): ScanStart[] {
     .map(history => ({ convoId: history.id, time: Math.max(...history.chain().map(newest)) }))
 }
 
-/** Skips the rows whose text lacks a term. After the deadline it skips none, so that the step finds a place to end. */
+/** Skips the rows whose text lacks a term. After the deadline, it skips none, so that the step can end at a row. */
 async function candidates(view: View, { terms, mentions }: Scan, deadline: number): Promise<RowsOf> {
   const edited = await view.editedInOutbox()
   return async function* (owner, list, start, first) {

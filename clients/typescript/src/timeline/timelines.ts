@@ -84,7 +84,7 @@ export class Timelines {
     const { state } = this.#history(convoId)
     const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
     await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }) })
-    // An earlier message with this id is sent instead.
+    // If an earlier message had this change id, that message was sent instead, so its id is returned.
     return state.current.finished.find(change => change.id === id)?.messageId ?? currentName(state.current, messageId)
   }
 
@@ -104,7 +104,7 @@ export class Timelines {
     await Promise.all(tickets.map(ticket => ticket.outcome))
     const deleted = isDeletion && (await this.follower.read(history, () => new View(history).find(message.row.id)))
     if (!deleted) return
-    // The message has failed.
+    // A message that still has a change has failed to send, so it only needs to be discarded.
     if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
     else await eraseRest(this.context, deleted, message.row)
   }
@@ -125,7 +125,7 @@ export class Timelines {
     const message = await this.follower.read(history, () => new View(history).find(id))
     if (!message) throw notFound(id)
     const original = await this.follower.read(history, () => findOriginal(history, message.row.id))
-    if (!original) return [] // It is still in the outbox.
+    if (!original) return [] // The message is still in the outbox.
     if (original.owner === history && (await this.follower.read(history, () => isShared(history, original.row))))
       return []
     const listed = original.isWitnessed ? undefined : await listedMembers(this.context, original.owner)
@@ -198,7 +198,8 @@ export class Timelines {
   async stored(convoId: string, from: number): Promise<Item[]> {
     const history = this.#history(convoId)
     const page = await history.messages.page(from)
-    // A reader sees each message once. The index may yet discard an edit, and the clock may be wrong.
+    // A reader sees each message only once. So wait for the index, which may still discard an edit, and for the
+    // server's time, which may show that a message has not expired.
     const isEdit = (item: Item) => meaningOf(item, 0).kind === 'edit'
     const inDoubt = this.context.api.session.clock.isInDoubt && page.some(item => item.erased === 'expired')
     if (!inDoubt && !page.some(isEdit)) return page
@@ -266,7 +267,7 @@ export class Timelines {
     await this.follower.read(history, () => undefined)
   }
 
-  /** The count on this device drops at once. If the server cannot be reached, it gets the position later. */
+  /** The unread count drops at once on this device. If the server is unreachable, it gets the read position later. */
   async markRead(convoId: string, upTo?: number, seen?: string[]): Promise<void> {
     const history = this.#history(convoId)
     const seq = upTo ?? history.state.stored.seq
@@ -303,7 +304,7 @@ export class Timelines {
     }
   }
 
-  /** Takes from an entry of getConvos what has happened while the device was away, or before it existed. */
+  /** Applies what an entry of getConvos shows about the time when the device was away, or did not exist yet. */
   observe(view: ConvoView): void {
     const history = this.#history(view.id)
     const { progress } = history.rows
@@ -318,9 +319,9 @@ export class Timelines {
     const rejoinedAt = joinedAtIn(view, history.did) > memberSince ? joinedAtIn(view, history.did) : undefined
     if (view.members && (memberSince !== progress.joinedAt || rejoinedAt !== progress.rejoinedAt)) {
       Object.assign(progress, { joinedAt: memberSince, rejoinedAt })
-      history.touch() // The server does not repeat members that the device has.
+      history.touch() // Save now, because the server does not send the members again once the device has them.
     }
-    // The app may have closed before it stored that the mark had arrived.
+    // An `unsent` read position may have reached the server after all. Send it only if messages are unread there.
     if (progress.reading.unsent && view.unreadCount > 0)
       this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
     if (this.#opened.has(history)) this.#checkMembers(history)
@@ -335,7 +336,7 @@ export class Timelines {
     return hasWork ? undefined : reading.count
   }
 
-  /** Like observe, if the server has the expected count. A later step needs it for held and imported messages. */
+  /** Like observe, when the server has the expected count. The count is kept for held and imported messages. */
   noteUnchanged({ convoId, lastSeq, unreadCount = 0 }: KnownConvo): void {
     const history = this.#history(convoId)
     if (this.#opened.has(history)) this.#checkMembers(history)
@@ -360,10 +361,10 @@ export class Timelines {
     return this.follower.read(history, work)
   }
 
-  /** It runs while the index is locked, so that the next action sees this one in the outbox. */
+  /** Queues the changes for an action while the index is locked, so that the next action sees them in the outbox. */
   async #queue(history: History, changeId: string, action: Action) {
     const view = new View(history)
-    // If the clock is wrong, a hidden message comes back, and the others still have it.
+    // A message that is hidden as overdue can still be deleted: if the clock is wrong, the other members still have it.
     const message = await view.find(action.target, action.kind !== 'delete')
     if (!message || (message.row.erased === 'expired' && action.kind !== 'delete')) throw notFound(action.target)
     const { change, owner } = message
@@ -378,7 +379,7 @@ export class Timelines {
     }
     if (change?.error && !(action.kind === 'delete' && mayHaveArrived(change))) {
       if (action.kind === 'retry' && owner !== history) {
-        // The new message is stored before the old one goes.
+        // The new message is stored before the old one is discarded.
         const carried = await carryOver(history, view, message)
         tickets.push(await this.outboxOf(history.id).queue({ kind: 'send', id: changeId, ...carried }))
         await outbox.discard(change)
@@ -401,7 +402,7 @@ export class Timelines {
     return { message, tickets, isDeletion }
   }
 
-  /** An action can look done because an earlier one is in the outbox. It then has the outcome of that one. */
+  /** An action can look done because an equal action is still in the outbox. It then shares that action's outcome. */
   #awaitEarlier(history: History, action: Action): Promise<Ticket>[] {
     return history
       .chain()
@@ -410,7 +411,10 @@ export class Timelines {
       )
   }
 
-  /** With `isSeen`, this device has read, and keeps the other mentions. Returns the ids for a receipt. */
+  /**
+   * Marks the messages up to `seq` as read, and returns the ids for a receipt. `isSeen` is given if the user has read
+   * them on this device. The mentions for which it returns false then stay unseen.
+   */
   #read(history: History, seq: number, isSeen?: (row: MessageRow) => boolean): Promise<string[]> {
     const work = async () => {
       const { reading } = history.rows.progress

@@ -48,7 +48,7 @@ const archived = ({
   ...(votesUpTo !== undefined && { votesUpTo }),
 })
 
-/** Makes a reference disappear with its message, which may be gone by the time of the import. */
+/** Gives an edit or a reaction the lifetime of its message, which may be gone by the time of the import. */
 async function withLifetime(history: History, item: Item): Promise<Item> {
   if (!item.typed) return item
   const { expiresAt, target } = meaningOf(item)
@@ -58,8 +58,9 @@ async function withLifetime(history: History, item: Item): Promise<Item> {
 }
 
 /**
- * The cursor holds the next page of imported messages, the next position, and the first and last seq of the messages
- * that were left out and have yet to disappear. With `until`, the last page has that range instead of `closing`.
+ * Returns the next page of an export. The cursor holds the next page of imported messages, the next position, and the
+ * first and last seq of the disappearing messages that were left out. With `until`, the last page has that range as
+ * `leftOut`, and no `closing`.
  */
 export async function exportPage(
   history: History,
@@ -82,7 +83,7 @@ export async function exportPage(
     for (const item of items) {
       seen++
       bytes += item.data.length
-      // An archive lacks nothing without the message that announces a share.
+      // A message that announces a share is left out, and does not count as missing from the archive.
       if (item.erased || pointerIn(item)) continue
       const message = archived(await withLifetime(history, item))
       if (disappearing || meaningOf(message, 0).expiresAt === undefined) messages.push(message)
@@ -112,7 +113,7 @@ async function closingOf(history: History, leftOut?: Covered): Promise<Outline['
   return { covers, gaps, ...(profile?.hash && { profile: profile.bytes }) }
 }
 
-/** Returns what a part of an archive of release 0.3 is taken to cover. */
+/** Returns the range of the log that a part of an archive of release 0.3 is assumed to cover. */
 export function spanOf(messages: Archived[]): Covered[] {
   const [first, last] = [messages[0], messages.at(-1)]
   return first && last && first.seq <= last.seq ? [{ fromSeq: first.seq, toSeq: last.seq, until: last.createdAt }] : []
@@ -126,7 +127,7 @@ export function checkArchived(messages: Archived[]): void {
   }
 }
 
-/** Stores the messages that the index lacks. The index must be up to date, and takes them up in its next steps. */
+/** Stores the messages that the index lacks. The index must be up to date, and indexes them in its next steps. */
 export async function importPage(history: History, messages: Archived[], now: number): Promise<void> {
   const { rows, contents } = history
   const typed = messages.map(message => withType(archived(message), history.id))

@@ -24,7 +24,7 @@ export interface MessageEntry extends MessageContent {
   kind: 'message'
   /** Identifies the entry in a list. It stays the same when a pending message is sent. */
   key: string
-  /** It changes when the files of a pending message have been uploaded. Calls still accept the earlier one. */
+  /** The id changes when the files of a pending message have been uploaded. Calls still accept the earlier id. */
   id: string
   /** The conversation in which it was sent. That can be a predecessor of the timeline's conversation. */
   convoId: string
@@ -32,7 +32,7 @@ export interface MessageEntry extends MessageContent {
   at: string
   seq?: number
   sender: string
-  /** The device that has sent its latest version. It is missing while that is unsent, and after a deletion. */
+  /** The device that sent the latest version. It is missing while that version is unsent, and after a deletion. */
   deviceId?: string
   /** Whether this account has sent it, from any device. */
   own: boolean
@@ -42,19 +42,19 @@ export interface MessageEntry extends MessageContent {
   pendingChange?: 'edit' | 'deletion' | 'reaction'
   /** For a message of this account, the members who did not get it, because they had no device in the group. */
   missedBy?: string[]
-  /** For a message of this device, the members who got it on only some devices, because another had not joined yet. */
+  /** For a message of this device, the members who got it on only some devices, because others had not joined. */
   partlyMissedBy?: string[]
   /** For a message of this account in a group, the members whose new devices may lack it. */
   mayLack?: string[]
   /** For a message that has arrived as a copy, when its sender says that it was first sent. */
   firstSentAt?: string
-  /** For a message from before this device joined, the member who has shared it. `at` is then its author's word. */
+  /** For a message from before this device joined, the member who shared it. `at` is then stated by the author. */
   sharedBy?: string
   /** For a pending message with files to upload, the bytes that have arrived. */
   progress?: { done: number; total: number }
   /**
-   * It has no `sender` if the device lacks that message, and no summary if that is deleted or has expired.
-   * `files` is set only if there are any.
+   * The message that this one replies to. `sender` is missing if the device lacks that message. The summary is missing
+   * if that message was deleted or has expired. `files` is set only if there are any.
    */
   replyTo?: { id: string; sender?: string } & Partial<MessageSummary>
   edited: boolean
@@ -75,12 +75,12 @@ export type TimelineEntry =
   | { kind: 'device'; key: string; at: string; did: string; deviceId: string }
   /** `did` has set the timer, or with 0 seconds turned it off. If `unverified`, only the server says who it was. */
   | { kind: 'timer'; key: string; at: string; did: string; seconds: number; unverified?: true }
-  /** The group has a new name, which may be empty. `did` has set it, if this device has seen that. */
+  /** The group has a new name, which may be empty. `did` is the member who set the name, if this device knows. */
   | { kind: 'renamed'; key: string; at: string; did?: string; name: string }
   | (GroupChange & { key: string; at: string })
   | { kind: 'missing'; key: string; at: string; gap: Gap }
 
-/** `did` is no longer a member. `by` has removed it, or is `did` if it has left, or is missing if that is unknown. */
+/** `did` is no longer a member. `by` is the remover, or `did` if the member left, or missing if that is unknown. */
 export type Departure = Pick<MemberChange, 'did' | 'by'>
 
 /** A window of a conversation's entries that keeps itself up to date. */
@@ -92,7 +92,7 @@ export interface Timeline {
   readonly hasNewer: boolean
   loadOlder(count?: number): Promise<void>
   loadNewer(count?: number): Promise<void>
-  /** Calls the listener after each change, and returns a function that ends that. */
+  /** Calls the listener after each change, and returns a function that unsubscribes it. */
   subscribe(listener: () => void): () => void
   close(): void
 }
@@ -154,7 +154,7 @@ export interface Place {
 /** Goes `back` entries from `from` or from the end, and reads up to `count` from there. */
 export interface Query {
   from?: Place
-  /** Puts this message in the middle instead, if it is stored. */
+  /** The id of a message to put in the middle instead, if that message is stored. */
   around?: string
   back: number
   count: number
@@ -164,8 +164,8 @@ export interface Query {
 
 export interface Slice {
   /**
-   * `entry` is missing if the caller has this version. Unsent messages have the place of the end. A gap has that of the
-   * next row, and comes with that row without being counted.
+   * `entry` is missing if the caller has this version. Unsent messages have the end of the list as their place. A gap
+   * has the place of the next row, is returned with that row, and does not count towards `count`.
    */
   items: { key: string; version: string; place: Place; entry?: TimelineEntry; isGap?: true }[]
   hasOlder: boolean
@@ -189,7 +189,7 @@ export interface Scan {
 export interface ScanStep {
   /** Newest first. */
   hits: { id: string; time: number }[]
-  /** The last row that was read. It is missing at the start of the history. */
+  /** The last row that was read. It is missing once the search has reached the start of the history. */
   rest?: { before: Place; time: number }
 }
 
@@ -201,7 +201,7 @@ export type Action = { target: string } & (
   | { kind: 'delete' | 'retry' | 'discard' }
 )
 
-/** A message for Catbird.messages(). `continuesIn` is its conversation, or the latest successor of that. */
+/** A message for Catbird.messages(). `continuesIn` is its conversation, or that conversation's latest successor. */
 export interface Next {
   item: Item
   /** The latest edit of the message, unless the stream also has the edits. */
@@ -261,7 +261,7 @@ export interface TimelineOperations {
   clearHistory(convoId: string): Promise<void>
   /** Returns a page of messages, oldest first, without erased ones, and by default without disappearing ones. */
   exportMessages(convoId: string, cursor?: string, disappearing?: boolean): Promise<ArchivedPage>
-  /** These two take the id in an object, so that the conversation does not count as the one that the user looks at. */
+  /** outline() and exportBlock() take the id in an object, so that the conversation does not count as viewed. */
   outline(of: { convoId: string }): Promise<Outline>
   exportBlock(of: { convoId: string; block: Block; cursor?: string }): Promise<ArchivedPage>
   /** Adds the messages that the device lacks. It creates a `removed` conversation if the device lacks that too. */

@@ -46,14 +46,14 @@ interface OwnedGap extends RankedGap {
 /** Yields rows of a list from `start` on. The caller stops at the index `first`. */
 export type RowsOf = (owner: History, list: string, start: number, first: number) => AsyncIterable<Found>
 
-/** An edit in the outbox comes after all that the server has. */
+/** The time given to an edit in the outbox, so that it sorts after all edits that the server has. */
 const END_OF_TIME = '9999-12-31T00:00:00.000Z'
 const NOTHING: Meaning = { kind: 'message', text: '', files: [] }
 const unsentCache = new WeakMap<Outgoing, Unsent>()
 
 const keyOf = ({ owner, row }: Message) => firstName(owner.snapshot, row.id)
 
-/** The files must not share their keys' memory with the outbox. */
+/** The data is cloned, so that the keys of the returned files do not share memory with the outbox. */
 const contentIn = (item?: Item): Meaning =>
   item && !item.erased ? meaningOf(item.typed ? { ...item, data: item.data.slice() } : item) : NOTHING
 
@@ -124,7 +124,10 @@ export class View {
     return slice
   }
 
-  /** Yields the messages before a row, or all. Unsent ones have no place. A cleared history has none before a row. */
+  /**
+   * Yields all messages, or those before the row `before`, newest first. Unsent messages have no place. It yields
+   * nothing if the history was cleared since `before` was read.
+   */
   async *newestFirst(rowsOf: RowsOf, before?: Place): AsyncGenerator<{ message: Message; place?: Place }, void> {
     if (!before) for (const message of (await this.#unsentMessages()).toReversed()) yield { message }
     else if (!this.#isValid(before)) return
@@ -141,7 +144,7 @@ export class View {
     return found.flat()
   }
 
-  /** Returns a message that is stored, pending or failed. It may have expired, or with `byEstimate`, probably. */
+  /** Returns a stored, pending or failed message, even an expired one. With `byEstimate`, an overdue one is expired. */
   async find(known: string, byEstimate = true): Promise<Message | undefined> {
     const id = this.#chain.reduce((name, owner) => currentName(owner.snapshot, name), known)
     const found = await locate(this.history, id)
@@ -194,7 +197,7 @@ export class View {
     return contentIn(await this.#latestOf(message))
   }
 
-  /** `first` saves reading the first version. */
+  /** Returns the message's poll, if any. Pass `first` if the first version of the message has already been read. */
   async pollOf(message: Message, first?: Meaning): Promise<Poll | undefined> {
     const { row } = message
     first ??= contentIn(await this.#itemAt(message, row.source))
@@ -315,7 +318,7 @@ export class View {
   }
 }
 
-/** Returns who cannot read a message as it is now. That takes both its first version and its latest one. */
+/** Returns who cannot read a message as it is now. A member needs both its first version and its latest edit. */
 async function missesOf({
   owner,
   row,

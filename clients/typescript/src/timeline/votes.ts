@@ -25,7 +25,10 @@ export async function hasAllSince(history: History, { owner, row, change }: Mess
   return true
 }
 
-/** Returns the entry of the log after which the device must have received everything. A copy comes without its votes. */
+/**
+ * Returns the log entry after which the device must have received everything to have all votes. Returns undefined for a
+ * copy, or a shared poll, that came without its votes.
+ */
 async function startOf(
   owner: History,
   { source, allVotes }: Message['row'],
@@ -41,7 +44,10 @@ async function holdsAny({ snapshot, records }: History, since: string): Promise<
   return last.some(item => !item || item.createdAt >= since)
 }
 
-/** What was sent between two memberships is in no gap, but a later share can have brought it. */
+/**
+ * Reports whether the account was out of the group since then, and no later share has filled that time. No gap shows
+ * the messages between two memberships.
+ */
 async function wasAway({ rows, did }: History, since: string, sharedAt = ''): Promise<boolean> {
   for await (const { row } of rows.walk(MAIN, rows.count(MAIN) - 1, -1)) {
     if (row.kind === 'message' && row.source.at <= since) break

@@ -17,7 +17,7 @@ import { rosterIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 
 const MAX_DELAY_MS = 3_600_000
-/** A longer roster is uploaded only if no other member has done that. */
+/** A longer roster is uploaded only if no other member has uploaded the same one. */
 const MAX_INLINE_BYTES = 1024
 /** Limits the commits that a new device has to verify. */
 const EPOCHS_PER_BOOKMARK = 200
@@ -25,7 +25,7 @@ const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'NotAccepted']
 
 const hashOf = (bytes: Uint8Array) => toHex(sha256(bytes)).slice(0, 32)
 
-/** Every member stores a bookmark, so the changes of a large group are collected for longer. */
+/** Every member stores a bookmark, so a larger group waits longer to collect its changes. */
 const delayFor = (grants: number) => Math.min(grants ** 2 * 50, MAX_DELAY_MS) * (0.5 + Math.random() / 2)
 
 /** Returns the account's bookmark, if a device of the account has signed it. Throws if that cannot be checked now. */
@@ -78,7 +78,7 @@ export class Bookmarks {
     this.#task.stop()
   }
 
-  /** Stores a bookmark if one is due, or with `early`, if one will be. */
+  /** Stores a bookmark if one is due. With `early`, it does not wait for the delay that collects changes. */
   save(early: boolean): Promise<void> {
     return this.#saving.run(() => this.#save(early))
   }
@@ -130,7 +130,10 @@ export class Bookmarks {
   }
 }
 
-/** Changes when a bookmark is due at once: the user has changed something, or the server may lack a usable one. */
+/**
+ * Returns a hash that changes when a bookmark is due at once: the user has changed something, or the server may lack a
+ * usable bookmark.
+ */
 function occasionIn(snapshot: Snapshot, self: string): string {
   const { changedAt, group, loss, rosterLog } = snapshot
   const devices = group?.peers.filter(leaf => leaf.did === self).map(fingerprint)

@@ -12,7 +12,7 @@ import type { Snapshot } from '../state/snapshot.js'
 import { hasBasis, rosterIn } from '../state/standing.js'
 import type { Welcomed } from './starts.js'
 
-/** The other conversations wait meanwhile. */
+/** The wait for a lookup is short, because the other conversations wait meanwhile. */
 const LOOKUP_PATIENCE_MS = 5000
 const MAX_GROUPS_READ = 3
 
@@ -21,7 +21,7 @@ export type Expected = Welcomed & { isSubgroup: boolean }
 /** The device's other conversations. */
 export interface Groups {
   all(): Iterable<Snapshot> | AsyncIterable<Snapshot>
-  /** Fetches one, and reads its log. Returns undefined unless the account is in it. */
+  /** Fetches a conversation, and reads its log. Returns undefined unless the account is a member. */
   read(convoId: string): Promise<{ view: ConvoView; snapshot: Snapshot } | undefined>
 }
 
@@ -37,7 +37,10 @@ export function mayBeExpected({ protection, signer }: WorkerContext, snapshot: S
   return protection !== 'strict' && isOpen && !hasEnded && !hasBasis(snapshot, signer.did)
 }
 
-/** It looks nobody up before the welcome matches. It throws IdentityUnavailable if it cannot tell now. */
+/**
+ * Returns the welcome if its invitation needs no answer. The inviter is looked up only if the welcome matches a request
+ * or a shared group. Throws IdentityUnavailable if that cannot be decided now.
+ */
 export async function checkExpected(
   context: WorkerContext,
   convoId: string,
@@ -46,7 +49,8 @@ export async function checkExpected(
 ): Promise<Expected | undefined> {
   const { acceptSubgroups, lookups, records } = context
   const { by } = welcomed
-  if (!by || by.did === context.signer.did) return undefined // The own account's welcome is as good as a bookmark.
+  // A welcome from this account is handled like a bookmark instead.
+  if (!by || by.did === context.signer.did) return undefined
   const promptly = (lookup: Promise<boolean>) =>
     within(LOOKUP_PATIENCE_MS, lookup, () => {
       throw undecided('the lookup of an inviter is slow')
@@ -65,7 +69,10 @@ export async function checkExpected(
   return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
 }
 
-/** A stored roster can be out of date either way, even for all of them, and the store can lack the groups in `asked`. */
+/**
+ * Reports whether one accepted group has all of `people`. The likeliest groups are fetched and read again, because a
+ * stored roster can have too many or too few members, and the store can lack the groups in `asked`.
+ */
 async function areFellows({ signer }: WorkerContext, people: string[], groups: Groups, asked: string[]) {
   const others = minus(people, [signer.did])
   const provenIn = (snapshot: Snapshot) => (isGroup(snapshot) ? membersIn(rosterIn(snapshot, signer.did).granted) : [])
@@ -81,7 +88,7 @@ async function areFellows({ signer }: WorkerContext, people: string[], groups: G
   for (const [id] of likeliest.slice(0, MAX_GROUPS_READ)) {
     const { view, snapshot } = (await groups.read(id)) ?? {}
     if (!view || !snapshot || !isGroup(snapshot)) continue
-    // Leaving needs no commit.
+    // The server's list must have them too, because a member can leave without a commit.
     if (minus(others, view.members?.map(({ did }) => did) ?? []).length > 0) continue
     if (snapshot.seq < view.lastSeq) throw undecided('a shared group is not read to its end')
     if (minus(others, provenIn(snapshot)).length === 0) return true

@@ -39,7 +39,7 @@ interface Step {
   to: Charter
   by?: DeviceKey
   header?: Header
-  /** The profile that it carries, if the device could open that. */
+  /** The profile that the commit carries, if the device could decrypt it. */
   profile?: Uint8Array
 }
 
@@ -74,7 +74,7 @@ export class Guard {
     return awaitedKeys(this.state.current.rosterLog).length > 0 || this.starts.awaitsLookup || this.starts.awaitsPath
   }
 
-  /** Notes another device's commit that needed the keys of `before`. */
+  /** Notes another device's commit, which this device has processed with the keys of `before`. */
   async noteCommit(before: Group, after: Group, message: Uint8Array): Promise<Patch> {
     const to = this.charter(after)
     if (!to) return this.#entering([])
@@ -85,7 +85,7 @@ export class Guard {
     return this.#entering([patch, this.#noteRequest(header, by && may(to, by.did, 'profile'))])
   }
 
-  /** Notes a commit that the device has no keys for, or a proposal, which such a commit may refer to. */
+  /** Notes a commit that the device has no keys for, or a proposal that such a commit may refer to. */
   async notePublic(message: Uint8Array, header?: Header): Promise<Patch> {
     const followed = await this.#follow(message)
     if (!followed) return this.#noteRequest(header)
@@ -94,7 +94,7 @@ export class Guard {
     return [patch, publicState(followed.state), this.#noteRequest(header)]
   }
 
-  /** Notes a commit of this device that is in the log. `change` is what it carries. */
+  /** Notes a commit of this device that is in the log. `change` is the queued change that the commit carries. */
   async noteOwnCommit(after: Group, pending: Pending, change?: Queued): Promise<Patch> {
     return this.#entering(await this.#noteOwnCommit(after, pending, change))
   }
@@ -155,7 +155,7 @@ export class Guard {
       const welcomed = charter.members.map(member)
       events.push({ kind: 'commit', gained: [], lost: [], welcomed, by: publicPart(signer) })
     }
-    // A former member may have the profile that its inviter lacks.
+    // The welcome lacks the profile. A returning member may still have it, and then passes it on as if asked.
     const asked = !profile && charter.profileHash === shownProfile(this.state.current, this.#self)?.hash
     return this.#entering([
       this.starts.noteWelcome(joined, seq),
@@ -203,7 +203,10 @@ export class Guard {
     return [this.#record({ kind: 'remove', grants, byUser: true }), this.#changed()]
   }
 
-  /** Notes a removal that goes ahead. When the user asked, the device may not have known of its role or the group yet. */
+  /**
+   * Notes a removal that is being sent, unless noteChange() has noted it. When the user asked for the removal, the
+   * device may not have known the group or its own role yet.
+   */
   noteRemovalOnce(did: string): Patch {
     const isNoted = this.roster.removed.some(({ grant, byUser }) => grant === member(did) && byUser !== undefined)
     return isNoted ? [] : this.noteRemoval([member(did)])
@@ -214,7 +217,10 @@ export class Guard {
     return this.roster.provisional ? this.#record({ kind: 'encrypt' }) : []
   }
 
-  /** Notes that the user has left on this device. If a later membership goes on, the next roster starts in its state. */
+  /**
+   * Notes that the user has left on this device. If the account was added again, the next roster starts in the current
+   * state.
+   */
   noteLeave(): Patch {
     const forgotten = patchEvidence({ offer: undefined, ...NOTHING_VOUCHED, bookmarked: undefined })
     const charter = this.charter()
@@ -226,14 +232,14 @@ export class Guard {
   async approve(shown: Unconfirmed): Promise<void> {
     const { current } = this.state
     const events: Happening[] = [{ kind: 'approve', grants: fromLists(shown) }]
-    // The roster gains only what its state has, and no commit of a plain group changes that state.
+    // The roster gains only grants that are in its state. No commit of a plain group adds any, so they are added here.
     const listed = current.group && !this.charter() ? both(shown.members, current.info.unconfirmed?.members ?? []) : []
     if (listed.length > 0) events.unshift({ kind: 'commit', gained: listed.map(member), lost: [] })
     if (hasStarted(this.roster)) await this.state.update(recorded(current, this.#self, events), this.#changed())
     this.task.wake()
   }
 
-  /** Starts the roster if that is due, and applies the lookups that answer quickly. It wakes the task for the others. */
+  /** Starts the roster if that is due, and applies the lookups that answer quickly. Slower ones wake the task later. */
   async settle(isCaughtUp = true): Promise<void> {
     const { context, state } = this
     if (!this.trust.mayLookUp) return
@@ -247,9 +253,9 @@ export class Guard {
   }
 
   /**
-   * Starts the roster if that is due. Call it before the keys are dropped: after a rejoin, no earlier commit counts.
-   * If the account has been out of the group since, the user's acceptance is for the next welcome. So a `cause` must be
-   * the next commit, and keep the account.
+   * Starts the roster if that is due. Call it before the keys are dropped, because no earlier commit counts after a
+   * rejoin. `cause` is the message that makes the device drop its keys. If it is given, it must be the next commit, and
+   * must keep this account in the group. Otherwise the user's acceptance applies to the next welcome.
    */
   async startInTime(cause?: Uint8Array): Promise<void> {
     if (!this.trust.mayLookUp || !hasBasis(this.state.current, this.#self) || hasStarted(this.roster)) return
@@ -270,7 +276,7 @@ export class Guard {
   async isAdmin(did: string): Promise<boolean> {
     if (this.charter()?.admins.includes(did) === false) return false
     if (!this.roster.granted.includes(admin(did))) await this.settle(false)
-    // An invitation shows no message yet, so the question comes again.
+    // An open invitation shows no message yet, so the role is checked again when the message is released.
     return isUndecided(this.state.current, this.#self) || this.upholdsAdmin(did)
   }
 
@@ -286,7 +292,10 @@ export class Guard {
     return !isNeverPlain(current) || basisOf(current, this.#self).includes(admin(did))
   }
 
-  /** Returns why the group must not receive this, if so. An `invitation` also passes on the roles and leafless members. */
+  /**
+   * Returns the reason why nothing may be sent to the group for this purpose, if any. An `invitation` needs more proof
+   * than a `message`, because it also passes on the roles and the members without a leaf.
+   */
   objection(purpose: 'message' | 'invitation'): CatbirdError | undefined {
     const { group, info } = this.state.current
     const [stranger] = strangersIn(group, info.directWith, this.#self)
@@ -341,7 +350,7 @@ export class Guard {
     const profile = isNew || header?.sealedProfile ? matchProfile(to.profileHash, bytes) : undefined
     const hasProfile = isNew || (profile !== undefined && profile.hash !== this.state.current.profile?.hash)
     const grants = changes.gained.length > 0 || changes.lost.includes(member(this.#self))
-    // Most lookups answer at once, and then the app never shows a doubt.
+    // The signer is checked now. Most lookups answer at once, so the app never shows the new members as unconfirmed.
     const signed = by && (hasProfile || grants) && { by: publicPart(by), verified: await this.trust.checkSender(by) }
     const events: Happening[] = []
     if (hasProfile) events.push({ kind: 'profile', hash: to.profileHash, isNew, ...signed })
@@ -352,13 +361,16 @@ export class Guard {
     ]
   }
 
-  /** Adds the start of an epoch, which comes after the events that `patch` records. */
+  /** Adds `epochAt` to the patch. The epoch starts after the events that `patch` records. */
   #entering(patch: Patch): Patch {
     const { rosterLog = this.state.current.rosterLog } = fieldsOf(patch, this.state)
     return [patch, patchEvidence({ epochAt: rosterLog?.now })]
   }
 
-  /** A request for the profile stays open until a commit carries the profile. To endorse it, the signer needs the role. */
+  /**
+   * A request for the profile stays open until a commit carries the profile. A request for an endorsement stays open
+   * until the signer of such a commit has the right to change the profile.
+   */
   #noteRequest(header?: Header, hasRole = false): Patch {
     const { asked: before = 0 } = this.state.current
     const answered = header?.sealedProfile ? ASK_PROFILE | (hasRole ? ASK_ENDORSEMENT : 0) : 0
@@ -375,7 +387,7 @@ export class Guard {
   }
 }
 
-/** The server cannot have chosen an old state if it is the one to which the device has followed the commits. */
+/** Checks that `group` is the state that the device reached by following the commits. It then cannot be an old one. */
 function reached(followed: Uint8Array | undefined, group: Group): { isFollowed?: true } {
   const state = followed && group.observe?.()
   return state && equal(state, followed) ? { isFollowed: true } : {}

@@ -24,10 +24,10 @@ const MAX_HOLD_MS = 30 * 86_400_000
 /** What one invitation can store in total. */
 const MAX_DORMANT = { senders: 1000, messages: 10_000, bytes: 64 << 20 }
 
-/** A hold is dormant if it began in an invitation that is not accepted yet. It causes no lookup, and does not expire. */
+/** A hold is dormant if it began in an invitation. Until that is accepted, it causes no lookup and never expires. */
 type Kept = Hold & {
   dormant?: { bytes: number }
-  /** Set if it has had a disappearing message. */
+  /** Set if the hold has contained a disappearing message. */
   expiring?: boolean
 }
 
@@ -69,7 +69,7 @@ export class Holds {
     this.#content = new HeldContent(context, state.id, () => this.#records())
   }
 
-  /** Reports whether the device's next message must wait: behind its own held ones, or behind those of an invitation. */
+  /** Reports whether the sender's next message must be held, behind its earlier held messages or an invitation's. */
   delays(sender: DeviceKey): boolean {
     return this.#find(sender) !== undefined || this.#all.some(hold => hold.dormant) || this.#holdsAll
   }
@@ -79,13 +79,13 @@ export class Holds {
     return this.writers.has(did)
   }
 
-  /** Call it before a message of `did` is read. It brings the roster up to date, and first shows what waited for that. */
+  /** Updates the roster, and releases the messages that waited for it. Call it before reading a message of `did`. */
   async prepareFor(did: string): Promise<void> {
     if (!this.admits(did)) await this.guard.settle(false)
     await this.releaseDue()
   }
 
-  /** Shows the messages whose wait has ended, so that the next one does not pass them. */
+  /** Releases the messages whose wait has ended, so that the next message does not overtake them. */
   async releaseDue(): Promise<void> {
     const isDue = ({ dormant, sender }: Kept) => !dormant && this.trust.has(sender) && this.admits(sender.did)
     if (this.state.current.rosterLog !== this.#reviewedWith || this.#all.some(isDue)) await this.#releaseDecided()
@@ -100,14 +100,14 @@ export class Holds {
     }
     if (count([hold]) >= MAX_HELD_PER_DEVICE || (hold.dormant && !this.#hasRoomFor(hold, message)))
       return noteGapAt('unverified', message)
-    // An earlier answer says nothing about this message.
+    // An earlier verdict on the key does not cover this new message, so the key is looked up again.
     if (this.#verdicts.get(hold.id) === 'retired') this.#verdicts.delete(hold.id)
     const key = this.#key(hold, hold.next)
     await this.#content.applyDeletion(message, hold.id)
     this.#content.add({ key, hold: hold.id, item: message })
     const expiring = hold.expiring ?? (meaningOf(message, 0).expiresAt ? true : undefined)
     const dormant = hold.dormant && { bytes: hold.dormant.bytes + message.data.length }
-    // The notice of a deletion needs less proof than its message.
+    // A deletion's notice needs less proof than the deletion, so reading the notices may apply it before its release.
     const deletes = !dormant && meaningOf(message, 0).kind === 'deletion'
     return [
       withWrites(put(key, { ...message, proofSince: this.writers.proofSince(sender.did) })),
@@ -156,7 +156,7 @@ export class Holds {
     const dormant = this.#all.filter(hold => hold.dormant)
     if (dormant.length === 0 || !trust.mayLookUp || (this.#isUndecided && !anyway)) return
     await this.guard.settle(false)
-    await this.readTimers() // An invitation reads none, and a message gets its timer when it is stored.
+    await this.readTimers() // An invitation reads no timers, and a message gets its timer when it is stored.
     // With all verdicts at hand, the messages appear in the order of the log. The holds stay dormant until then, so
     // that a restart collects the verdicts again.
     const lookUp = async ({ sender }: Hold) =>
@@ -182,13 +182,13 @@ export class Holds {
     }
   }
 
-  /** Whether the invitation keeps even the messages of devices that this one knows. */
+  /** Whether the invitation holds all messages, even those from devices that are already verified. */
   get #holdsAll(): boolean {
     const { current } = this.state
     return this.#isUndecided || (!current.info.accepted && hasUnreadTimers(current))
   }
 
-  /** Whether only this device has yet to accept. */
+  /** Whether the account has accepted the invitation, but the user has yet to accept it on this device. */
   get #isUndecided(): boolean {
     const isOpen = this.trust.mayLookUp && this.state.current.info.status !== 'removed'
     return isOpen && isUndecided(this.state.current, this.context.signer.did)
@@ -231,12 +231,12 @@ export class Holds {
     })
   }
 
-  /** Shows or drops the messages of these holds, merged by seq. A hold stops at one that waits for the roster. */
+  /** Shows or drops the messages of these holds, by seq. A hold stops at a message that waits for the roster. */
   async #release(decided: Decided[]): Promise<void> {
     const { state } = this
     for (const { hold, verdict } of decided) {
       if (verdict === 'current' && !this.trust.has(hold.sender)) await this.trust.accept(hold.sender)
-      // The hold may wait for weeks. Its verdict stays true of the signatures, but must not make the key a reader again.
+      // A hold can last for weeks. `retired` keeps its messages valid, but cannot make the key a reader again.
       this.#verdicts.set(hold.id, verdict === 'current' ? 'retired' : verdict)
     }
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {

@@ -18,7 +18,7 @@ function merge(known: Member[], { members, partial, removed = [], admins = [] }:
   for (const did of removed) byDid.delete(did)
   for (const member of members) byDid.set(member.did, member)
   const isAdmin = new Set(admins)
-  // The server's times are finer than these, so equal ones stay in its order.
+  // The server's times are more precise than `joinedAt`, so the stable sort keeps equal ones in the server's order.
   const all = [...byDid.values()]
     .map(member => (isAdmin.has(member.did) === (member.admin ?? false) ? member : { ...member, admin: !member.admin }))
     .sort((a, b) => Number(a.joinedAt > b.joinedAt) - Number(a.joinedAt < b.joinedAt))
@@ -39,12 +39,12 @@ export class MemberList {
     private readonly state: StateView,
   ) {}
 
-  /** The device has missed events. */
+  /** Records a new connection. The device may have missed events before it, so the list may have changed. */
   noteConnected(): void {
     this.#connected = { version: ++this.version }
   }
 
-  /** Takes an entry that was requested during this connection. Its tag can show that the stored list is up to date. */
+  /** Takes an entry of getConvos from this connection. Its tag can show that the stored list is up to date. */
   noteListed({ membersTag: tag, epoch }: Pick<ConvoView, 'membersTag' | 'epoch'>): void {
     const { version } = this
     if (tag === undefined || this.#connected?.version !== version) return

@@ -32,7 +32,7 @@ export class Paths {
     return (this.#last?.retryAt ?? Infinity) < Infinity
   }
 
-  /** Returns the path from `start` up to the epoch `end`, if that is due. `rejoinedAt` is that of the roster's log. */
+  /** Returns the path from `start` to the epoch `end`, if an attempt is due. A new `rejoinedAt` makes one due. */
   async fetch(start: SignedEpoch, end: number, rejoinedAt?: number): Promise<Path | undefined> {
     const { context, convoId } = this
     const occasion = JSON.stringify([start.hash, rejoinedAt])
@@ -54,7 +54,10 @@ export class Paths {
   }
 }
 
-/** Returns undefined unless the server has the bookmark's state. The path ends before a commit that does not continue it. */
+/**
+ * Returns the commits since the bookmark's state, or undefined if the server lacks that state. The path stops before
+ * the first commit that does not follow from the previous ones.
+ */
 async function fetchPath(context: Context, convoId: string, start: SignedEpoch, end: number) {
   const { api, engine } = context
   if (!engine.observe || !engine.follow || start.epoch >= end) return undefined

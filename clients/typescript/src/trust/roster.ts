@@ -18,7 +18,7 @@ import type { Trust } from './trust.js'
 
 /** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */
 const MAX_BLOCKED_MS = 5 * 60_000
-// `blockedSince` may be from an earlier process, so this one must also have seen the failure persist.
+// `blockedSince` may be from an earlier process, so the failure must also have lasted this long in this process.
 const MIN_BLOCKED_HERE_MS = 5000
 const STALL_CHECK_MS = 1000
 
@@ -128,7 +128,10 @@ export class Roster {
     return this.#adopt(await this.context.wait(() => this.trust.members.fetch()))
   }
 
-  /** Like refresh, but shares the request since invalidate(). Reports whether the creator and the consent still hold. */
+  /**
+   * Like refresh, but reuses a list that was requested since invalidate(). Reports whether the stored creator is still
+   * an admin, and the server still has this account's acceptance.
+   */
   async update(): Promise<boolean> {
     const fetched = await this.context.wait(() => this.trust.members.current())
     await this.#adopt(fetched)
@@ -176,9 +179,9 @@ export class Roster {
   }
 
   /**
-   * Reports whether a refused commit deserves another try. Leaving does not change the epoch, so it can make a
-   * prepared commit invalid. So can a restore, after which an epoch is used again. A second refusal with the same
-   * members is final.
+   * Reports whether a refused commit should be tried again. A member who leaves does not change the epoch, but can make
+   * a prepared commit invalid. So can a restore, after which an epoch number is used again. A second refusal with the
+   * same members is final.
    */
   async mayExplainRefusal(): Promise<boolean> {
     this.invalidate()
@@ -220,7 +223,7 @@ export class Roster {
     return this.#leafless.dids
   }
 
-  /** Returns the leaves that a commit removes in passing. It reveals no content, so unverified leaves can stay. */
+  /** Returns the leaves that any commit also removes. A commit reveals no content, so unverified leaves can stay. */
   async unwantedInCommit(group: Group): Promise<Leaf[]> {
     const unlisted = await this.unlisted(group)
     return [...new Set([...unlisted, ...((await this.trust.checkPeers(group.peers))?.rejected ?? [])])]
@@ -256,11 +259,11 @@ export class Roster {
     this.invalidate() // No event says that an invitee has accepted.
     const { members } = await this.context.wait(() => this.trust.members.current())
     const failing = await this.trust.lookUpAgain(peers, overdue(members))
-    // That attempt may have met a rate limit.
+    // The new lookups may have hit a rate limit, which has a larger budget.
     return failing.filter(leaf => this.#stalls.isOverdue(leaf, isInvitee(members, leaf.did)))
   }
 
-  /** If its own key cannot be looked up either, the fault may be on this device's side, and removing others would not help. */
+  /** Looks up this device's own key. If that fails too, the fault may be local, and removals would not help. */
   #canLookUp(): Promise<boolean> {
     return this.context.wait(({ lookups, signer }) =>
       lookups.ask(signer).then(

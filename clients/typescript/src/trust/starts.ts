@@ -25,7 +25,7 @@ import { Paths } from './paths.js'
 import type { Predecessor } from './predecessor.js'
 import type { Trust } from './trust.js'
 
-/** How long an accepted invitation waits for its signer's lookup. An account that is deactivated never answers. */
+/** How long an accepted invitation waits for its signer's lookup, which always fails for a deactivated account. */
 export const INVITER_PATIENCE_MS = 10_000
 
 /** What a welcome to a protected conversation shows. */
@@ -43,7 +43,7 @@ export function readWelcome({ group, signer, extension }: Joined, seq: number, s
   return { grants: grantsOf(charter), by: signer && publicPart(signer), profile, seq }
 }
 
-/** Decides what a device without a roster starts one from. The methods that start with "note" return a patch. */
+/** Decides which data a device starts a roster from. The methods that start with "note" return a patch. */
 export class Starts {
   #waitingSince?: number
   readonly #paths: Paths
@@ -120,7 +120,10 @@ export class Starts {
     return patchEvidence({ offer: seed, info, ...(profile && { profile }) })
   }
 
-  /** Notes a welcome that the device has used. A server that does not know of the protection hands it out at once. */
+  /**
+   * Notes a welcome that the device has used. A server that is unaware of the protection hands out the welcome before
+   * the account has accepted.
+   */
   noteWelcome(joined: Joined, seq: number): Patch {
     const { current } = this.state
     if (hasBasis(current, this.#self)) return []
@@ -132,7 +135,8 @@ export class Starts {
     const { current } = this.state
     if (current.rosterLog?.lacksRemovals) return []
     if (hasStarted(this.#roster) && !this.#roster.provisional) return []
-    // The server may have made up the link. Its predecessor's members must not get to join those of the bookmark.
+    // The server may have invented the link to a predecessor. If the bookmark names another link or none, it is
+    // ignored, so that the predecessor's members are not merged with the bookmark's.
     const linked = inheritsFrom(current)
     if ((linked ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
     const link = replaces !== undefined && linked === undefined && noteInheritance(replaces)
@@ -148,13 +152,13 @@ export class Starts {
     return patchEvidence({ offer: this.#accepted({ ...shown, endedAt: undefined }, explicitly) })
   }
 
-  /** Notes that the user accepts an invitation that has ended. That proves who has written, and leaves no roster. */
+  /** Notes that the user accepts an invitation that has ended. Its messages then count, but no roster remains. */
   noteLateAcceptance(seed: Seed, isRejected: boolean): Patch {
     if (hasStarted(this.#roster) || this.state.current.info.status !== 'removed') return []
     return this.#record([startFrom(this.#accepted(seed, true), isRejected), { kind: 'leave' }])
   }
 
-  /** A message accepts an invitation. So does any other change, if the account has accepted already. */
+  /** Sending accepts an invitation. If another device has already accepted, so does any change except leaving. */
   noteChange({ kind }: Change): Patch {
     const { current } = this.state
     const accepts = current.info.accepted
@@ -184,7 +188,7 @@ export class Starts {
   get isNew(): boolean {
     const { current } = this.state
     const grants = hasStarted(this.#roster) ? this.#roster.granted : current.vouched
-    // The account's other device has just created it, and has invited nobody yet.
+    // A roster with only this account still counts as new: another of its devices has just created the conversation.
     const isAlone = grants?.every(grant => !grant.startsWith(member('')) || grant === member(this.#self))
     return current.info.messageCount === 0 && (isAlone ?? !hasBasis(current, this.#self))
   }
@@ -199,7 +203,8 @@ export class Starts {
     const passedOn = before.offer?.kind === 'successor' ? before.offer.grants : before.vouched
     const grants = hasStarted(roster) ? roster.granted : (passedOn ?? [])
     const provisional = !hasStarted(roster) || roster.provisional
-    // An addition to the other group cannot be replayed here, so only its locks matter. Its times mean nothing here.
+    // Only the locked removals are inherited, because an addition to the predecessor cannot be replayed here. Their
+    // times are reset, because each conversation counts its own.
     const locked = roster.removed.filter(old => old.lockedAt !== undefined)
     const removed = locked.map(({ grant }) => ({ grant, at: 0, byUser: 0, lockedAt: 0 }))
     const log = this.state.current.rosterLog ?? NO_LOG
@@ -208,7 +213,10 @@ export class Starts {
     return [link, patchEvidence({ rosterLog, offer: this.#accepted({ kind: 'successor', grants, provisional }) })]
   }
 
-  /** Starts the roster once the device has a state for it. Until `isCaughtUp`, an invitation waits for its own welcome. */
+  /**
+   * Starts the roster once the device has a protected state. Without `isCaughtUp`, the device must first have reached
+   * the invitation's welcome.
+   */
   async run(isCaughtUp: boolean): Promise<void> {
     const { state } = this
     await this.#inherit()
@@ -239,7 +247,7 @@ export class Starts {
 
   async #applyVouched(): Promise<void> {
     const { vouchedIn } = this.state.current
-    // The roster starts only afterwards, so that the app asks no question that the commits answer.
+    // The path is fetched before the roster starts, so that the app does not ask about members that the commits prove.
     const path = await this.#fetchPath()
     const { current } = this.state
     const { vouched } = current
@@ -247,10 +255,10 @@ export class Starts {
     if (current.vouchedIn?.hash !== vouchedIn?.hash) return this.#applyVouched()
     const roster = this.#roster
     const event = { kind: 'bookmark', grants: vouched, former: vouchedIn?.former } as const
-    // A start counts from where the device has joined. The second event adds what the state has gained since.
+    // The first event starts the roster in the state where the device joined. The second adds the later grants.
     const events: Happening[] = hasStarted(roster) ? [] : [event, event]
     if (hasStarted(roster) && both(vouched, this.#provable).length > 0) events.push(event)
-    // These count once. In `vouched`, they would count again after the removal of their signer.
+    // The path's grants apply only once. In `vouched`, they would count again after their signer's removal.
     const gained = path ? minus(both(retrace(vouched, path, roster, this.#self), this.#provable), vouched) : []
     if (gained.length > 0) events.push({ kind: 'bookmark', grants: gained })
     const added = membersIn(gained)
@@ -273,7 +281,7 @@ export class Starts {
     )
   }
 
-  /** Returns undefined while the lookup may still answer, and then wakes the task in time. */
+  /** Reports whether the inviter's key is rejected. Returns undefined while the lookup may still answer. */
   async #isRejected({ by }: Seed): Promise<boolean | undefined> {
     const verified = by ? await this.trust.checkSender(by) : true
     const waited = performance.now() - (this.#waitingSince ??= performance.now())

@@ -48,7 +48,7 @@ export class Trust implements KeyHolder {
     this.#watch = new PeerWatch(context, state.id, this.members)
   }
 
-  /** Whether the user has accepted the conversation, which sending also does. Lookups reveal the device to the inviter. */
+  /** Whether keys may be looked up. Lookups reveal the device to the inviter, so the user must first accept or send. */
   get mayLookUp(): boolean {
     const { info, outbox } = this.state.current
     return info.accepted || outbox.some(change => change.kind === 'send')
@@ -91,7 +91,8 @@ export class Trust implements KeyHolder {
       if (verdict?.verified) await this.accept(sender)
       return verdict && standingOf(verdict) !== 'rejected' ? true : undefined
     }
-    // An answer that is too late for this message still keeps the next ones from passing it.
+    // A lookup that answers too late for this message still accepts the key. Later messages then release the held one
+    // instead of overtaking it.
     lookups.ofSender(sender).then(
       late => late === 'current' && this.#keys.add(fingerprint(sender)),
       () => undefined,
@@ -167,8 +168,8 @@ export class Trust implements KeyHolder {
   }
 
   /**
-   * Forgets the keys that were rejected since their last lookup. Call it only after reading the log to its end: they
-   * stay valid for the entries up to there.
+   * Forgets the keys that were rejected since their last lookup. Call it only after reading the log to its end, because
+   * the keys stay valid for the entries up to there.
    */
   async dropRevoked(peers: Leaf[]): Promise<void> {
     const { verdicts } = this.context.lookups
@@ -182,7 +183,10 @@ export class Trust implements KeyHolder {
     }
   }
 
-  /** A new device has the members of all conversations to look up. A slow host keeps its turn only briefly. */
+  /**
+   * Verifies a leaf when its turn comes, because a new device must look up the members of all conversations. A slow
+   * lookup gives up its turn after PATIENCE_MS.
+   */
   async #verifyInTurn(leaf: Leaf): Promise<boolean | undefined> {
     const turn = this.context.api.pace.lookup(this.state.id)
     if (turn.ready) await turn.ready
@@ -238,7 +242,7 @@ export class Trust implements KeyHolder {
     return doubts
   }
 
-  /** Lookups in the background change only the keys in memory. */
+  /** Requests a save from the task, because background lookups change the keys only in memory. */
   #requestSave(): void {
     this.state.mailbox
       .request(() => this.#save())

@@ -15,7 +15,7 @@ type Effects = Pick<Pending, 'completes' | 'rotates' | 'profile'>
 
 /** Makes commits, and stores each as the pending request. */
 export class Commits {
-  /** The request for the profile that this device's commits have last made. */
+  /** The value of #profileRequest when this device last made a commit. */
   #askedFor?: string
 
   constructor(private readonly parts: Parts) {}
@@ -25,12 +25,15 @@ export class Commits {
     return request !== undefined && request !== this.#askedFor
   }
 
-  /** No member has read the commit's request for the profile, so that is due again. */
+  /** Records that the server refused the commit, so its request for the profile must be made again. */
   commitRefused(): void {
     this.#askedFor = undefined
   }
 
-  /** An answer may have come from a member who was unconfirmed, or may be lost in a restore. Then it is a new request. */
+  /**
+   * Identifies the current request for the profile. It changes when the members become confirmed or the device rejoins,
+   * because an earlier answer may have come from an unconfirmed member, or been lost in a restore.
+   */
   get #profileRequest(): string | undefined {
     const { amendments, guard, state } = this.parts
     const hash = amendments.lackedProfile
@@ -44,7 +47,7 @@ export class Commits {
     await this.commit(group, await this.parts.roster.unwantedInCommit(group), change)
   }
 
-  /** Reports whether all leaves may read what follows. Otherwise it prepares their removal, or wakes the task in time. */
+  /** Reports whether all leaves may read the next message. If not, it prepares their removal or schedules a retry. */
   async clearReaders(group: Group): Promise<boolean> {
     const { roster } = this.parts
     const unwanted = await roster.unwantedInMessage(group)
@@ -54,7 +57,10 @@ export class Commits {
     return false
   }
 
-  /** The next commit reports a loss. So does a repeated addition, because new members cannot read earlier commits. */
+  /**
+   * Returns the options of a commit, with the report of a loss if one is due. A repeated addition always reports the
+   * loss, because the new members cannot read earlier commits.
+   */
   options(protection: CommitOptions = {}, addition?: Queued): CommitOptions {
     const { context, state } = this.parts
     const { loss } = state.current

@@ -38,9 +38,9 @@ export class Encryption {
     const proof = expiresIn === undefined ? await proofFor(context, change, again) : undefined
     const first = change.kind === 'resend' && sending?.deletes ? await stamps.repeat(change.position) : undefined
     const stamped = first ?? (sending?.deletes === undefined ? undefined : await stamps.request(sending.deletes))
-    // The user may have removed somebody during that request.
+    // The user may have removed somebody while the stamp was requested.
     if (sending?.deletes !== undefined && guard.objection('message')) return
-    if (!outbox.find(key)) return // The user has deleted it in the meantime.
+    if (!outbox.find(key)) return // The user has deleted the message in the meantime.
     const content = { sender: context.signer.did, data, typed: sending && (true as const), createdAt: '' }
     const [link, numbered] = linkFor(state.current, change, content, state.now())
     const { group: after, message } = await group.encrypt(

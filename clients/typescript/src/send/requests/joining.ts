@@ -26,7 +26,7 @@ export class Joining {
     const initialMembers = clearance.stillWanted(change).filter(did => did !== signer.did)
     const { directWith = change.directWith } = state.current.info
     await state.ensure(membership.direct(directWith))
-    await context.wait(device => device.api.session.accessToken()) // for the server's time and features
+    await context.wait(device => device.api.session.accessToken()) // A session provides the server's time and features.
     const group = await engine.createGroup(signer, state.id, api.session.now())
     const wasProtected = isNeverPlain(state.current)
     const insists = change.protect === true || wasProtected || level === 'required' || level === 'strict'
@@ -56,7 +56,7 @@ export class Joining {
     await commits.stage(commit, { method: 'createConvo', input }, { completes: change.key, rotates: true, profile })
   }
 
-  /** Returns false if it has to wait. */
+  /** Prepares the commit that adds accounts. Returns false if the change has to wait. */
   async add(group: Group, change: Of<'add'>): Promise<boolean> {
     const { amendments, clearance, commits, guard, outbox, protection, roster, state } = this.parts
     roster.invalidate() // A cached member may have just left.
@@ -89,7 +89,7 @@ export class Joining {
     return true
   }
 
-  /** With or without a commit, the next step checks the message's readers again. */
+  /** Prepares a commit that adds members' missing devices, if any. The next step checks the message's readers again. */
   async addBack(group: Group): Promise<void> {
     const { addBack, amendments, commits, context, guard, state } = this.parts
     const found = await addBack.find(group)
@@ -110,7 +110,10 @@ export class Joining {
     await commits.stageCommit(await joiner.createExternalCommit(commits.options(amendments.joinOptions())))
   }
 
-  /** Retries while a PDS is down. Then it rejects the change or, if the change allows that, goes on without the account. */
+  /**
+   * Fetches the invitees' key packages. If a PDS stays down for INVITATION_PATIENCE_MS, the change is rejected, or with
+   * `allowMissing`, continues without that account's key packages.
+   */
   async #invite(change: Of<'create' | 'add'>, invitation: Omit<Invitees, 'skipUnverified'>) {
     const { context, outbox } = this.parts
     if (this.#invitation?.change !== change) this.#invitation = { change, startedAt: performance.now() }

@@ -32,7 +32,8 @@ export class MemberRequests {
     if (!hasLeft && group.extension && !guard.mayRemove(change.did)) return this.#evictAbsentAdmin(change)
     if (!change.lostAt) await state.ensure(guard.noteRemovalOnce(change.did))
     if (hasLeft) return commits.commit(group, remove, change, amendment)
-    // A successor whom the group does not list yet. No commit of this device could name the next one.
+    // The target may be a new admin whom the server has chosen, and whom the group does not list as one yet. No commit
+    // of this device could name the next admin.
     const isOnlyAdmin = group.extension && roster.admins.join() === change.did
     if (isOnlyAdmin && !roster.present.includes(change.did)) return this.#evictAbsentAdmin(change)
     const commit = await group.commit([], remove, await commits.optionsToRemove(group, remove, amendment))
@@ -62,13 +63,13 @@ export class MemberRequests {
     return state.current.pending !== undefined
   }
 
-  /** What the change takes away counts at once, whatever the server answers. */
+  /** A role or a permission that the change removes leaves the roster at once, whatever the server answers. */
   async #changeRoles(group: Group, remove: Leaf[], change: Of<'configure'>): Promise<void> {
     const { amendments, commits, context, guard, state } = this.parts
     const amendment = amendments.configure(group, change)
     const closed = ACTIONS.filter(action => change.policy?.[action] === 'admins').map(open)
     const taken = change.dismiss === undefined ? closed : [admin(change.dismiss)]
-    // The commit counts only with this account's role.
+    // This account's own admin role stays until the commit, because the commit is valid only with that role.
     await state.ensure(guard.noteRemoval(minus(both(taken, guard.roster.state), [admin(context.signer.did)])))
     await commits.commit(group, remove, change, amendment)
   }

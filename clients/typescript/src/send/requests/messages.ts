@@ -43,7 +43,8 @@ export class MessageRequests {
       throw notSharing()
     } else if (change.kind === 'resend' && !repetitions.couldAllRead(group, change)) {
       const refusal = new CatbirdError('NotAuthorized', 'the group has other members or devices now')
-      await outbox.finish(change, [], change.forRejoined ? undefined : refusal) // A rejoined device has a gap.
+      // A repetition for a rejoined device ends without an error, because that device shows a gap.
+      await outbox.finish(change, [], change.forRejoined ? undefined : refusal)
     } else if (await protection.isProven(group, 'message')) {
       if (addBack.isDue(group, change)) await joining.addBack(group)
       else if (change.kind === 'send')

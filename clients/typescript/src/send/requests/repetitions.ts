@@ -19,7 +19,8 @@ export class RepetitionRequests {
   /** Finishes a repetition whose content is gone, and reports whether it did. */
   async dropIfErased(change: Of<'resend'>): Promise<boolean> {
     const { context, outbox } = this.parts
-    await context.wait(async () => context.messages.index?.caughtUp()) // The log may have had its deletion.
+    // The log may have contained the message's deletion, which the index must apply first.
+    await context.wait(async () => context.messages.index?.caughtUp())
     const item = await context.messages.read(change.position)
     const withdrawn = isWithdrawn(item, context.api.session.now())
     if (!withdrawn && !item.erased) return false
@@ -32,7 +33,7 @@ export class RepetitionRequests {
     const { context, encryption } = this.parts
     const item = await context.messages.read(change.position)
     const expiresIn = secondsLeft(item, context.api.session.now())
-    if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops it.
+    if (item.erased || (expiresIn ?? 1) <= 0) return // The next step drops the change.
     await encryption.encrypt(group, change, item.data, item.typed && { ...item.sending, expiresIn }, expiresIn)
   }
 
@@ -55,7 +56,7 @@ export class RepetitionRequests {
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
-    // New devices of release 0.3 drop a message with the time of its original, so only a disappearing one has it.
+    // New devices of release 0.3 drop a copy that has `firstSent`, so only a disappearing message includes that field.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
     const sending = item.typed && { attachments, silent: kind === 'edit' || directWith === undefined, expiresIn }
@@ -65,7 +66,10 @@ export class RepetitionRequests {
     })
   }
 
-  /** A restore can bring back a removed member, and a PDS can add a device. Neither must get what it could not read. */
+  /**
+   * Reports whether all current leaves could read the original. A restore can bring back a removed member, and a PDS
+   * can add a device. Neither may get the repetition of a message that it could not read.
+   */
   couldAllRead(group: Group, { position, forRejoined }: Of<'resend'>): boolean {
     const { state } = this.parts
     return couldAllRead(group, forRejoined ? readersOf(state.current) : state.current.readers, position)
