@@ -161,14 +161,20 @@ test('unread messages', async t => {
       await readAll()
       let resume = () => {}
       const paused = new Promise<void>(resolve => (resume = resolve))
+      let late = ''
       await whileClosed(async () => {
         const middle = (await chat.entry((await post('Early', 65)).at(-1)!))!.seq!
-        await post('Late', 65)
+        late = (await post('Late', 65))[19]
         const isSecondPage = (url: URL) => Number(url.searchParams.get('sinceSeq')) > middle
         await bob.route(isSecondPage, route => paused.then(() => route.fallback()))
       })
       await bob.getByText('Loading new messages…').waitFor()
-      await message(bob, 'Late 20.').waitFor()
+      // The page need not show the end of the first page, because it stands at the first unread message.
+      await message(bob, 'Early 1.').waitFor()
+      await becomes(
+        () => bob.evaluate(([id, late]) => me.conversation(id).entry(late).then(Boolean), [chat.id, late]),
+        true,
+      )
       await box(bob).fill('Gym closed')
       await box(bob).press('Enter')
       await message(bob, 'Gym closed').waitFor()
