@@ -88,7 +88,7 @@ install-servers:
 	@CGO_ENABLED=0 go run -trimpath ./test/withservers -- true
 
 # Each of these targets can run alone.
-LONG_TESTS := lint site model test-chart test-kubernetes test-pods test-client-long test-web test-simulation test-dishonest test-pds \
+LONG_TESTS := lint site model test-chart test-kubernetes test-pods test-client-long test-web test-slow test-simulation test-dishonest test-pds \
 	test-week test-host test-systemd test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
 	test-browsers test-phones test-runtimes test-bench soak
 test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
@@ -136,6 +136,12 @@ site: ## Build the manual as a site with search into tools/site/dist, and check 
 
 test-web: client-js demo-race site
 	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) test
+
+.PHONY: test-slow
+test-slow: demo-race site
+	@LONG=1 $(MAKE) --no-print-directory client-js
+	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:slow
+	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) run --silent test:slow
 
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
 .PHONY: pds test-pds test-week pds-network test-unifiedpush

@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // Which code opens which automatic backup, and what a backup does without room.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

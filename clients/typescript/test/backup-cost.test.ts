@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // What the automatic backup of a long conversation uploads, and what restoring it requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // A sender learns who cannot read a message, and a new device learns that it has missed some.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // How conversations end and age: blocks, returning accounts, long absences and forgetting.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

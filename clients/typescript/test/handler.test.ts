@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 import assert from 'node:assert/strict'
 import { fork } from 'node:child_process'
 import { once } from 'node:events'

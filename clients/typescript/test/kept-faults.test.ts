@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import type { Attachment, Options } from '@catbird/client'

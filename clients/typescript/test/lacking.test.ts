@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // A device that lacks a profile or some history takes it from a backup, and erases nothing for the others.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

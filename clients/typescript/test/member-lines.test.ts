@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // The entries about members follow the commits, whenever the device reads them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

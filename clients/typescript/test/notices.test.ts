@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // A deletion reaches a device that cannot read its message.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

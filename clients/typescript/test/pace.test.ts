@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // Counts the requests and writes of a device. The server has its default rate limit.
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'

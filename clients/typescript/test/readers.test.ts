@@ -1,4 +1,4 @@
-// tier: more
+// tier: long, slow
 // The server cannot add a reader through links, new devices, bookmarks, invitations or changes that it does not store.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

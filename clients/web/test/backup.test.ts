@@ -1,3 +1,4 @@
+// tier: long, slow
 // The automatic backup, from its offer to a new phone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

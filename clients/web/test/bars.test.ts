@@ -1,3 +1,4 @@
+// tier: long, slow
 // One bar shows at a time, and only to those whom it concerns. The archive hides nothing that needs the user.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // Polls, pins, mentions, styles, voice notes, the gallery and announcements.
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
 import assert from 'node:assert/strict'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // Photos wait in the outbox, stay on the device, and go into backups.
 import assert from 'node:assert/strict'
 import { stat } from 'node:fs/promises'

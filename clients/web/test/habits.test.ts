@@ -1,3 +1,4 @@
+// tier: long, slow
 // What people expect of an app on a phone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

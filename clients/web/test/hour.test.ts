@@ -1,3 +1,4 @@
+// tier: long, slow
 // Counts the requests of the app and its worker in the busiest hour of the daily user of docs/sizing.md, without the pauses.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // The app installs, starts without its host, and updates itself.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'

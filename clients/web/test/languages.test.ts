@@ -1,3 +1,4 @@
+// tier: long, slow
 // Choosing a language, keeping it offline and in the service worker, and following the time zone.
 import assert from 'node:assert/strict'
 import { cp, mkdtemp, readFile, rename, rm, utimes, writeFile } from 'node:fs/promises'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // An invitation link, from its dialog to the group, with both apps' notifications.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

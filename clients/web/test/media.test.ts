@@ -1,3 +1,4 @@
+// tier: long, slow
 // Pictures, videos and sounds, from the composer to the other side.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'

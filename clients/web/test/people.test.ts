@@ -1,3 +1,4 @@
+// tier: long, slow
 // Names and faces, links that start a chat, the names of devices, and reading a request.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

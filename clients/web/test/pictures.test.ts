@@ -1,3 +1,4 @@
+// tier: long, slow
 // Plays the scenes of the pictures in docs/web.md, and saves them to build/shots/. With UPDATE=1, it replaces those in docs/.
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // The app says little, and only what people can read and act on.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // What phones and unusual browsers do to the app.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

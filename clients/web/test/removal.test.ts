@@ -1,3 +1,4 @@
+// tier: long, slow
 // One person has one name, and a removal is complete.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

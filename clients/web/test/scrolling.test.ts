@@ -1,3 +1,4 @@
+// tier: long, slow
 // The timeline of long conversations.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // Searching messages, from a tab that does not run the device.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // Text as people type it: in any direction, and without waiting for the app.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // What phones and their vendors do to notifications: Safari's rules, subscriptions that end, and a closed app.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

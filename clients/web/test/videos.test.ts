@@ -1,3 +1,4 @@
+// tier: long, slow
 // What a video loses and keeps on its way, and files that are too large.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // The viewer for pictures, on a phone's screen.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
