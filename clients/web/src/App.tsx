@@ -6,7 +6,7 @@ import { loadDetails } from './details/load.js'
 import { resumeSending } from './drafts/draft.js'
 import { DropTarget } from './drafts/DropTarget.js'
 import { Inbox } from './inbox/Inbox.js'
-import { Notices } from './inbox/Notices.js'
+import { Banners } from './inbox/Banners.js'
 import { EndedLinks } from './join/EndedLinks.js'
 import { Join } from './join/Join.js'
 import { RequestsContext, useLoadedRequests } from './join/requests.js'
@@ -31,7 +31,7 @@ import { PartProblem, usePart } from './ui/Part.js'
 interface Props extends Omit<Shell, 'show' | 'hide'> {
   me: Catbird
   /** A banner that takes priority over all others. */
-  notice?: ComponentChildren
+  banner?: ComponentChildren
   /** A further dialog. */
   children?: ComponentChildren
 }
@@ -39,7 +39,7 @@ interface Props extends Omit<Shell, 'show' | 'hide'> {
 const loadHelp = async () => (await fetch('help.html')).blob()
 
 /** The list of conversations beside one pane. A narrow window shows one of them at a time. */
-export function App({ me, notice, children, ...actions }: Props) {
+export function App({ me, banner, children, ...actions }: Props) {
   const session = useNamedSession(me, actions.account)
   const route = useRoute()
   const requests = useLoadedRequests(me)
@@ -60,7 +60,7 @@ export function App({ me, notice, children, ...actions }: Props) {
         <RequestsContext.Provider value={requests}>
           <OneBar showsChat={route.startsWith(routeOf(''))}>
             <main class="app">
-              <Notices>{notice}</Notices>
+              <Banners>{banner}</Banners>
               <Inbox route={route} />
               <Pane route={route} />
             </main>

@@ -158,7 +158,7 @@ export function Client({ account, problem, pending, onOpen }: Props) {
           account={account}
           signOut={signOut}
           perform={perform}
-          notice={trouble && <Trouble error={trouble} onExplain={explain} />}
+          banner={trouble && <Trouble error={trouble} onExplain={explain} />}
         >
           {trouble && ![explained, 'SignedOut'].includes(trouble.code) && (
             <Failure

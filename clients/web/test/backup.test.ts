@@ -1,5 +1,5 @@
 // tier: long, slow
-// The automatic backup, from its offer to a new phone.
+// The automatic backup, from its banner to a new phone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
@@ -9,7 +9,7 @@ import { button, dialog, log, say, show } from './chat-support.js'
 import { Demo, screenshots, watchedContext } from './support.js'
 import { setWindow, usePushService, WITH_WORKER } from './worker-support.js'
 
-const banner = (page: Page, text: string) => page.locator('.app-notice:visible', { hasText: text })
+const banner = (page: Page, text: string) => page.locator('.app-banner:visible', { hasText: text })
 const RISK = 'If you lose your device and have no backup, you can lose the history of 1 chat.'
 const backups = (page: Page) => page.getByRole('list', { name: 'Backups' }).locator('strong')
 
@@ -44,7 +44,7 @@ test('the automatic backup', async t => {
     await bob.evaluate(id => me.conversation(id).post('Nobody can send this again'), direct)
     await banner(bob, RISK).waitFor()
     assert.deepEqual(await banner(bob, RISK).getByRole('button').allInnerTexts(), ['Set up', 'No backup', ''])
-    await screenshots(bob, 'backup-offer')
+    await screenshots(bob, 'backup-banner')
     await press(bob, 'No backup')
     await banner(bob, RISK).waitFor({ state: 'detached' })
     await bob.context().close()
@@ -230,7 +230,7 @@ test('after a theft', async t => {
   })
 })
 
-test('the warning about a lost device does not hide the offer of notifications', async t => {
+test('the warning about a lost device does not hide the button for notifications', async t => {
   const [demo, service] = await Promise.all([Demo.start({ HISTORY_QUOTA_BYTES: '1000000' }), startPushService()])
   t.after(() => {
     service.close()

@@ -9,7 +9,7 @@ import { press, row } from './actions.js'
 import { box, button, createGroup, dialog, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'
 
-const bars = (page: Page) => page.locator('.app-notice, .chat-bar')
+const bars = (page: Page) => page.locator('.app-banner, .chat-bar')
 const dismiss = (page: Page) => button(bars(page), 'Dismiss').click()
 
 async function showsOnly(page: Page, text: string): Promise<void> {
@@ -91,7 +91,7 @@ test('the bars of a club of 13', async t => {
     await alice.evaluate(id => me.conversation(id).post('Something to share'), club)
     await demo.open('bob', { device: 'tablet' })
     await alice.waitForFunction(id => me.conversation(id).info.toShareWith, club)
-    await showsOnly(alice, 'no device in this conversation') // An offer does not hide the warning.
+    await showsOnly(alice, 'no device in this conversation') // A suggestion does not hide the warning.
     await dismiss(alice)
     await showsOnly(alice, 'may be missing for')
     await dismiss(alice)

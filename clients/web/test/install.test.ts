@@ -39,7 +39,7 @@ test('the installed app', async t => {
     await utimes(join(host, name), time, time)
   }
   const runs = (version: number) => page.waitForFunction(version => Reflect.get(window, 'version') === version, version)
-  const offer = page.getByText('A new version of Catbird is ready.')
+  const banner = page.getByText('A new version of Catbird is ready.')
 
   await t.test('has a manifest with icons, and no second Trusted Types policy', async () => {
     const { errors, data } = await cdp.send('Page.getAppManifest')
@@ -93,7 +93,7 @@ test('the installed app', async t => {
       return installing?.state ?? 'redundant'
     })
     assert.equal(state, 'redundant')
-    assert.equal(await offer.count(), 0)
+    assert.equal(await banner.count(), 0)
   })
 
   const replyWithFullStorage = async () => {
@@ -115,7 +115,7 @@ test('the installed app', async t => {
     await replyWithFullStorage()
     await upload('main.js', 2)
     await setWindow(page, 'focused')
-    await offer.waitFor()
+    await banner.waitFor()
     await screenshots(page, 'update')
     await setWindow(page, 'hidden')
     await press(page, 'Update')
@@ -126,7 +126,7 @@ test('the installed app', async t => {
     await runs(2)
     await button(page, 'Remove list.txt').click()
     assert.equal(await box(page).inputValue(), 'Half a thought')
-    assert.equal(await offer.count(), 0)
+    assert.equal(await banner.count(), 0)
   })
 
   await t.test('updates on request, also over a quote that the user gives up, and keeps one version', async () => {

@@ -60,7 +60,7 @@ test('notifications', async t => {
 
   await t.test('are offered once there is a conversation', async () => {
     await button(bob, 'Turn on notifications').waitFor()
-    await screenshots(bob, 'notifications-offer')
+    await screenshots(bob, 'notifications-button')
     await press(bob, 'Turn on notifications')
     await becomes(() => bob.evaluate(() => me.pushSubscribed()), true)
   })

@@ -7,7 +7,7 @@ import { heading, openSettings, press, row, signOut, storedFor } from './actions
 import { box, button, createGroup, dialog, drawPicture, message, say, show } from './chat-support.js'
 import { Demo, screenshots, SIZES } from './support.js'
 
-const banners = (page: Page) => page.locator('.app-notice:visible')
+const banners = (page: Page) => page.locator('.app-banner:visible')
 const toList = (page: Page) => page.evaluate(() => void (location.hash = ''))
 
 /** Notes each raw id that the page ever has. With `localStorage.slow`, it finds no handle until `answer()`. */
@@ -128,7 +128,7 @@ test('a quiet app', async t => {
   })
 
   await t.test('the question about a new device also answers its request for the history', async () => {
-    await screenshots(phone, 'history-offer')
+    await screenshots(phone, 'history-banner')
     await press(alice, 'Dismiss')
     await press(phone, 'Get history') // The request brings the question back.
     await press(alice, 'Yes')

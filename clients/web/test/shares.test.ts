@@ -82,7 +82,7 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
   await gap.waitFor()
   const bar = alice.getByRole('region', { name: 'Earlier messages' })
   await bar.getByText('may be missing for bob').waitFor()
-  await screenshots(alice, 'share-offer')
+  await screenshots(alice, 'share-bar')
   await button(bar, 'Share earlier messages').click()
   await bar.waitFor({ state: 'detached' })
   await seesHistory(phone)

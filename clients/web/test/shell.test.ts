@@ -89,7 +89,7 @@ test('a phone shows one pane, and the back button leads to the list', async () =
   await heading(alice, 'Climbing')
 })
 
-test('a notice appears while the device is offline', async () => {
+test('a banner appears while the device is offline', async () => {
   await bob.context().setOffline(true)
   await bob.getByText('You are offline').waitFor()
   await screenshots(bob, 'offline')
@@ -146,7 +146,7 @@ test('a new device is announced, and gets the history after both compare a code'
   await press(phone, 'Get history')
   await phone.getByText('answer the request there').waitFor()
   await alice.getByText('asks for your message history').waitFor()
-  await screenshots(alice, 'notices')
+  await screenshots(alice, 'banners')
   await press(alice, 'Answer')
   const [sent, received] = await Promise.all([alice, phone].map(page => page.locator('.secret').innerText()))
   assert.match(sent!, /^\d{3} \d{3} \d{3}$/)

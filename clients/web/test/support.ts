@@ -37,7 +37,7 @@ export async function watchedContext(
     ...more,
   })
   context.setDefaultTimeout(Number(process.env.PATIENCE ?? 60_000))
-  // Chromium refuses a new profile, and the app then shows a notice.
+  // Chromium refuses a new profile, and the app then shows a banner.
   await context.addInitScript(() => {
     if ('StorageManager' in window) StorageManager.prototype.persist = () => Promise.resolve(true)
   })

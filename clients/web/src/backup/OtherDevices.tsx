@@ -29,11 +29,11 @@ export function OtherDevices({ devices }: { devices?: OwnDevices }) {
   const requestOf = (device: { deviceId: string }) => waiting.find(({ deviceId }) => deviceId === device.deviceId)
   const answer = (request?: HistoryRequest) => {
     if (!request) return
-    const offerAgain = () => {
+    const askAgain = () => {
       setAnswered(id => (id === request.id ? undefined : id))
     }
     setAnswered(request.id)
-    show(<SendHistory request={request} onUnfinished={offerAgain} />)
+    show(<SendHistory request={request} onUnfinished={askAgain} />)
   }
 
   // A new device that asks for the history needs no second banner, because "Yes" leads to its request.

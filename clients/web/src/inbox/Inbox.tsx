@@ -5,7 +5,7 @@ import { useNeedsUser } from '../join/attention.js'
 import { useRequests } from '../join/requests.js'
 import { WaitingRows } from '../join/Waiting.js'
 import { setBadge } from '../notifications/badge.js'
-import { NotificationOffer } from '../notifications/Notifications.js'
+import { NotificationButton } from '../notifications/Notifications.js'
 import { countWaiting } from '../notifications/watch.js'
 import { Face, Who } from '../people/Person.js'
 import { LIST, navigate, routeOf, SETTINGS } from '../platform/route.js'
@@ -108,7 +108,7 @@ export function Inbox({ route }: { route: string }) {
           drafts={drafts}
           hideTitle={invitations.length + waiting === 0}
         />
-        {all.length > 0 && !wanted && <NotificationOffer />}
+        {all.length > 0 && !wanted && <NotificationButton />}
         <Archived count={archived.length} shown={wanted !== ''}>
           <Rows title={t('Archived')} infos={archived} route={route} drafts={drafts} hideTitle={!wanted} />
         </Archived>

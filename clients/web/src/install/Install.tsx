@@ -4,11 +4,11 @@ import { t } from '../text/translate.js'
 import { Dialog, toast } from '../ui/index.js'
 import { rich } from '../ui/rich.js'
 
-let offer: { prompt(): Promise<unknown> } | undefined
+let installPrompt: { prompt(): Promise<unknown> } | undefined
 
 // Only Chromium has this event.
 addEventListener('beforeinstallprompt', event => {
-  offer = event as unknown as typeof offer
+  installPrompt = event as unknown as typeof installPrompt
 })
 
 /** Reports whether this is a browser on an iPhone or iPad, where only apps on the Home Screen can notify. */
@@ -56,11 +56,11 @@ export function HomeScreen() {
 export function InstallItem() {
   const { show } = useShell()
   const refresh = useRefresh()
-  if (!offer && !needsHomeScreen()) return null
+  if (!installPrompt && !needsHomeScreen()) return null
   const install = () => {
-    if (offer) offer.prompt().catch(toast)
+    if (installPrompt) installPrompt.prompt().catch(toast)
     else show(<HomeScreen />)
-    offer = undefined // It works once.
+    installPrompt = undefined // It works once.
     refresh()
   }
   return (

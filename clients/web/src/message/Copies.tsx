@@ -86,10 +86,10 @@ export function MayLack({ chat, entry }: { chat: Conversation; entry: MessageEnt
 export function CopiesBar({ chat }: { chat: Conversation }) {
   const info = useInfo(chat)
   const [isDue, dismiss] = useReminder(info)
-  return isDue && !info.toShareWith ? <Offer chat={chat} dismiss={dismiss} /> : null
+  return isDue && !info.toShareWith ? <OfferBar chat={chat} dismiss={dismiss} /> : null
 }
 
-function Offer({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
+function OfferBar({ chat, dismiss }: { chat: Conversation; dismiss: () => void }) {
   const shown = useOffer(chat)
   if (!shown) return null
   const { offer, note, button } = shown

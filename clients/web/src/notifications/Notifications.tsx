@@ -117,13 +117,13 @@ export function NotificationBanner() {
 }
 
 /** The button that turns notifications on. It appears below the chats until the user has decided. */
-export function NotificationOffer() {
+export function NotificationButton() {
   const { account } = useShell()
   const choice = usePreference(account, 'notifications')
   const { value: worker } = useLoaded(async () => canNotify() && navigator.serviceWorker.ready, [])
   if (choice || !worker || Notification.permission === 'denied') return null
   return (
-    <button class="inbox-offer" onClick={() => void turnOn(account).catch(toast)}>
+    <button class="inbox-notify" onClick={() => void turnOn(account).catch(toast)}>
       <Icon name="bell" /> {t('Turn on notifications')}
     </button>
   )

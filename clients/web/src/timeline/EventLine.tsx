@@ -100,12 +100,12 @@ export function EventLine({
   const did = 'did' in entry && !('unverified' in entry) ? entry.did : undefined
   if (did !== undefined && did !== me.did && shortNameOf(did) === PENDING)
     return (
-      <p class="chat-notice" data-key={entry.key} tabIndex={-1}>
+      <p class="timeline-note" data-key={entry.key} tabIndex={-1}>
         <span class="facts unnamed">{PENDING}</span>
       </p>
     )
   return (
-    <p class="chat-notice" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
+    <p class="timeline-note" data-key={entry.key} tabIndex={-1} title={formatMoment(entry.at)}>
       {entry.kind === 'missing' && entry.gap.sender !== undefined ? (
         <>
           <Icon name="warning" /> <Withheld did={entry.gap.sender} />

@@ -61,15 +61,15 @@ export function Preview({ chat }: { chat: Conversation }) {
   const { preview, error } = usePreview(chat)
   if (!preview)
     return (
-      <p class="chat-notice">
+      <p class="timeline-note">
         {error ?? (me.online ? t('Looking for messages…') : t('Go online to read their messages.'))}
       </p>
     )
   if (preview.messages.length === 0)
-    return <p class="chat-notice">{preview.more ? <Unreadable /> : t('There is no message to show yet.')}</p>
+    return <p class="timeline-note">{preview.more ? <Unreadable /> : t('There is no message to show yet.')}</p>
   return (
     <section class="unverified" aria-label={t('Not yet verified')}>
-      <p class="chat-notice">
+      <p class="timeline-note">
         <Icon name="warning" />{' '}
         {rich(
           '<b>Not yet verified.</b> Catbird checks who wrote this when you accept. They cannot see that you read it.',
@@ -78,7 +78,7 @@ export function Preview({ chat }: { chat: Conversation }) {
       {preview.messages.map(message => (
         <Unverified key={message.id} {...message} />
       ))}
-      {preview.more && <p class="chat-notice">{t('Accept to read more.')}</p>}
+      {preview.more && <p class="timeline-note">{t('Accept to read more.')}</p>}
     </section>
   )
 }

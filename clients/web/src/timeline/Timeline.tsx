@@ -92,7 +92,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
       >
         <div class="timeline-entries">
           {timeline && !timeline.hasOlder && (
-            <p class="chat-notice timeline-start">
+            <p class="timeline-note timeline-start">
               <Icon name="lock" /> {t('Messages are end-to-end encrypted.')}
             </p>
           )}
@@ -115,7 +115,7 @@ export function Timeline({ chat, viewport }: { chat: Conversation; viewport: Vie
           ))}
           {info.direct && isInvitation(info) && !info.acceptedElsewhere && <Preview chat={chat} />}
           {failure !== undefined && (
-            <p class="chat-notice" role="alert">
+            <p class="timeline-note" role="alert">
               {describe(failure)}{' '}
               <button class="text-button" onClick={toNewest}>
                 {t('Try again')}

@@ -16,11 +16,11 @@ export function Banner({ icon, action, instead, children, ...bar }: Props) {
   const { isShown, dismissButton } = useTurn(bar, !isUrgent)
   if (!isShown) return null
   return (
-    <div class={isUrgent ? 'app-notice urgent' : 'app-notice'}>
+    <div class={isUrgent ? 'app-banner urgent' : 'app-banner'}>
       <Icon name={icon} />
       <p>{children}</p>
       {(action ?? dismissButton) && (
-        <div class="app-notice-actions">
+        <div class="app-banner-actions">
           {action && <button onClick={action[1]}>{action[0]}</button>}
           {instead && <button onClick={instead[1]}>{instead[0]}</button>}
           {dismissButton}

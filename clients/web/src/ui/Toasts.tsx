@@ -4,7 +4,7 @@ import { describe } from '../text/errors.js'
 
 const TOAST_MS = 6000
 
-let notice = ''
+let text = ''
 let timer: number | undefined
 /** Makes a repeated text a new element, which a screen reader announces again. */
 let count = 0
@@ -16,10 +16,10 @@ function refreshAll(): void {
 
 /** Shows a text or an error for a few seconds. */
 export function toast(errorOrText: unknown): void {
-  notice = describe(errorOrText)
+  text = describe(errorOrText)
   count++
   clearTimeout(timer)
-  if (notice) timer = window.setTimeout(toast, TOAST_MS, '')
+  if (text) timer = window.setTimeout(toast, TOAST_MS, '')
   refreshAll()
 }
 
@@ -39,9 +39,9 @@ export function Toasts() {
   useLayoutEffect(() => void popover.current?.togglePopover(isTopmost), [isTopmost])
   return (
     <div ref={popover} class="toasts" popover="manual" aria-live="polite">
-      {isTopmost && notice && (
+      {isTopmost && text && (
         <p key={count} class="toast">
-          {notice}
+          {text}
         </p>
       )}
     </div>

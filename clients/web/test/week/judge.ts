@@ -1,9 +1,9 @@
 // The judge compares what the devices show with what has really happened. It needs no browser.
 import { isOrdinary, MAX_MET, metOn } from './calm.js'
 import type { Viewer } from './lines.js'
-import { isTitleOf, judgeList, judgeNotices, type LastOpen } from './news.js'
+import { isTitleOf, judgeList, judgeNotifications, type LastOpen } from './news.js'
 import { ABOUT_MEMBERS, GOOD_NEWS, NOT_DELIVERED, isBannerCalledFor, isPromptCalledFor } from './questions.js'
-import type { Notice, Row, Screen } from './screen.js'
+import type { Row, Screen, ShownNotification } from './screen.js'
 import { missingFrom, readTimeline } from './timeline.js'
 import { labelOf, type Chat, type Device, type Fact, type Said, type Truth } from './truth.js'
 import { CANNOT_INVITE, falseRequests, isBlocked, unlabeledRequests } from './unwanted.js'
@@ -175,8 +175,8 @@ export class Judge {
   }
 
   /** The person has seen the notifications up to `checkedAt`, and they do not outlast the browser. */
-  ofNotices(notices: Notice[], viewer: Viewer, checkedAt = 0): Finding[] {
-    return judgeNotices(notices, viewer, chat => Math.max(checkedAt, this.#lastOpen(viewer)(chat)))
+  ofNotifications(notifications: ShownNotification[], viewer: Viewer, checkedAt = 0): Finding[] {
+    return judgeNotifications(notifications, viewer, chat => Math.max(checkedAt, this.#lastOpen(viewer)(chat)))
   }
 
   /** At the end, each message must have reached each member, or its author must have been able to mend that. */

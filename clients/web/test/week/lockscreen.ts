@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { startPushService } from '../../../typescript/test/support/pushservice.js'
 import { observeWorker } from '../worker-support.js'
 import { isFault, type Judge } from './judge.js'
-import { readNotices } from './screen.js'
+import { readNotifications } from './screen.js'
 import { PATIENCE, type Visit } from './visit.js'
 
 export type Pushes = ReturnType<Awaited<ReturnType<typeof startPushService>>['subscribe']>
@@ -18,7 +18,7 @@ export async function receivePushes({ page, viewer }: Visit, url: string, pushes
   // A notification has no event.
   for (const end = Date.now() + PATIENCE; ; await delay(200)) {
     while (pushes.waiting.length > 0) await worker.deliver((await pushes.next()).text)
-    const findings = judge.ofNotices(await worker.page.evaluate(readNotices), viewer, checkedAt)
+    const findings = judge.ofNotifications(await worker.page.evaluate(readNotifications), viewer, checkedAt)
     if (!findings.some(isFault) || Date.now() > end) return judge.record(viewer.device, findings)
   }
 }

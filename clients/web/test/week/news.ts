@@ -1,7 +1,7 @@
 // Judges how people learn of news: the list of chats with its unread counts, and the notifications.
 import type { Finding } from './judge.js'
 import { personIn, type Viewer } from './lines.js'
-import type { Notice, Row } from './screen.js'
+import type { Row, ShownNotification } from './screen.js'
 import type { Chat, Said, Truth } from './truth.js'
 
 /** Returns when a chat was last on any screen of the viewer. */
@@ -68,11 +68,11 @@ export function judgeList(rows: Row[], viewer: Viewer, lastOpen: LastOpen): Find
 }
 
 /** Judges the notifications of a device whose app is closed, and which has received its pushes. */
-export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOpen): Finding[] {
+export function judgeNotifications(notifications: ShownNotification[], viewer: Viewer, lastOpen: LastOpen): Finding[] {
   const { truth, device } = viewer
   const findings: Finding[] = []
   const since = truth.all('subscribed').find(fact => fact.device === device)?.end ?? Infinity
-  const isAbout = ({ route, title, body }: Notice, said: Said) =>
+  const isAbout = ({ route, title, body }: ShownNotification, said: Said) =>
     route === said.chat.route &&
     said.by !== device.person &&
     labelsOf(said.by, truth).some(label => title.startsWith(label)) &&
@@ -82,39 +82,47 @@ export function judgeNotices(notices: Notice[], viewer: Viewer, lastOpen: LastOp
       : truth.versionsOf(said).map(text => withNames(text, truth))
     ).includes(body.replace(/^\(\d+ new\) /, ''))
   /** The push about the deletion of an unseen message has taken the text away, and no message has come since. */
-  const isReplaced = ({ route, body }: Notice) =>
+  const isReplaced = ({ route, body }: ShownNotification) =>
     truth
       .all('deleted')
       .filter(({ chat, message }) => chat.route === route && message.end > lastOpen(chat))
       .some(({ chat, end }) => !unseen(chat, viewer, lastOpen).some(({ start }) => start > end)) &&
     /^(This message was deleted\.|New message|\d+ new messages)$/.test(body)
 
-  for (const notice of notices.filter(notice => !isReplaced(notice))) {
-    const [chat, detail] = [truth.chatAt(notice.route.replace('requests/', '')), `${notice.title}: ${notice.body}`]
+  for (const notification of notifications.filter(notification => !isReplaced(notification))) {
+    const [chat, detail] = [
+      truth.chatAt(notification.route.replace('requests/', '')),
+      `${notification.title}: ${notification.body}`,
+    ]
     const said =
-      chat && truth.in(chat, 'said').find(said => truth.witnessed(device, chat, said) && isAbout(notice, said))
-    const isInvitation = chat && truth.isInvited(chat, device.person) && /invitation|wants to chat/i.test(notice.body)
+      chat && truth.in(chat, 'said').find(said => truth.witnessed(device, chat, said) && isAbout(notification, said))
+    const isInvitation =
+      chat && truth.isInvited(chat, device.person) && /invitation|wants to chat/i.test(notification.body)
     const isTrue =
       chat &&
-      notice.title === truth.nameOf(chat) &&
-      (notice.body === 'You are now a member.'
+      notification.title === truth.nameOf(chat) &&
+      (notification.body === 'You are now a member.'
         ? truth.needsNoAnswer(chat, device.person)
-        : /asks? to join$/.test(notice.body) && truth.in(chat, 'asked').length > 0)
+        : /asks? to join$/.test(notification.body) && truth.in(chat, 'asked').length > 0)
     if (!said && !isInvitation && !isTrue) findings.push({ kind: 'false notification', detail })
-    if (said && !notice.title.startsWith(labelsOf(said.by, truth).at(-1)!))
+    if (said && !notification.title.startsWith(labelsOf(said.by, truth).at(-1)!))
       findings.push({ kind: 'handle for a name', detail })
   }
   for (const { chat, end } of truth.all('appointed').filter(({ who }) => who === device.person)) {
     const asking = truth
       .in(chat, 'asked')
       .find(f => f.start > Math.max(since, end) && !truth.members(chat).includes(f.who))
-    if (asking && !notices.some(({ body }) => body.endsWith('to join')))
+    if (asking && !notifications.some(({ body }) => body.endsWith('to join')))
       findings.push({ kind: 'missing notification', detail: `the request of ${asking.who}` })
   }
   for (const chat of truth.chatsOf(device.person)) {
     const last = newest(unseen(chat, viewer, lastOpen).filter(({ start }) => start > since))
-    const shown = notices.filter(({ route }) => route === chat.route)
-    if (!last[0] || shown.some(notice => isReplaced(notice) || last.some(said => isAbout(notice, said)))) continue
+    const shown = notifications.filter(({ route }) => route === chat.route)
+    if (
+      !last[0] ||
+      shown.some(notification => isReplaced(notification) || last.some(said => isAbout(notification, said)))
+    )
+      continue
     const isInvitation = truth.isInvited(chat, device.person)
     const detail = `${last[0].text} (shown: ${shown.map(({ body }) => body).join(', ') || 'nothing'})`
     findings.push({ kind: isInvitation ? 'no text for an invitee' : 'missing notification', detail })

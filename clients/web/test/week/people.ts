@@ -49,7 +49,7 @@ export class Person extends Organizer {
     )
   }
 
-  /** Answers the offer of a backup, waits until that is complete, and returns the recovery code. */
+  /** Answers the banner that suggests a backup, waits until that is complete, and returns the recovery code. */
   setsUpBackup(): Promise<string> {
     return this.visits(async visit => {
       const { page } = visit
@@ -83,6 +83,6 @@ export class Person extends Organizer {
 
   async answer(visit: Visit, banner: keyof typeof BANNERS, answer: string): Promise<void> {
     await this.toList(visit)
-    await button(visit.page.locator('.app-notice', { hasText: BANNERS[banner].pattern }), answer).click()
+    await button(visit.page.locator('.app-banner', { hasText: BANNERS[banner].pattern }), answer).click()
   }
 }

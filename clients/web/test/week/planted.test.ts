@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DELETED } from './amendments.js'
 import { Judge, judgeFrame, type Finding } from './judge.js'
-import type { Entry, Message, Notice, Row, Screen } from './screen.js'
+import type { Entry, Message, Row, Screen, ShownNotification } from './screen.js'
 import { Truth, type Chat, type Device, type Said } from './truth.js'
 import { CANNOT_INVITE } from './unwanted.js'
 
@@ -107,10 +107,12 @@ test('a correct screen is followed by an empty one', () => {
 })
 
 test('a notification is missing or false', () => {
-  const right: Notice = { route, title: 'Alice in Club', body: '(3 new) Bye' }
-  const found = (notices: Notice[], device = bob!) => kinds(new Judge().ofNotices(notices, { ...viewer, device }))
+  const right: ShownNotification = { route, title: 'Alice in Club', body: '(3 new) Bye' }
+  const found = (notifications: ShownNotification[], device = bob!) =>
+    kinds(new Judge().ofNotifications(notifications, { ...viewer, device }))
   assert.deepEqual(found([right]), [])
-  for (const notices of [[], [{ ...right, body: 'At six' }]]) assert.deepEqual(found(notices), ['missing notification'])
+  for (const notifications of [[], [{ ...right, body: 'At six' }]])
+    assert.deepEqual(found(notifications), ['missing notification'])
   for (const change of [
     { body: 'New message' },
     { body: 'New code' },

@@ -20,8 +20,7 @@ export interface Message {
 /** A chat in the list, with its last message. */
 export type Row = { route: string; title: string; sender: string; text: string; unread: number }
 
-/** A notification. */
-export type Notice = { route: string; title: string; body: string }
+export type ShownNotification = { route: string; title: string; body: string }
 
 export type Entry = Message | { kind: 'line'; text: string } | { kind: 'separator' }
 
@@ -114,11 +113,11 @@ export function watchScreen(origin: string): void {
     const members = texts('.members > li')
     return {
       text: `${document.title} ${textOf(document.body)}`,
-      banners: texts('.app-notice'),
+      banners: texts('.app-banner'),
       bars: visible('.chat-bar').map(bar => bar.ariaLabel ?? ''),
-      wordings: visible('.app-notice, .chat-bar > :first-child').map(wordingOf),
+      wordings: visible('.app-banner, .chat-bar > :first-child').map(wordingOf),
       requests: texts('.join-requests > li'),
-      warnings: texts('.failure, .chat-notice').filter(text =>
+      warnings: texts('.failure, .timeline-note').filter(text =>
         /may not have|not delivered|not to a device|^Not sent|^Some messages (?!from before)/i.test(text),
       ),
       prompts: texts('.chat-bar, .read-only, dialog h2'),
@@ -158,7 +157,7 @@ export function watchScreen(origin: string): void {
 }
 
 /** Runs in a page of the app's origin. */
-export async function readNotices(): Promise<Notice[]> {
+export async function readNotifications(): Promise<ShownNotification[]> {
   const registration = await navigator.serviceWorker.ready
   const all = await navigator.locks.request('catbird-recipients', () => registration.getNotifications())
   return all.map(({ tag, title, body }) => ({ route: `#/chat/${tag}`, title: title.replace(/\p{Cf}/gu, ''), body }))

@@ -15,7 +15,7 @@ import { useEvents, useLoaded } from '../ui/hooks.js'
 import { toast } from '../ui/index.js'
 
 /** The banners about the whole device. `OneBar` defines their order. */
-export function Notices({ children }: { children?: ComponentChildren }) {
+export function Banners({ children }: { children?: ComponentChildren }) {
   const { me } = useSession()
   const { account } = useShell()
   const { value: devices } = useDevices()
@@ -28,7 +28,7 @@ export function Notices({ children }: { children?: ComponentChildren }) {
     [me],
   )
   return (
-    <div class="notices" role="status">
+    <div class="banners" role="status">
       {children}
       {useOffline() && (
         <Banner kind="offline" icon="clock">
@@ -37,7 +37,7 @@ export function Notices({ children }: { children?: ComponentChildren }) {
       )}
       <LostDevices lost={devices?.lost} />
       <Update />
-      {backup && <backup.Notices devices={devices} />}
+      {backup && <backup.Banners devices={devices} />}
       <Eviction devices={devices} />
       <NotificationBanner />
     </div>
@@ -91,5 +91,5 @@ function Eviction({ devices }: { devices?: OwnDevices }) {
       {t('This browser may erase your messages to free space. Keep a backup.')}
     </Banner>
   )
-  return <backup.Offer devices={devices?.others}>{toFile}</backup.Offer>
+  return <backup.BackupBanner devices={devices?.others}>{toFile}</backup.BackupBanner>
 }

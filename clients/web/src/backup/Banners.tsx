@@ -42,7 +42,7 @@ function useAtRisk(): number {
 }
 
 /** The banners about other devices, about getting the earlier messages, and about a backup that has stopped. */
-export function Notices({ devices }: { devices?: OwnDevices }) {
+export function Banners({ devices }: { devices?: OwnDevices }) {
   const status = useStatus()
   useBackupOnLeaving(typeof status === 'object')
   return (
@@ -109,7 +109,7 @@ function Stopped({ status }: { status?: BackupStatus | 'off' }) {
  * Suggests a backup unless one of the other `devices` has one. If the server accepts no backups, it shows `children`
  * instead.
  */
-export function Offer({ devices, children }: { devices?: DeviceInfo[]; children: ComponentChildren }) {
+export function BackupBanner({ devices, children }: { devices?: DeviceInfo[]; children: ComponentChildren }) {
   const list = useUndecided(useStatus())
   if (!list || !devices) return null
   if (list.backups.some(backup => devices.some(({ deviceId }) => deviceId === backup.deviceId))) return null
