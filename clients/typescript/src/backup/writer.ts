@@ -104,7 +104,7 @@ export class Writer {
   async #load(sources: Source[]): Promise<void> {
     const view = await fetchBackup(this.me, this.own.id)
     if (view && view.revision > this.own.revision)
-      throw new CatbirdError('BackupConflict', 'another copy of this device has written its backup')
+      throw new CatbirdError('BackupConflict', 'a clone of this device has written its backup')
     const { parts = [], createdAt = '', partial = true } = (await openManifest(this.me, this.own.secret, view)) ?? {}
     this.#isPartial = partial
     const wanted = new Set(

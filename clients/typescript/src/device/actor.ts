@@ -433,11 +433,6 @@ export class Actor {
     return isRead
   }
 
-  /** Waits until a step has applied the inputs so far, but not for long. */
-  settle(): Promise<void> {
-    return this.#awaitStep()
-  }
-
   /** Waits for the next step and then for `more`, but not for long. */
   async #awaitStep(more?: () => Promise<void>): Promise<void> {
     const step = (this.#nextStep ??= new Deferred())

@@ -70,7 +70,7 @@ export class Listing {
   async loaded(): Promise<void> {
     await this.#awaitListing()
     const unlisted = this.#unlisted.flatMap(id => this.actors.find(id) ?? [])
-    await Promise.all(unlisted.filter(({ state }) => state.current.info.status !== 'removed').map(a => a.settle()))
+    await Promise.all(unlisted.filter(({ state }) => state.current.info.status !== 'removed').map(a => a.catchUp()))
   }
 
   stop(): void {
@@ -164,7 +164,7 @@ export class Listing {
       if (!(cursor = updates.cursor)) return true
       // The entries stay in memory until they are applied, so the next page waits for those of this one.
       const last = observed.findLast(({ ahead }) => ahead)
-      await actors.find(last?.view.id)?.settle()
+      await actors.find(last?.view.id)?.catchUp()
     }
   }
 
