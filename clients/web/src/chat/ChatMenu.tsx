@@ -1,9 +1,8 @@
 import type { Conversation } from '@catbird/client'
 import { useState } from 'preact/hooks'
 import { useNeedsUser } from '../join/attention.js'
-import { askToBlock } from '../session/block.js'
 import { isMember } from '../session/rights.js'
-import { useInfo, useSession } from '../session/session.js'
+import { useInfo } from '../session/session.js'
 import { sentences, t } from '../text/translate.js'
 import { Icon, toast } from '../ui/index.js'
 import { Menu, MenuItem } from '../ui/Menu.js'
@@ -13,12 +12,13 @@ export function ChatMenu({
   chat,
   onDetails,
   onArchived,
+  onBlock,
 }: {
   chat: Conversation
   onDetails: () => void
   onArchived: () => void
+  onBlock: (did: string) => Promise<void>
 }) {
-  const session = useSession()
   const info = useInfo(chat)
   const { directWith } = info
   const [anchor, setAnchor] = useState<Element>()
@@ -37,9 +37,6 @@ export function ChatMenu({
       ),
     )
     onArchived()
-  }
-  const block = async (did: string) => {
-    if (await askToBlock(session, chat, did)) onArchived()
   }
   return (
     <>
@@ -80,7 +77,7 @@ export function ChatMenu({
             {info.archived ? t('Unarchive') : t('Archive')}
           </MenuItem>
           {directWith && (
-            <MenuItem icon="block" danger onClick={() => void block(directWith).catch(toast)}>
+            <MenuItem icon="block" danger onClick={() => void onBlock(directWith)}>
               {t('Block')}
             </MenuItem>
           )}

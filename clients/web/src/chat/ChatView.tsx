@@ -5,6 +5,7 @@ import { loadDetails } from '../details/load.js'
 import { ChatFace, Handle } from '../people/Person.js'
 import { routeOf } from '../platform/route.js'
 import { ChatSearch } from '../search/ChatSearch.js'
+import { askToBlock } from '../session/block.js'
 import { useRemoval } from '../session/offline.js'
 import { canWrite, isCatchingUp, isDeserted, isInvitation, isMember, isOpen } from '../session/rights.js'
 import { useInfo, useSession } from '../session/session.js'
@@ -14,7 +15,7 @@ import { t } from '../text/translate.js'
 import { useJumps } from '../timeline/jumps.js'
 import { Timeline } from '../timeline/Timeline.js'
 import { Viewport } from '../timeline/viewport.js'
-import { Icon } from '../ui/index.js'
+import { Icon, toast } from '../ui/index.js'
 import { PartDialog } from '../ui/Part.js'
 import { Activity } from './Activity.js'
 import { AloneBar, ClosedBar, UnprotectedBar, Unsent } from './Bars.js'
@@ -48,6 +49,7 @@ export function ChatView({ chat, onBack }: Props) {
   const [showsDetails, setShowsDetails] = useState(false)
   const title = shortTitleOf(info, session)
   const [searching, setSearching] = useState(false)
+  const [isBlocking, setBlocking] = useState(false)
   useJumps(chat, viewport)
   const alone = canWrite(info) && info.status === 'active' && isDeserted(info)
   const writable = canWrite(info) && !alone
@@ -59,6 +61,12 @@ export function ChatView({ chat, onBack }: Props) {
   // Leaving waits for the server, and the user may have opened another conversation by then.
   const onLeft = () => {
     if (location.hash === routeOf(chat.id)) onBack()
+  }
+  // A block ends the conversation a moment before the view closes. No bar needs to say so.
+  const block = async (did: string) => {
+    setBlocking(true)
+    if (await askToBlock(session, chat, did).catch(toast)) onLeft()
+    else setBlocking(false)
   }
   const toggleSearch = () => {
     setSearching(!searching)
@@ -99,7 +107,7 @@ export function ChatView({ chat, onBack }: Props) {
         >
           <Icon name="search" />
         </button>
-        <ChatMenu chat={chat} onDetails={openDetails} onArchived={onLeft} />
+        <ChatMenu chat={chat} onDetails={openDetails} onArchived={onLeft} onBlock={block} />
       </header>
       {searching && <ChatSearch chat={chat} onClose={toggleSearch} />}
       <Pins chat={chat} />
@@ -124,7 +132,7 @@ export function ChatView({ chat, onBack }: Props) {
       ) : isOpen(info) ? (
         <UnprotectedBar />
       ) : (
-        <ClosedBar chat={chat} />
+        !isBlocking && <ClosedBar chat={chat} />
       )}
       {showsDetails && (
         <PartDialog load={loadDetails} onClose={closeDetails}>

@@ -10,7 +10,7 @@ import { PartProblem, usePart } from '../ui/Part.js'
 export function RequestsBar({ chat }: { chat: Conversation }) {
   const requests = useRequestsFor(useInfo(chat))
   const { value: part, error } = usePart(loadDetails)
-  if (requests.length === 0) return null
+  if (requests.length === 0 || !(part ?? error)) return null
   const text = part ? <part.Requests chat={chat} /> : <PartProblem text={error} />
   return (
     <Bar kind="requests" subject={requests.map(({ did }) => did).join()} label={t('Requests to join')} text={text} />
