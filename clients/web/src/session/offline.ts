@@ -6,13 +6,17 @@ import { useShell } from './shell.js'
 
 /** A reconnect or a message that is faster than this needs no banner. */
 const BANNER_AFTER_MS = 2000
+/** The first connection takes longer, because a new or slow device has more to do before it. */
+const FIRST_BANNER_AFTER_MS = 8000
+
+let hasBeenOnline = false
 
 /** Reports whether a condition has held for long enough to be shown to the user. */
-export function useLasting(holds: boolean): boolean {
+export function useLasting(holds: boolean, ms = BANNER_AFTER_MS): boolean {
   const [hasLasted, setLasted] = useState(false)
   useEffect(() => {
     if (!holds) return undefined
-    const timer = setTimeout(setLasted, BANNER_AFTER_MS, true)
+    const timer = setTimeout(setLasted, ms, true)
     return () => {
       clearTimeout(timer)
       setLasted(false)
@@ -44,5 +48,7 @@ export function useOffline(): boolean {
       controller.abort()
     }
   }, [])
-  return useLasting((!me.online || !networked) && !removal)
+  hasBeenOnline ||= me.online
+  const isStarting = !hasBeenOnline && navigator.onLine
+  return useLasting((!me.online || !networked) && !removal, isStarting ? FIRST_BANNER_AFTER_MS : BANNER_AFTER_MS)
 }
