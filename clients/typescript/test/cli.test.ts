@@ -1,7 +1,10 @@
 // tier: more
 // The command `catbird`, in real processes. test/pds/cli.test.ts has the real PDS and Alertmanager.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import type { Conversation } from '@catbird/client'
@@ -43,9 +46,18 @@ test('the command signs in, and keeps its device private', async t => {
   await catbird.fails(login, /CATBIRD_PASSWORD/)
   await catbird.fails([...login, '--password-file', '-'], /Invalid identifier or password/, 'wrong')
   await catbird.fails(login.with(1, 'nobody.example.org'), /no account has the handle/)
+  const at = (service: string) => [...login.slice(0, 3), service, ...login.slice(6), '--password-file', '-']
+  const { host } = new URL(cluster.url)
+  await catbird.fails(at(host), new RegExp(`cannot reach the server at https://${host} .* write http://`), PASSWORD)
+  const app = createServer((_, response) => response.end('<!doctype html>')).listen(0, '127.0.0.1')
+  t.after(() => app.close())
+  await once(app, 'listening')
+  const appUrl = `http://127.0.0.1:${String((app.address() as AddressInfo).port)}`
+  await catbird.fails(at(appUrl), new RegExp(`${appUrl} does not identify itself .* --service-did`), PASSWORD)
   for (let i = 0; i < 2; i++) {
-    const { code, stderr } = await catbird.run([...login, '--password-file', '-'], `\ufeff${PASSWORD}\r\n`)
+    const { code, stdout, stderr } = await catbird.run([...login, '--password-file', '-'], `\ufeff${PASSWORD}\r\n`)
     assert.equal(code, 0, stderr)
+    assert(stdout.startsWith(`Signed in as @${handleOf(did)}.`), stdout)
   }
   await catbird.fails(login.with(1, newDid()), /run catbird logout/)
   const devices = async () => (await cluster.call<{ devices: unknown[] }>(did, 'getDevices', {})).devices.length
@@ -72,7 +84,8 @@ test('the command sends to the chat that is meant, and accepts no invitation by 
   assert.deepEqual([text, file?.name, file?.type], ['ok\n100%', 'report.html', 'text/html'])
   assert.equal(await (await chat.download(file!)).text(), '<p>')
   await catbird.fails(['send', 'Team'], /nothing to send/, ' \n')
-  await catbird.fails(['send', 'Team', 'run', 'with', '-h'], /unknown option/)
+  await catbird.fails(['send', 'Team', 'run', 'with', '-h'], /unknown option '-h'\nWrite -- before [^\n]*\n$/)
+  await catbird.fails(['send', 'Team', '--file', 'package.json', 'build.js'], /build.js is a file/)
   const log = numbered(120_000, 'line').join('\n')
   assert.equal((await catbird.run(['send', 'Team', 'Failed:', '-'], log)).code, 0)
   await until(ann, 'change', () => chat.info.lastMessage?.text.startsWith('Failed:\n…\nline '))
@@ -83,8 +96,10 @@ test('the command sends to the chat that is meant, and accepts no invitation by 
   const eve = await open(t)
   const [group, direct] = [await eve.create({ name: 'Team', members: [did] }), await eve.direct(did)]
   await catbird.fails(['send', group.id, 'secret'], /run catbird join/)
+  const ops = await eve.create({ name: 'Ops Room', members: [did] })
+  await catbird.fails(['send', 'Ops Room', 'secret'], new RegExp(`nothing was sent: .* run catbird join ${ops.id}`))
   await catbird.fails(['send', handleOf(eve.did), 'secret'], /run catbird join/)
-  await catbird.ok('send', 'Team', 'to', 'Ann')
+  assert.deepEqual(await catbird.run(['send', 'Team', 'to', 'Ann']), { code: 0, stdout: '', stderr: '' })
   await texts(chat, 'to Ann')
   assert.deepEqual([await group.invitees(), await direct.invitees()], [[did], [did]])
   assert.match(await catbird.ok('chats'), new RegExp(`${group.id} .*invitation from ${handleOf(eve.did)}`))
@@ -101,6 +116,12 @@ test('the command sends to the chat that is meant, and accepts no invitation by 
   await catbird.fails(['send', chat.id, 'unasked'], /only admins/)
   await chat.remove(did)
   await catbird.fails(['send', chat.id, 'late'], /no longer in the chat/)
+  await catbird.fails(['tail', chat.id], /no longer in the chat/)
+
+  const { devices } = await cluster.call<{ devices: { deviceId: string }[] }>(did, 'getDevices', {})
+  await cluster.call(did, 'removeDevice', { deviceId: devices[0]?.deviceId })
+  await catbird.fails(['chats'], /^catbird: this device was removed: run catbird logout/)
+  await catbird.ok('logout')
 })
 
 test('commands work side by side', async t => {
@@ -151,6 +172,10 @@ test('send fails while the server lacks the message, which then arrives once', a
     assert.deepEqual([code, /stays in the outbox/.test(stderr)], [1, true], stderr)
     assert.equal((await fetch(url, { method: 'POST', body: 'alert' })).status, 200)
     await serve.stop()
+    assert.match(await serve.stderr, /cannot reach the server at http[^]*unsent messages in the outbox: 2\./)
+    const { stdout, stderr: notes } = await catbird.run(['chats'])
+    assert.match(notes + stdout, /cannot reach the server at http.*\n.*in the outbox: 2\..*\n.* Team /)
+    assert.equal(await catbird.ok('hook', 'Team'), url)
   } finally {
     for (const node of nodes) await cluster.control(node, 'start')
   }
@@ -162,6 +187,15 @@ test('send fails while the server lacks the message, which then arrives once', a
   await catbird.ok('send', chat.id, 'after')
   const all = await textsOf(successor, body => fetch(url, { method: 'POST', body }))
   assert.deepEqual([await texts(chat, 'before'), all], [['before'], ['during', 'alert', 'after']])
+
+  // An earlier version of the command has given the successor a second URL.
+  assert.equal(await catbird.ok('hook', 'Team'), url)
+  writeFileSync(join(catbird.home, 'catbird-hooks', successor.id), 'second')
+  const urls = [url, new URL(`/${successor.id}/second`, url).href]
+  const statuses = () => Promise.all(urls.map(async to => (await fetch(to, { method: 'POST', body: 'x' })).status))
+  assert.deepEqual([await catbird.ok('hook', successor.id), await statuses()], [url, [200, 200]])
+  urls.push(await catbird.ok('hook', 'Team', '--renew'))
+  assert.deepEqual(await statuses(), [404, 404, 200])
 })
 
 test('a send alone waits for a server that restarts', async t => {
@@ -172,7 +206,14 @@ test('a send alone waits for a server that restarts', async t => {
   const sending = catbird.run(['send', 'Team', 'during'])
   try {
     // Another command gives up in the meantime, without a message.
-    await catbird.fails(['send', 'Team', 'never', '--timeout', '12'], /no progress/)
+    await catbird.fails(
+      ['send', 'Team', 'never', '--timeout', '12'],
+      new RegExp(`cannot reach the server at ${cluster.url}: waiting[^]*nothing was sent: no progress`),
+    )
+    const tail = catbird.start(t, 'tail', 'Team', '--last', '2')
+    assert.match(await tail.line(), /: before$/)
+    await tail.stop()
+    assert.match(await tail.stderr, /cannot reach the server/)
   } finally {
     for (const node of nodes) await cluster.control(node, 'start')
   }
@@ -205,12 +246,17 @@ test('serve posts each webhook once, and only to the chat of its URL', async t =
   assert.match(await tail.stderr, /no longer in the chat/)
   await catbird.fails(['hook', other.id], /no longer in the chat/)
   assert.equal(await post('x', undefined, otherUrl), 410)
+  await other.add(did)
+  while ((await post('x', undefined, otherUrl)) === 410) await catbird.ok('chats')
+  const refusal = await fetch(otherUrl, { method: 'POST', body: 'x' })
+  assert.deepEqual([refusal.status, /accept its invitation/.test(await refusal.text())], [409, true])
 
   const all = numbered(30, 'alert')
   const posting = all.map(text => post(text, text).catch(() => undefined))
   await Promise.race(posting)
   await serve.stop('SIGKILL')
   await Promise.all(posting)
+  assert.equal((await serve.stderr).match(/are refused: .* run catbird join/g)?.length, 1)
   serve = catbird.start(t, 'serve', '--listen', new URL(url).port)
   await serve.line()
   for (const text of all) assert.equal(await post(text, text), 200)

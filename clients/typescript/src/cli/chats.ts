@@ -1,6 +1,7 @@
 // Finds the chat that the user means, and checks that it can take a message.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CatbirdError, mayPost, type Catbird, type Conversation } from '@catbird/client'
+import type { Context } from './operations.js'
 
 const RETRY_MS = 1000
 /** How often to look for the successor of a chat, which the account joins a moment after the replacement. */
@@ -24,22 +25,9 @@ export async function awaitSuccessor(me: Catbird, chat: Conversation): Promise<C
   return latestOf(me, chat)
 }
 
-/** Catches up with the server, and retries after temporary errors until `signal` is aborted. */
-async function catchUp(me: Catbird, signal: AbortSignal): Promise<void> {
-  await me.catchUp().catch(async (error: unknown) => {
-    if (!(error instanceof CatbirdError && error.temporary)) throw error
-    await sleep(RETRY_MS, undefined, { signal })
-    await catchUp(me, signal)
-  })
-}
-
 /** Finds a chat by its id, its name or an account. It accepts no invitation, and invites only with `mayInvite`. */
-export async function findChat(
-  { me, signal }: { me: Catbird; signal: AbortSignal },
-  typed: string,
-  mayInvite = false,
-): Promise<Conversation> {
-  await catchUp(me, signal)
+export async function findChat({ me, catchUp }: Context, typed: string, mayInvite = false): Promise<Conversation> {
+  await catchUp()
   const wanted = fold(typed)
   const byId = me.conversations().find(({ id }) => id === wanted)
   if (byId) return byId.info.replacedBy ? awaitSuccessor(me, byId) : byId
@@ -54,6 +42,8 @@ export async function findChat(
   if (named[0]) return named[0]
   if (me.inbox().some(({ info }) => info.accepted && info.profileMissing))
     throw new Error('a new device learns the names of groups once a member opens an app: use the id from catbird chats')
+  const invitation = me.inbox().find(({ info }) => wanted !== '' && fold(info.name) === wanted)
+  if (invitation) checkMember(invitation)
   throw new Error(`no accepted chat or account is named "${typed}": catbird chats lists chats and invitations`)
 }
 
@@ -69,16 +59,16 @@ async function directChat(me: Catbird, did: string, mayInvite: boolean): Promise
   return known ?? me.direct(did)
 }
 
-export function checkAccepted({ id, info }: Conversation): void {
+export function checkMember({ id, info }: Conversation): void {
+  if (info.status === 'removed') throw new CatbirdError('NotMember', 'this account is no longer in the chat')
   if (!info.accepted)
     throw new CatbirdError('NotAccepted', `this is an invitation: to accept it, run catbird join ${id}`)
 }
 
 export function checkWritable(me: Catbird, chat: Conversation): void {
-  const { id, status, replacedBy, unconfirmed } = chat.info
-  if (status === 'removed') throw new CatbirdError('NotMember', 'this account is no longer in the chat')
+  const { id, replacedBy, unconfirmed } = chat.info
+  checkMember(chat)
   if (replacedBy) throw new CatbirdError('ConvoReplaced', 'the chat was replaced by one that this account is not in')
-  checkAccepted(chat)
   if (!mayPost(chat.info, me.did))
     throw new CatbirdError('NotAuthorized', 'only admins can write in this group: make this account an admin')
   if (!unconfirmed?.members.length) return

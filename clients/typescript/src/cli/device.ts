@@ -36,8 +36,8 @@ export function openDevice(
   )
 }
 
-/** Signs in, and returns the account's DID. If the directory already has a device of the account, it is reused. */
-export async function logIn(account: string, options: LoginOptions, password: () => Promise<string>): Promise<string> {
+/** Signs in. If the directory already has a device of the account, it is reused. */
+export async function logIn(account: string, options: LoginOptions, password: () => Promise<string>): Promise<void> {
   const { serviceDid, plc: plcDirectory, allowPrivate } = options
   const address = options.service.trim()
   const service = URL.parse(address.includes('://') ? address : `https://${address}`)?.origin
@@ -52,18 +52,33 @@ export async function logIn(account: string, options: LoginOptions, password: ()
 
   const settings = { did, service, serviceDid, handleResolver: options.pds ?? pds, plcDirectory, allowPrivate }
   const authorization = `Bearer ${await startSession(pds, did, await password())}`
+  const explain = (error: unknown) => {
+    if (!(error instanceof CatbirdError)) throw error
+    const hint = address.includes('://') ? '' : '. For a server without HTTPS, write http:// before its address'
+    if (error.code === 'NetworkError')
+      throw new Error(`cannot reach the server at ${service} (${reasonOf(error)})${hint}`)
+    if (!error.message.endsWith('pass serviceDid')) throw error
+    throw new Error(
+      `${service} does not identify itself as a Catbird server. --service needs the address of the server, not of its app. If that is the server, pass its DID with --service-did`,
+    )
+  }
   const me = await openDevice(settings, (path, init) => {
     const headers = new Headers(init.headers)
     headers.set('authorization', authorization)
     return fetch(new URL(path, pds), { ...init, headers })
-  })
+  }).catch(explain)
   try {
     replaceFile(SETTINGS, JSON.stringify(settings))
-    await me.catchUp()
+    await me.catchUp().catch(explain)
   } finally {
     await me.close()
   }
-  return did
+}
+
+/** Returns the innermost cause, because fetch() itself says only that it has failed. */
+function reasonOf(error: unknown): string {
+  const { cause, reason, message, code } = error as Error & { reason?: string; code?: string }
+  return cause ? reasonOf(cause) : (reason ?? (message || String(code)))
 }
 
 export async function logOut(force: boolean): Promise<void> {
@@ -79,8 +94,10 @@ export async function logOut(force: boolean): Promise<void> {
 
 async function obstacleToLogout(me: Catbird): Promise<string | undefined> {
   const failure = await me.loadInbox().catch((error: unknown) => error)
+  if (me.deviceRemoved) return undefined
+  const problem = me.signedOut ? 'no longer accepts this device' : 'does not respond'
   if (failure instanceof CatbirdError && failure.temporary)
-    return 'the server does not respond, so the account would keep this device in its list'
+    return `the server ${problem}, so the account would keep this device in its list`
   const unsent = await me.countUnsent()
   return unsent > 0 ? `${String(unsent)} messages are in the outbox, and catbird serve would send them` : undefined
 }
@@ -102,6 +119,8 @@ async function startSession(pds: string, identifier: string, password: string): 
     body: JSON.stringify({ identifier, password }),
     redirect: 'error',
     signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch((error: unknown) => {
+    throw new Error(`cannot reach the account's PDS at ${pds} (${reasonOf(error)})`)
   })
   const { accessJwt, message } = (await response.json().catch(() => ({}))) as Record<string, string | undefined>
   if (accessJwt) return accessJwt

@@ -8,7 +8,9 @@ import { CatbirdError, type Catbird, type Conversation } from '@catbird/client'
 import { openDevice } from './device.js'
 import { readSettings, SOCKET } from './home.js'
 import { operations, type Context, type Operations, type Progress } from './operations.js'
+import { Outage } from './outage.js'
 import { clearRefused } from './refused.js'
+import { warn } from './terminal.js'
 
 /** How long a holder whose own command is done still serves other commands. They then open the store themselves. */
 const LINGER_MS = 5000
@@ -37,7 +39,10 @@ export class Holder {
   readonly #refused = new Set<Conversation>()
   #clearing = Promise.resolve()
 
-  private constructor(private readonly me: Catbird) {
+  private constructor(
+    private readonly me: Catbird,
+    private readonly outage: Outage,
+  ) {
     me.on('error', (error, chat) => {
       if (error.temporary) return
       if (error.code !== 'ConvoReplaced') this.#warn(error.message)
@@ -46,9 +51,6 @@ export class Holder {
     for (const chat of me.conversations()) if (chat.info.replacedBy) this.#onRefused(chat)
     me.on('gap', (chat, { reason }) => {
       this.#warn(`messages of ${chat.id} are missing (${reason})`)
-    })
-    me.on('online', online => {
-      if (!online) this.#warn('the connection to the server has ended: reconnecting')
     })
     const check = () => {
       for (const socket of this.#sockets) this.#refuseIfSignedOut(socket)
@@ -62,11 +64,12 @@ export class Holder {
 
   /** Returns undefined if another process has the store. */
   static async open(): Promise<Holder | undefined> {
-    const me = await openDevice(readSettings()).catch((error: unknown) => {
+    const settings = readSettings()
+    const me = await openDevice(settings).catch((error: unknown) => {
       if (!(error instanceof CatbirdError && error.code === 'StoreLocked')) throw error
     })
     if (!me) return undefined
-    const holder = new Holder(me)
+    const holder = new Holder(me, new Outage(me, settings.service))
     rmSync(SOCKET, { force: true }) // A process that was killed leaves its socket file behind.
     await once(holder.#server.listen(SOCKET), 'listening')
     return holder
@@ -78,6 +81,9 @@ export class Holder {
     await Promise.race([closed.then(() => this.#clearing), sleep(LINGER_MS, undefined, { ref: false })])
     for (const socket of this.#sockets) socket.destroy()
     await this.me.close()
+    const unsent = this.me.conversations().reduce((sum, { info }) => sum + (info.unsent ?? 0), 0)
+    if (unsent > 0 && !this.me.deviceRemoved)
+      warn(`unsent messages in the outbox: ${String(unsent)}. To send them, run catbird serve`)
   }
 
   #accept(socket: Socket): void {
@@ -106,12 +112,16 @@ export class Holder {
     if (name === 'tail' || name === 'hold') this.#watchers.add(socket)
     if (this.#refuseIfSignedOut(socket)) return undefined
     const report = (progress: Progress) =>
-      new Promise<void>(resolve =>
-        socket.write(encode(progress), () => {
-          resolve()
-        }),
-      )
-    const context: Context = { me: this.me, signal, report, onRefused: this.#onRefused }
+      new Promise<void>(resolve => {
+        if (!socket.writable) resolve()
+        else
+          socket.write(encode(progress), () => {
+            resolve()
+          })
+      })
+    const catchUp = () => this.outage.catchUp(name, signal)
+    const context: Context = { me: this.me, signal, report, catchUp, onRefused: this.#onRefused }
+    this.outage.watch(name, context)
     const all: Record<Request[0], (context: Context, ...args: never[]) => unknown> = operations
     return await all[name](context, ...(args as never[]))
   }
@@ -143,7 +153,7 @@ const encode = (reply: Reply) => `${JSON.stringify(reply)}\n`
 
 export function failureOf(error: unknown): NonNullable<Reply['error']> {
   const { code, message = String(error) } = Object(error) as Partial<CatbirdError>
-  return { code, message }
+  return { code, message: code === 'QueueFull' ? 'the outbox of the chat is full' : message }
 }
 
 function fail(socket: Socket, error: unknown): void {

@@ -1,6 +1,6 @@
 // The files of the webhooks: a secret for each chat, the address of `catbird serve`, and the used idempotency keys.
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { HOOKS, readIfPresent, replaceFile } from './home.js'
 
 const ADDRESS = `${HOOKS}/address`
@@ -10,11 +10,13 @@ const KEPT_KEYS = 20_000
 
 const digest = (text: string) => createHash('sha256').update(text).digest()
 
-/** Returns the URL that posts to a chat. With `renew`, the earlier URL stops working. */
-export function hookUrl(convoId: string, renew: boolean, defaultAddress: string): string {
+/** Returns the oldest URL of a chat. `ids` are those of its predecessors and its own. With `renew`, all their URLs end. */
+export function hookUrl(ids: string[], renew: boolean, defaultAddress: string): string {
   mkdirSync(HOOKS, { recursive: true })
+  const convoId = String(ids.find(id => readIfPresent(`${HOOKS}/${id}`)) ?? ids.at(-1))
+  if (renew) for (const id of ids) rmSync(`${HOOKS}/${id}`, { force: true })
   const file = `${HOOKS}/${convoId}`
-  let secret = renew ? undefined : readIfPresent(file)
+  let secret = readIfPresent(file)
   if (!secret) replaceFile(file, (secret = randomBytes(24).toString('base64url')))
   return `http://${readIfPresent(ADDRESS) ?? defaultAddress}/${convoId}/${secret}`
 }

@@ -64,9 +64,11 @@ program
   .action(async (account: string, options: LoginOptions & { passwordFile?: string }) => {
     const password = (await import('./password.js')).passwordFrom(options.passwordFile)
     enter()
-    const did = await (await import('./device.js')).logIn(account, options, password)
+    await (await import('./device.js')).logIn(account, options, password)
     await link.call('chats', []) // This checks that the device works without the password.
-    await print(`Signed in as ${oneLine(did)}. Next, run catbird join LINK, or let somebody add this account.`)
+    await print(
+      `Signed in as ${oneLine(account.trim())}. Next, run catbird join LINK, or let somebody add this account.`,
+    )
   })
 
 program
@@ -102,7 +104,7 @@ program
   .command('send')
   .description('post a message, and wait until the server has it')
   .helpOption('--help') // Without this, a text that contains -h would print the help, send nothing, and succeed.
-  .showHelpAfterError()
+  .showHelpAfterError('Write -- before a text that starts with a dash, or see catbird send --help.')
   .argument('<chat>', CHAT)
   .argument('[text...]', 'the message, in which a final - stands for the input (default: -)')
   .option('-f, --file <path>', 'attach a file (repeatable)', (path, paths?: string[]) => [...(paths ?? []), path])
@@ -152,8 +154,8 @@ program
   .option('--renew', 'replace the URL')
   .action(async (chat: string, { renew = false }: { renew?: boolean }) => {
     enter()
-    const id = await link.call('find', [chat])
-    await print((await import('./hooks.js')).hookUrl(id, renew, ADDRESS))
+    const ids = await link.call('find', [chat])
+    await print((await import('./hooks.js')).hookUrl(ids, renew, ADDRESS))
   })
 
 program

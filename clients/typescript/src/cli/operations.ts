@@ -1,7 +1,7 @@
 // The operations that commands request from the process that has opened the device.
 import { readJoinLink, type Attachment, type Catbird, type Conversation, type Message } from '@catbird/client'
 import mime from 'mime'
-import { awaitSuccessor, checkAccepted, checkWritable, findChat, latestOf, nameOf } from './chats.js'
+import { awaitSuccessor, checkMember, checkWritable, findChat, latestOf, nameOf } from './chats.js'
 
 /** How many stored entries `tail` searches for the last messages. Edits and reactions count too. */
 const MAX_LOOKBACK = 2000
@@ -42,6 +42,8 @@ export interface Context {
   /** Aborted when the command's connection closes. */
   signal: AbortSignal
   report: (progress: Progress) => Promise<void>
+  /** Resolves once the chats are current, or during an outage, if the operation can use the stored ones. */
+  catchUp: () => Promise<void>
   /** Starts clearRefused() for a chat in the background. */
   onRefused: (chat: Conversation) => void
 }
@@ -56,8 +58,8 @@ interface Post {
 const isText = ({ typed, erased }: Message) => !erased && (typed?.kind ?? 'message') === 'message'
 
 export const operations = {
-  async chats({ me }: Context) {
-    await me.catchUp()
+  async chats({ me, catchUp }: Context) {
+    await catchUp()
     const describe = async ({ id, info }: Conversation) => ({
       id,
       name: info.directWith ? `@${await nameOf(me, info.directWith)}` : info.name,
@@ -68,15 +70,17 @@ export const operations = {
     return Promise.all(me.inbox().map(describe))
   },
 
-  /** Returns the id of a chat that can take messages. */
+  /** Returns the id of a chat that can take messages, after the ids of the replaced chats that lead to it. */
   async find(context: Context, typed: string) {
+    const { me } = context
     const chat = await findChat(context, typed, true)
-    checkWritable(context.me, chat)
-    return chat.id
+    checkWritable(me, chat)
+    const earlier = me.conversations().filter(other => other.info.replacedBy && latestOf(me, other) === chat)
+    return [...earlier, chat].map(({ id }) => id)
   },
 
-  async join({ me }: Context, typed: string) {
-    await me.catchUp()
+  async join({ me, catchUp }: Context, typed: string) {
+    await catchUp()
     const link = readJoinLink(typed)
     const id = link ? await me.askToJoin(typed) : typed.trim()
     if (link && !id) return { name: link.name, waitsFor: await nameOf(me, link.creator) }
@@ -86,15 +90,16 @@ export const operations = {
     return { name: chat.info.name }
   },
 
-  async approve({ me, signal }: Context, typed: string, accounts: string[]) {
-    const chat = await findChat({ me, signal }, typed)
-    const members = await Promise.all(accounts.map(account => me.resolve(account)))
+  async approve(context: Context, typed: string, accounts: string[]) {
+    const chat = await findChat(context, typed)
+    const members = await Promise.all(accounts.map(account => context.me.resolve(account)))
     await chat.approve({ members, admins: [], permissions: [] })
   },
 
   /** Resolves once the server has the message. */
-  async send({ me, signal, report, onRefused }: Context, post: Post, given: { name: string; base64: string }[]) {
-    const chat = await findChat({ me, signal }, post.chat, true)
+  async send(context: Context, post: Post, given: { name: string; base64: string }[]) {
+    const { me, signal, report, onRefused } = context
+    const chat = await findChat(context, post.chat, true)
     checkWritable(me, chat)
     const files: Attachment[] = []
     for (const { name, base64 } of given) {
@@ -126,9 +131,10 @@ export const operations = {
     })
   },
 
-  async tail({ me, signal, report }: Context, typed: string, { last, position: from }: TailStart) {
-    let chat = from ? me.conversation(from.convoId) : await findChat({ me, signal }, typed)
-    checkAccepted(chat)
+  async tail(context: Context, typed: string, { last, position: from }: TailStart) {
+    const { me, signal, report } = context
+    let chat = from ? me.conversation(from.convoId) : await findChat(context, typed)
+    checkMember(chat)
     for (let index = from?.index ?? (await startOf(chat, last)); ; index = 0) {
       const convoId = chat.id
       await report({ position: { convoId, index } })

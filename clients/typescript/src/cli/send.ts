@@ -1,5 +1,5 @@
 // The command `catbird send`.
-import { createReadStream, fstatSync } from 'node:fs'
+import { createReadStream, existsSync, fstatSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Link } from './link.js'
 import type { Progress } from './operations.js'
@@ -23,6 +23,11 @@ export interface Input {
  * there are no words, unless the input is a terminal and files are attached.
  */
 export async function readInput(words: string[], paths: string[]): Promise<Input> {
+  // A shell expands `--file *.log` to one file and several words.
+  const stray = process.argv.find(
+    (word, i, all) => paths.includes(all[i - 1] ?? '') && words.includes(word) && existsSync(word),
+  )
+  if (stray) throw new Error(`${stray} is a file: write --file before it to attach it, or -- to send its name`)
   const files = []
   let room = MAX_FILE_BYTES
   let text = words.join(' ')
@@ -60,8 +65,9 @@ export async function send(link: Link, chat: string, { text, files }: Input, tim
     if (upload) showUpload(upload)
   }
   await link.call('send', [{ chat, id, text }, files], { timeoutMs, onProgress }).catch((error: unknown) => {
-    const { code = '' } = error as { code?: string }
-    if (!state.stored || !['TimedOut', 'ConvoReplaced'].includes(code)) throw error
+    const { code = '', message } = error as Error & { code?: string }
+    if (!state.stored) throw new Error(`nothing was sent: ${message}`, { cause: error })
+    if (!['TimedOut', 'ConvoReplaced'].includes(code)) throw error
     throw new Error(
       'the server does not have the message yet. It stays in the outbox, for catbird serve or the next send to this chat',
     )

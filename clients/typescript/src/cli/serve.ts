@@ -14,14 +14,20 @@ const BURST = 100
 const RATE = 40
 const MAX_CONNECTIONS = 256
 const TIMEOUT_MS = 10_000
+/** The log has each refusal at most once in this time. */
+const QUIET_MS = 60_000
 
-const STATUS_OF_ERROR: Record<string, number | undefined> = {
-  QueueFull: 429,
-  NotAuthorized: 403,
-  NotMember: 410,
-  ConvoNotFound: 410,
-  UnconfirmedMembers: 409,
-  ERR_ENCODING_NOT_SUPPORTED: 415,
+type Answer = [status: number, text: string]
+
+/** The errors' own messages are only logged, because they can name members. */
+const ANSWER_TO_ERROR: Record<string, Answer | undefined> = {
+  QueueFull: [429, 'the outbox of the chat is full: try again later'],
+  NotAuthorized: [403, 'only admins can write in the group'],
+  NotMember: [410, 'the account is no longer in the chat'],
+  ConvoNotFound: [410, 'the account is no longer in the chat'],
+  NotAccepted: [409, 'the account must first accept its invitation: see the log of catbird serve'],
+  UnconfirmedMembers: [409, 'a member must first be approved: see the log of catbird serve'],
+  ERR_ENCODING_NOT_SUPPORTED: [415, 'the charset is unknown'],
 }
 
 /** Listens on `address`, and returns the bound address with the actual port. */
@@ -40,7 +46,7 @@ export async function serve(link: Link, address: string): Promise<string> {
     return true
   }
 
-  async function answer(request: IncomingMessage): Promise<[status: number, text: string]> {
+  async function answer(request: IncomingMessage): Promise<Answer> {
     const chat = chatOfPath(request.url ?? '')
     if (!chat) return [404, 'no chat has this URL: catbird hook CHAT prints it']
     if (request.method !== 'POST' && request.method !== 'PUT') return [405, 'send a POST']
@@ -62,16 +68,22 @@ export async function serve(link: Link, address: string): Promise<string> {
     return [200, 'ok'] // Programs that are written for Slack's webhooks expect this text.
   }
 
-  function refusalOf(error: unknown): [status: number, text: string] {
+  const logged = new Set<string>()
+  setInterval(() => {
+    logged.clear()
+  }, QUIET_MS).unref()
+  function refusalOf({ url = '' }: IncomingMessage, error: unknown): Answer {
     const { code = '', message } = error as Error & { code?: string }
-    if (code !== 'QueueFull') warn(`a webhook was refused: ${message}`)
-    return [STATUS_OF_ERROR[code] ?? 503, 'the message was not taken: ' + (code || 'see the log of catbird serve')]
+    const line = `webhooks for ${String(url.split('/')[1])} are refused: ${message}`
+    if (!logged.has(line)) warn(line)
+    logged.add(line)
+    return ANSWER_TO_ERROR[code] ?? [503, 'the message was not taken: see the log of catbird serve']
   }
 
   const limits = { requestTimeout: TIMEOUT_MS, headersTimeout: TIMEOUT_MS, connectionsCheckingInterval: 1000 }
   const server = createServer(limits, (request, response) => {
     void answer(request)
-      .catch(refusalOf)
+      .catch((error: unknown) => refusalOf(request, error))
       .then(([status, text]) => {
         if (status === 429 || status === 503) response.setHeader('retry-after', '1')
         request.resume()
