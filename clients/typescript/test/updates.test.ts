@@ -78,6 +78,24 @@ test('updates: one request brings what a device has missed, and nothing else', a
   }
 })
 
+test('updates: an open invitation costs no request, until its inviter is in a shared group', async t => {
+  const { alice, bobChat, id } = await away(t)
+  const stranger = await open(t)
+  const party = await stranger.create({ name: 'Party', members: [alice.did] })
+  const visit = () => reopen(t, alice, fetch, { acceptSubgroups: true })
+  const first = await visit()
+  await reaches(first.me, party.id, 'active')
+  await first.me.close()
+  const { me, calls } = await visit()
+  assert.deepEqual([calls, me.conversation(party.id).info.accepted], [['getUpdates'], false])
+
+  await bobChat.add(stranger.did)
+  await until(me, 'change', () => me.conversation(id).info.members.includes(stranger.did))
+  await me.catchUp()
+  await me.close()
+  assert.equal((await visit()).me.conversation(party.id).info.acceptedFrom, stranger.did)
+})
+
 test('updates: a message that arrives during the request is not lost', async t => {
   const { alice, bobChat, id } = await away(t)
   await bobChat.post('second')

@@ -204,7 +204,8 @@ export class Actor {
       ? { grants: seed.grants, by: seed.by, seq: seed.seq ?? 0 }
       : (await previewWelcome(context, this.id, seq)).welcomed
     try {
-      const expected = welcomed && (await checkExpected(context, this.id, welcomed, groups))
+      const isRepeated = seed?.by !== undefined && this.#inviterFailures === 0
+      const expected = welcomed && (await checkExpected(context, this.id, welcomed, groups, isRepeated))
       // The user may have answered in the meantime.
       if (!expected || !mayBeExpected(context, this.state.current, view)) return undefined
       if (!view.accepted) await context.api.call('acceptConvo', { convoId: this.id })

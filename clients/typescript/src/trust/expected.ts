@@ -39,13 +39,15 @@ export function mayBeExpected({ protection, signer }: WorkerContext, snapshot: S
 
 /**
  * Returns the welcome if its invitation needs no answer. The inviter is looked up only if the welcome matches a request
- * or a shared group. Throws IdentityUnavailable if that cannot be decided now.
+ * or a shared group. Throws IdentityUnavailable if that cannot be decided now. `isRepeated` says that an earlier check
+ * has found that the invitation needs an answer.
  */
 export async function checkExpected(
   context: WorkerContext,
   convoId: string,
   welcomed: Welcomed,
   groups?: Groups,
+  isRepeated = false,
 ): Promise<Expected | undefined> {
   const { acceptSubgroups, lookups, records } = context
   const { by } = welcomed
@@ -64,23 +66,34 @@ export async function checkExpected(
     [convoId],
   )
   const people = [by.did, ...membersIn(welcomed.grants)]
-  const isSubgroup = !isAsked && acceptSubgroups && !!groups && (await areFellows(context, people, groups, unread))
+  const isSubgroup =
+    !isAsked &&
+    acceptSubgroups &&
+    !!groups &&
+    (await areFellows(context, people, groups, { asked: unread, isRepeated }))
   if (!isAsked && !isSubgroup) return undefined
   return (await promptly(lookups.verify(by))) ? { ...welcomed, isSubgroup } : undefined
 }
 
 /**
  * Reports whether one accepted group has all of `people`. The likeliest groups are fetched and read again, because a
- * stored roster can have too many or too few members, and the store can lack the groups in `asked`.
+ * stored roster can have too many or too few members, and the store can lack the groups in `asked`. A repeated check
+ * fetches only a group whose stored roster has all of them, so that an open invitation costs no request.
  */
-async function areFellows({ signer }: WorkerContext, people: string[], groups: Groups, asked: string[]) {
+async function areFellows(
+  { signer }: WorkerContext,
+  people: string[],
+  groups: Groups,
+  { asked, isRepeated }: { asked: string[]; isRepeated: boolean },
+) {
   const others = minus(people, [signer.did])
   const provenIn = (snapshot: Snapshot) => (isGroup(snapshot) ? membersIn(rosterIn(snapshot, signer.did).granted) : [])
-  const candidates = new Map(asked.map(id => [id, { overlap: 1, activeAt: '' }]))
+  const candidates = new Map((isRepeated ? [] : asked).map(id => [id, { overlap: 1, activeAt: '' }]))
   for await (const snapshot of groups.all()) {
     const { id, activeAt } = snapshot.info
     const proven = provenIn(snapshot)
-    if (proven.length > 0) candidates.set(id, { overlap: both(others, proven).length, activeAt })
+    const isCandidate = isRepeated ? minus(others, proven).length === 0 : proven.length > 0
+    if (isCandidate) candidates.set(id, { overlap: both(others, proven).length, activeAt })
   }
   const likeliest = [...candidates].sort(
     ([, a], [, b]) => b.overlap - a.overlap || b.activeAt.localeCompare(a.activeAt),
