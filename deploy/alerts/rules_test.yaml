@@ -989,6 +989,27 @@ tests:
     eval_time: 20m
     exp_samples:
     - {labels: '{alertname="CatbirdWebPushFails",vendor="apple"}', value: 1}
+- name: 'one cluster drops a tenth of its pushes, one drops notifications, and one drops the pushes of a few devices'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x900'
+  - series: 'web_push_requests_total{job="catbird",instance="a",outcome="dropped"}'
+    values: '0+100x60'
+  - series: 'web_push_requests_total{job="catbird",instance="a",outcome="sent"}'
+    values: '0+900x60'
+  - series: 'web_push_notifications_total{job="catbird-full",instance="b",outcome="dropped"}'
+    values: '0+1x60'
+  - series: 'web_push_requests_total{job="catbird-well",instance="c",outcome="dropped"}'
+    values: '0+100x60'
+  - series: 'web_push_requests_total{job="catbird-well",instance="c",outcome="sent"}'
+    values: '0+90000x60'
+  promql_expr_test:
+  - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+    eval_time: 25m
+    exp_samples:
+    - {labels: '{alertname="CatbirdWebPushFails",job="catbird"}', value: 1}
+    - {labels: '{alertname="CatbirdWebPushFails",job="catbird-full"}', value: 1}
 - name: 'one node has no certificate, one has six days left, and one eight'
   interval: 30s
   input_series:

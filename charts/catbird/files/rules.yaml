@@ -486,9 +486,12 @@ groups:
     expr: >-
       sum by (namespace, job, vendor) (increase(web_push_attempts_total{job=~".*catbird.*", vendor!="other", outcome=~"failed|refused|forbidden"}[1h])) >= 3
       unless sum by (namespace, job, vendor) (increase(web_push_attempts_total{job=~".*catbird.*", outcome="sent"}[1h])) > 0
+      or sum by (namespace, job) (increase(web_push_requests_total{job=~".*catbird.*", outcome="dropped"}[1h]))
+      > 100 + 0.01 * sum by (namespace, job) (increase(web_push_requests_total{job=~".*catbird.*", outcome="sent"}[1h]))
+      or sum by (namespace, job) (increase(web_push_notifications_total{job=~".*catbird.*", outcome="dropped"}[1h])) > 0
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: A push service accepts none of Catbird's pushes
-      description: 'Devices that use the push service of {{ $labels.vendor }} receive no notifications from {{ $labels.job }}. The log has its reason.'
+      summary: Catbird's Web Pushes do not arrive
+      description: 'Devices miss notifications from {{ $labels.job }}. If the alert has the label vendor, that push service accepts no pushes. Otherwise, nodes drop them.'
       runbook_url: docs/runbooks.md#catbirdwebpushfails
