@@ -21,10 +21,10 @@ type Store struct {
 	// OnInvited is like OnMessageStored, for each time at which a conversation has invited accounts, or got a
 	// request to join.
 	OnInvited func(convo string, at time.Time)
-	// NotifiedBefore returns the value for each [persistence.Deletion]. Unless that is zero, OnDeleted is called after the
-	// deletion. Both may be nil.
-	NotifiedBefore func() time.Time
-	OnDeleted      func(convo string)
+	// Retracts returns Retract for each [persistence.Deletion]. If that is true, OnDeleted is called after the deletion.
+	// Both may be nil.
+	Retracts  func() bool
+	OnDeleted func(convo string)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -97,11 +97,9 @@ func (s *Store) Create(ctx context.Context, c persistence.CreateRequest) (respon
 
 // DeleteMessages implements [persistence.Deletions].
 func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) error {
-	if s.NotifiedBefore != nil {
-		d.NotifiedBefore = s.NotifiedBefore()
-	}
+	d.Retract = s.Retracts != nil && s.Retracts()
 	err := s.Store.DeleteMessages(ctx, d)
-	if !d.NotifiedBefore.IsZero() && (err == nil || errors.Is(err, persistence.ErrOutcomeUnknown)) {
+	if d.Retract && (err == nil || errors.Is(err, persistence.ErrOutcomeUnknown)) {
 		s.OnDeleted(d.Convo)
 	}
 	return err

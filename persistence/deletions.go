@@ -35,12 +35,12 @@ type Deletion struct {
 	Convo, Caller string
 	Seqs          []int64
 	Admin         bool // the caller may delete the messages of others
-	// NotifiedBefore, unless it is zero, records a retraction for the members who have not read all of the messages, if
-	// one of the messages is neither silent nor newer than this. A notification may still show its text.
-	// Invitees get none. Members who have muted the conversation get one only with [MutedExceptMentions], if they are in
-	// Mentioned.
-	NotifiedBefore time.Time
-	Mentioned      []string
+	// Retract records a retraction for the members whose notification may show one of the messages. That includes those
+	// who have read it, because they may have done so on another device. It leaves out silent messages, a member's own,
+	// those from before the membership, and invitees. It also leaves out the messages since a member's mute, unless the
+	// member has [MutedExceptMentions] and is in Mentioned.
+	Retract   bool
+	Mentioned []string
 }
 
 // Check returns a refusal unless the caller may delete all rows.

@@ -59,7 +59,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
 		cfg.TakeRetractions = s.store.TakeRetractions
 		web := push.Start(cfg)
-		s.eventStore.NotifiedBefore, s.eventStore.OnDeleted = s.push.notifiedBefore, web.AddDeletion
+		s.eventStore.Retracts, s.eventStore.OnDeleted = s.push.subscribed.Load, web.AddDeletion
 		notifiers = append(notifiers, web)
 	}
 	if len(notifiers) == 0 {
@@ -73,14 +73,6 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		return nil
 	})
 	return nil
-}
-
-// notifiedBefore returns the zero time while no device has a subscription.
-func (p *pushState) notifiedBefore() time.Time {
-	if !p.subscribed.Load() {
-		return time.Time{}
-	}
-	return push.NotifiedBefore()
 }
 
 func (p *pushState) addMentions(convo string, seq int64, dids []string) {

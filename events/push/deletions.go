@@ -18,9 +18,6 @@ const (
 // deletions has the times of the first and the last deletion that a node has made in one conversation.
 type deletions struct{ first, last time.Time }
 
-// NotifiedBefore returns the time of the newest message of which a member may have been notified.
-func NotifiedBefore() time.Time { return time.Now().Add(-readDelay) }
-
 // AddDeletion records that messages of a conversation were deleted. It needs [Config.TakeRetractions], and never waits
 // for the database. The record is only in memory, and a [Recovery] cannot restore it.
 func (n *Notifier) AddDeletion(convoID string) {

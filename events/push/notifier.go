@@ -60,7 +60,7 @@ type Notification struct {
 
 	Invitation bool `json:"invitation,omitempty"`
 	Request    bool `json:"request,omitempty"`
-	// Deletion reports instead that an unread message was deleted. The webhook gets no such notification.
+	// Deletion reports instead that a message was deleted. The webhook gets no such notification.
 	Deletion bool `json:"-"`
 }
 

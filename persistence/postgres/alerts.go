@@ -16,7 +16,8 @@ const (
 	// memberAsked is true if the app of m shows c as an invitation.
 	memberAsked = `(` + memberInvited + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, m.member_did)))`
 
-	muteSQL = `UPDATE members SET catbird_muted = @muted, catbird_except_mentions = @except WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
+	muteSQL = `UPDATE members SET catbird_muted = @muted, catbird_except_mentions = @except, catbird_muted_at = now()
+WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
 
 	recentInvitationsSQL = `
 SELECT convo_id, @since::timestamptz, max(created_at) FROM (

@@ -135,7 +135,7 @@ func (e *erasure) commit(ctx context.Context) error {
 	}
 	return send(ctx, e.conn, func(b *pgx.Batch) {
 		e.queueDiscount(b, unread)
-		queueRetraction(b, e.deletion, ids, unread[e.deletion.Convo])
+		queueRetraction(b, e.deletion, ids)
 		b.Queue(eraseSQL, pgx.NamedArgs{"ids": ids, "tags": tags})
 		b.Queue(detachSQL, pgx.NamedArgs{"convos": convos, "seqs": seqs})
 		b.Queue("COMMIT")

@@ -2,8 +2,6 @@ package postgres
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,10 +12,11 @@ import (
 const (
 	retractSQL = `
 UPDATE members m SET catbird_retracted_at = now() FROM conversations c
-WHERE c.id = @convo AND m.convo_id = @convo AND m.member_did = ANY(@dids::text[]) AND NOT ` + memberAsked + `
-	AND (NOT ` + memberMuted + ` OR m.member_did = ANY(@mentioned::text[]) AND ` + exceptsMentions + `)
-	AND (m.catbird_retracted_at IS NOT NULL OR (SELECT true FROM messages g
-		WHERE g.id = ANY(@ids::text[]) AND g.catbird_silent IS NULL AND g.created_at <= @before LIMIT 1))`
+WHERE c.id = @convo AND m.convo_id = @convo AND m.left_at IS NULL AND NOT ` + memberAsked + ` AND (
+	SELECT true FROM (SELECT * FROM messages g WHERE g.id = ANY(@ids::text[]) OFFSET 0) g
+	WHERE g.catbird_silent IS NULL AND g.sender_did <> m.member_did AND g.seq > coalesce(m.catbird_joined_seq, 0)
+		AND (NOT ` + memberMuted + ` OR g.created_at <= m.catbird_muted_at OR m.member_did = ANY(@mentioned::text[]) AND ` + exceptsMentions + `)
+	LIMIT 1)`
 
 	takeRetractionsSQL = `
 WITH taken AS (
@@ -29,13 +28,10 @@ SELECT member_did FROM taken WHERE left_at IS NULL`
 
 // queueRetraction marks the members whose notification may show one of the messages ids. Queue it before the statement
 // that turns these messages into tombstones, because it ignores silent rows, and tombstones are silent.
-func queueRetraction(b *pgx.Batch, d persistence.Deletion, ids []string, unread *persistence.UnreadErasures) {
-	if d.NotifiedBefore.IsZero() || unread == nil || len(unread.Counts) == 0 {
-		return
+func queueRetraction(b *pgx.Batch, d persistence.Deletion, ids []string) {
+	if d.Retract {
+		b.Queue(retractSQL, pgx.NamedArgs{"convo": d.Convo, "mentioned": d.Mentioned, "ids": ids})
 	}
-	b.Queue(retractSQL, pgx.NamedArgs{
-		"convo": d.Convo, "dids": slices.Collect(maps.Keys(unread.Counts)), "mentioned": d.Mentioned, "ids": ids, "before": d.NotifiedBefore,
-	})
 }
 
 // TakeRetractions returns and forgets the members whose notification may show a deleted message.

@@ -77,8 +77,8 @@ func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence
 		if err := checkActive(c, convo, caller); err != nil {
 			return err
 		}
-		_, err := c.exec(`UPDATE members SET catbird_muted = ?3, catbird_except_mentions = ?4 WHERE convo_id = ?1 AND member_did = ?2`,
-			convo, caller, mode != persistence.Unmuted, mode == persistence.MutedExceptMentions)
+		_, err := c.exec(`UPDATE members SET catbird_muted = ?3, catbird_except_mentions = ?4, catbird_muted_at = ?5 WHERE convo_id = ?1 AND member_did = ?2`,
+			convo, caller, mode != persistence.Unmuted, mode == persistence.MutedExceptMentions, micros(time.Now()))
 		return err
 	})
 }

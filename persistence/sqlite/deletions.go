@@ -65,27 +65,18 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		if err := d.Check(rows); err != nil || len(rows) == 0 {
 			return err
 		}
-		unread, err := discountUnread(c, d.Convo, rows)
-		if err != nil {
+		if err := retract(c, d, rows); err != nil {
 			return err
 		}
-		if err := retract(c, d, rows, unread); err != nil {
-			return err
-		}
-		return entomb(c, d.Convo, rows)
+		return erase(c, d.Convo, rows)
 	})
 }
 
 // erase turns rows of one conversation into tombstones.
 func erase(c *conn, convo string, rows []persistence.Erasable) error {
-	if _, err := discountUnread(c, convo, rows); err != nil {
+	if err := discountUnread(c, convo, rows); err != nil {
 		return err
 	}
-	return entomb(c, convo, rows)
-}
-
-// entomb is the part of erase that follows discountUnread.
-func entomb(c *conn, convo string, rows []persistence.Erasable) error {
 	for _, row := range rows {
 		if err := detach(c, convo, row.Seq); err != nil {
 			return err
@@ -108,32 +99,32 @@ func entomb(c *conn, convo string, rows []persistence.Erasable) error {
 	return nil
 }
 
-// discountUnread counts rows as read by the members who have not read them, and returns how many each had.
-func discountUnread(c *conn, convo string, rows []persistence.Erasable) (map[string]int64, error) {
+// discountUnread counts rows as read by the members who have not read them.
+func discountUnread(c *conn, convo string, rows []persistence.Erasable) error {
 	if err := updateUnread(c, convo); err != nil {
-		return nil, err
+		return err
 	}
 	if err := findPositions(c, convo); err != nil {
-		return nil, err
+		return err
 	}
 	readers, err := selectAll(c, readerFields, `
 		SELECT m.member_did, c.id, `+memberUnread+` AS unread, `+readSeq+` FROM conversations c JOIN members m ON m.convo_id = c.id
 		WHERE c.id = ?1 AND m.left_at IS NULL AND unread > 0`, convo)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	counts, err := countUnread(c, convo, rows, readers)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for did, n := range counts {
 		_, err := c.exec(`UPDATE members SET catbird_read = catbird_read + ?3, catbird_read_count = catbird_read_count + ?3
 			WHERE convo_id = ?1 AND member_did = ?2`, convo, did, n)
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return counts, nil
+	return nil
 }
 
 // countUnread returns how many of rows each reader has not read.

@@ -2,8 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"catbird/persistence"
@@ -14,24 +12,24 @@ const (
 	forgetRetractions = `UPDATE members SET catbird_retracted_at = NULL WHERE convo_id = ?1 AND catbird_retracted_at <= ?2`
 )
 
-var markRetracted = `UPDATE members AS m SET catbird_retracted_at = ?6 FROM conversations c
-	WHERE c.id = ?1 AND m.convo_id = ?1 AND m.member_did IN (SELECT value FROM json_each(?2)) AND NOT ` + memberAsked + `
-		AND (NOT ` + memberMuted + ` OR m.member_did IN (SELECT value FROM json_each(?3)) AND ` + exceptsMentions + `)
-		AND (m.catbird_retracted_at IS NOT NULL OR EXISTS (SELECT 1 FROM messages g
-			WHERE g.id IN (SELECT value FROM json_each(?4)) AND g.catbird_silent IS NULL AND +g.created_at <= ?5))`
+var markRetracted = `UPDATE members AS m SET catbird_retracted_at = ?4 FROM conversations c
+	WHERE c.id = ?1 AND m.convo_id = ?1 AND m.left_at IS NULL AND NOT ` + memberAsked + ` AND EXISTS (
+		SELECT 1 FROM messages g WHERE g.id IN (SELECT value FROM json_each(?3))
+			AND g.catbird_silent IS NULL AND g.sender_did <> m.member_did AND +g.seq > coalesce(m.catbird_joined_seq, 0)
+			AND (NOT ` + memberMuted + ` OR +g.created_at <= m.catbird_muted_at
+				OR m.member_did IN (SELECT value FROM json_each(?2)) AND ` + exceptsMentions + `))`
 
-// retract marks the members in unread whose notification may show one of rows. It must run before the rows become
-// tombstones, because it ignores silent rows, and tombstones are silent.
-func retract(c *conn, d persistence.Deletion, rows []persistence.Erasable, unread map[string]int64) error {
-	if d.NotifiedBefore.IsZero() || len(unread) == 0 {
+// retract marks the members whose notification may show one of rows. It must run before the rows become tombstones,
+// because it ignores silent rows, and tombstones are silent.
+func retract(c *conn, d persistence.Deletion, rows []persistence.Erasable) error {
+	if !d.Retract {
 		return nil
 	}
 	ids := make([]string, len(rows))
 	for i, row := range rows {
 		ids[i] = row.ID
 	}
-	_, err := c.exec(markRetracted, d.Convo, jsonList(slices.Collect(maps.Keys(unread))), jsonList(d.Mentioned), jsonList(ids),
-		micros(d.NotifiedBefore), micros(time.Now()))
+	_, err := c.exec(markRetracted, d.Convo, jsonList(d.Mentioned), jsonList(ids), micros(time.Now()))
 	return err
 }
 

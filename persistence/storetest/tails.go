@@ -110,10 +110,13 @@ func deletionsAreRetractedOnce(_ *testing.T, f *fixture) {
 	for _, did := range []string{mentioned, unmentioned} {
 		f.ok(f.Store.Mute(f.ctx, convo, did, persistence.MutedExceptMentions), "mute except for mentions")
 	}
-	sendAndDelete := func(c conversation.Send, notifiedBefore time.Time, mentions ...string) {
+	post := func(c conversation.Send) int64 {
 		seq := f.executeDirect(convo, alice, c).Seq
 		f.resetUnread(convo, reader, seq)
-		f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: convo, Caller: alice, Seqs: []int64{seq}, NotifiedBefore: notifiedBefore, Mentioned: mentions}), "delete")
+		return seq
+	}
+	remove := func(seq int64, retract bool, mentions ...string) {
+		f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: convo, Caller: alice, Seqs: []int64{seq}, Retract: retract, Mentioned: mentions}), "delete")
 	}
 	expect := func(age time.Duration, when string, want ...string) {
 		f.t.Helper()
@@ -121,14 +124,17 @@ func deletionsAreRetractedOnce(_ *testing.T, f *fixture) {
 		f.ok(err, "take retractions")
 		equal(f, fmt.Sprint(slices.Sorted(slices.Values(dids))), fmt.Sprint(slices.Sorted(slices.Values(want))), "retractions "+when)
 	}
-	past, future := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-	sendAndDelete(send(0, "without Web Push"), time.Time{})
-	sendAndDelete(send(0, "too new for a notification"), past)
-	sendAndDelete(silent("reaction"), future)
+	remove(post(send(0, "without Web Push")), false)
+	remove(post(silent("reaction")), true)
 	expect(0, "without a notification")
-	sendAndDelete(send(0, "first"), future)
-	sendAndDelete(send(0, "second"), future, mentioned, muted)
+	remove(post(send(0, "first")), true)
+	remove(post(send(0, "second")), true, mentioned, muted)
 	expect(time.Hour, "right after a deletion")
-	expect(0, "after a pause", bob, mentioned)
+	expect(0, "after a pause", bob, reader, mentioned)
 	expect(0, "a second time")
+
+	before := post(send(0, "before the mute"))
+	f.mute(convo, bob, true)
+	remove(before, true)
+	expect(0, "of a message from before a mute", bob, reader)
 }

@@ -9,7 +9,7 @@ import { findHandle, findName } from './push/handle.js'
 import { parsePush, type Push } from './push/payload.js'
 import { previewOf } from './push/preview.js'
 import { PushStore } from './push/pushstore.js'
-import { Reader, type Pushed, type Wanted } from './push/reader.js'
+import { Reader, type Missing, type Pushed, type Wanted } from './push/reader.js'
 import { startSession } from './push/upkeep.js'
 import { DEFAULT_TIMEOUT_MS, visit } from './push/visit.js'
 
@@ -53,7 +53,9 @@ export interface PushContent extends NotifiedMessage {
   requests?: number
   /** Set if the invitation needed no answer, and has no message yet. Only `convoId` and `name` then apply. */
   joined?: true
-  /** Set if this message is newer than the one that the push names. Use these values instead of the push's. */
+  /** Set if a message was deleted, and no unread one remains. Make no sound. Only `convoId` then applies. */
+  deleted?: true
+  /** Set if this is not the message that the push names. Use these values instead of the push's. */
   latest?: Pick<Push, 'seq' | 'unread'>
   /** The verified handle of `sender`, if it was found in time. */
   handle?: string
@@ -70,8 +72,8 @@ export interface PushContent extends NotifiedMessage {
 
 /**
  * Like readNotification, for the result of parsePush. It also describes invitations, for which it contacts only the
- * server. It resolves to undefined for a push to another account, for a test push, and for a push about a deletion,
- * which it only records.
+ * server. It resolves to undefined for a push to another account, and for a test push. With `maxSize`, a push about a
+ * deletion, or one whose message is deleted, gives the latest unread message or `deleted`.
  */
 export async function readPush(
   options: Options,
@@ -90,21 +92,41 @@ export async function readPush(
   return content
 }
 
-async function describe(options: Options, push: Push, timeoutMs: number): Promise<PushContent | undefined> {
-  if (push.kind === 'deletion') {
-    await noteDeletion(push, PushStore.of(options))
-    return undefined
-  }
+const deletedIn = (convoId: string): PushContent => ({
+  convoId,
+  name: '',
+  direct: false,
+  invitation: false,
+  sender: '',
+  text: '',
+  files: 0,
+  deleted: true,
+})
+
+/** Reads what the push names. If that is deleted, it reads the latest unread message instead. */
+async function readRemaining(options: Options, push: Push, timeoutMs: number): Promise<PushContent | undefined> {
   const deadline = performance.now() + timeoutMs
-  const content = await readContent(
-    options,
-    push,
-    push.kind === 'request' ? 'name' : push.kind === 'invitation' ? 'invitation' : 'messageOrInvitation',
-    timeoutMs,
-  )
+  const { kind, convoId, unread, at } = push
+  const wanted = kind === 'request' ? 'name' : kind === 'invitation' ? 'invitation' : 'messageOrInvitation'
+  const named =
+    kind === 'deletion'
+      ? await noteDeletion(push, PushStore.of(options)).then(() => ({ unread }))
+      : await readContent(options, push, wanted, timeoutMs)
+  if (!named || 'convoId' in named) return named
+  // Only a subscription with maxSize has asked to learn of deletions.
+  if (at === undefined) return undefined
+  const left = Math.max(deadline - performance.now(), 1)
+  const latest = named.unread > 0 ? await readContent(options, { convoId, seq: 0, at }, 'unread', left) : named
+  if (!latest || 'convoId' in latest) return latest
+  return latest.unread === 0 ? deletedIn(convoId) : undefined
+}
+
+async function describe(options: Options, push: Push, timeoutMs: number): Promise<PushContent | undefined> {
+  const deadline = performance.now() + timeoutMs
+  const content = await readRemaining(options, push, timeoutMs)
   if (push.kind === 'request') return content && { ...content, requests: push.unread }
   // The lookup of a handle contacts its domain, which would tell an inviter the user's address.
-  if (!content || content.joined || (content.invitation && content.sharedGroup === undefined)) return content
+  if (!content?.sender || (content.invitation && content.sharedGroup === undefined)) return content
   const left = Math.min(HANDLE_MS, deadline - performance.now())
   const { settled, passesMute, ...rest } = content
   const [handle, displayName, own] = await Promise.all([
@@ -133,7 +155,7 @@ export async function readNotification(
   { timeoutMs = DEFAULT_TIMEOUT_MS }: { timeoutMs?: number } = {},
 ): Promise<NotifiedMessage | undefined> {
   const content = await readContent(checkOptions(options), checkFields(fields), 'message', timeoutMs)
-  if (!content) return undefined
+  if (!content || !('convoId' in content)) return undefined
   const { direct: _direct, invitation: _invitation, settled: _settled, passesMute: _passes, ...message } = content
   return message
 }
@@ -143,14 +165,14 @@ async function readContent(
   push: Pushed,
   wanted: Wanted,
   timeoutMs: number,
-): Promise<PushContent | undefined> {
+): Promise<PushContent | Missing | undefined> {
   const { convoId, seq } = push
   return visit(
     options,
     { timeoutMs, pushes: push.at === undefined ? 1 : 0 },
     async ({ api, lifetime, store, pushStore }) => {
       const found = await new Reader(options, api, lifetime, push, wanted, pushStore).find(store)
-      if (!found) return undefined
+      if (!found || !('info' in found)) return found
       const about = { convoId, name: found.info.name, direct: found.info.direct }
       if ('inviter' in found) {
         const { inviter: sender, first: unverified, sharedGroup } = found

@@ -115,9 +115,20 @@ describe('a push that carries its message', { concurrency: true }, () => {
     await chat.delete(id)
     const deletion = await nextDeletion()
     assert.deepEqual(await findOutdated(options, [push], { push: deletion }), [push])
-    assert.equal(await readPush(options, deletion), undefined)
-    assert.deepEqual(await read(push), [undefined, 'requested'])
+    for (const one of [deletion, push]) assert.deepEqual(await read(one), ['stays', 'requested'])
+    assert.equal(await readPush(options, { ...push, at: undefined }), undefined)
     assert.deepEqual(plain.waiting, [])
+  })
+
+  test('is followed by a push about its deletion, also if the account has since read and muted it', async t => {
+    const { bob, chat, nextDeletion, options, pushFor } = await away(t)
+    const id = await chat.post('classified')
+    const push = await pushFor(id)
+    await cluster.call(bob.did, 'updateRead', { convoId: chat.id, seq: push.seq })
+    await cluster.call(bob.did, 'muteConvo', { convoId: chat.id })
+    await chat.delete(id)
+    for (const one of [await nextDeletion(), push, { ...push, at: (push.at ?? 0) - 63_000 }])
+      assert.equal((await readPush(options, one))?.deleted, true)
   })
 
   test('passes a mute as a mention, and so does its deletion', async t => {

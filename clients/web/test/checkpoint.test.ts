@@ -100,10 +100,10 @@ test('the progress of the service worker', async t => {
     const stored = await storedIn(worker.page)
     assert.ok(stored.includes('checkpoint/') && !/swordfish|Tuesday/.test(stored))
     await worker.handle(await pushes.textFor(0), { focused: false })
-    await worker.shows('Climbing: 2 new messages (silent)')
+    await worker.shows('alice in Climbing: (2 new) Or Thursday? (silent)')
     await worker.click()
     await worker.handle(last.payload, { focused: false })
-    await worker.shows('Climbing: 3 new messages (silent)')
+    await worker.shows('alice in Climbing: (2 new) Or Thursday? (silent)')
   })
 
   await t.test('takes nothing away from the app', async () => {

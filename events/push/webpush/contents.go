@@ -13,7 +13,7 @@ import (
 
 // A subscription with a MaxSize gets pushes that a device can usually show without a request. The server does not know
 // how far a device has read the log, so a push has its message and the newest commits that fit. A device that lacks
-// an earlier commit requests the log. Lost, replaced and reordered pushes therefore do no harm.
+// an earlier commit requests the log. It can therefore read a push after lost, replaced and reordered ones.
 const (
 	// A push lists at most maxListed conversations, each by the last listedChars characters of its id. If two ids end
 	// alike, a device only keeps a notification that it could have closed.

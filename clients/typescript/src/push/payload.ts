@@ -22,7 +22,7 @@ export interface PushLog {
 export interface Push {
   /**
    * With `invitation`, the account has not accepted the conversation. With `request`, `unread` people ask to join it.
-   * With `deletion`, an unread message was deleted, and `seq` is 0.
+   * With `deletion`, a message was deleted, and `seq` is 0.
    */
   kind: 'message' | 'invitation' | 'request' | 'deletion' | 'test'
   /** The account that is notified. */

@@ -53,11 +53,23 @@ export interface Requested {
   joined?: true
 }
 
-/** `invitation` is like `messageOrInvitation`, for a push that need not name a message. */
-export type Wanted = 'message' | 'messageOrInvitation' | 'invitation' | 'name'
+/** An accepted conversation that lacks the wanted message. */
+export interface Missing {
+  unread: number
+}
+
+/**
+ * `invitation` is like `messageOrInvitation`, for a push that need not name a message. `unread` is the latest unread
+ * message.
+ */
+export type Wanted = 'message' | 'messageOrInvitation' | 'invitation' | 'unread' | 'name'
 /** A webhook has only the first two fields. */
 export type Pushed = Pick<Push, 'convoId' | 'seq'> & Partial<Pick<Push, 'unread' | 'at' | 'log'>>
-type Result = Found | Invited | Requested | undefined
+interface OnServer {
+  convo: ConvoView
+  entry?: Entry
+}
+type Result = Found | Invited | Requested | Missing | undefined
 
 /** Reading these records together saves a transaction for each. */
 const ALWAYS_READ = [
@@ -84,7 +96,7 @@ const RETRY = Symbol()
  */
 export class Reader {
   #hasAccepted = false
-  #onServer?: { convo: ConvoView; entry?: Entry }
+  #onServer?: OnServer | Missing
   #checkpoint?: Checkpoint
   /** Whether to start from the checkpoint. Cleared if that did not find the message, as after a server restore. */
   #resumes = true
@@ -142,7 +154,7 @@ export class Reader {
       return found ?? RETRY
     }
     const onServer = (this.#onServer ??= await this.#askServer(actors))
-    if (!onServer) return undefined
+    if (!onServer || 'unread' in onServer) return onServer
 
     const actor = await actors.load(this.convoId)
     await context.keyPackages.load()
@@ -249,8 +261,8 @@ export class Reader {
     return { view, asOf: { interruptions: this.api.interruptions, time: performance.now() } }
   }
 
-  /** Returns undefined if the server no longer has the message. An invitation has no entry. */
-  async #askServer(actors: StoppedActors) {
+  /** Returns undefined if the account cannot read the conversation. An invitation has no entry. */
+  async #askServer(actors: StoppedActors): Promise<OnServer | Missing | undefined> {
     const { api, convoId, seq } = this
     const ahead = await this.#readAhead(actors)
     let convo = ahead?.convo ?? (await this.#getConvo(convoId))
@@ -260,6 +272,11 @@ export class Reader {
     }
     if (!convo?.accepted) return convo && { convo }
     if (this.wanted === 'invitation') return { convo, entry: await this.#latestMessage(convo) }
+    const missing = { unread: convo.unreadCount }
+    if (this.wanted === 'unread') {
+      const entry = missing.unread > 0 && (await this.#latestMessage(convo))
+      return entry ? { convo, entry } : missing
+    }
     if (seq === 0) return undefined
     const page = ahead?.messages.some(entry => entry.seq === seq)
       ? ahead
@@ -267,7 +284,7 @@ export class Reader {
           .call('getMessages', { convoId, sinceSeq: seq - 1, limit: 1, markRead: false })
           .catch(ignore('NotMember', 'NotAccepted', 'ConvoNotFound'))
     const entry = page?.messages.find(entry => entry.seq === seq && entry.messageType === 'app')
-    return entry && { convo, entry }
+    return entry ? { convo, entry } : page && missing
   }
 
   /** Returns the latest message to show. The server sends an invitee only one push, however many messages follow. */

@@ -27,6 +27,8 @@ export interface Alert {
   once?: boolean
   /** The message is a mention in a muted conversation. */
   passesMute?: boolean
+  /** The message could not be read, so an earlier notification of it is better. */
+  isGeneral?: boolean
 }
 
 /** The `data` of a notification. */
@@ -98,8 +100,8 @@ function covers(last: Alerted, seq: number): boolean {
 }
 
 /**
- * Replaces the notification of a conversation. If the message has already alerted, a page only corrects the text. A
- * push must always show a notification, so it repeats the earlier one silently.
+ * Replaces the notification of a conversation. If the message has already alerted, it only corrects the text. A push
+ * must always show a notification, so it otherwise repeats the earlier one silently.
  */
 export function showAlert(
   registration: ServiceWorkerRegistration,
@@ -120,9 +122,9 @@ export function showAlert(
     const earlier = isNew ? [] : await registration.getNotifications({ tag: convoId })
     // Safari can have several notifications with one tag, because it closes none in its first 30 seconds.
     const [shown] = earlier.sort((a, b) => (dataOf(b).seq ?? 0) - (dataOf(a).seq ?? 0))
-    const isOutdated = shown && dataOf(shown).seq === seq && shown.body !== alert.body
+    const isOutdated = shown && dataOf(shown).seq === seq && shown.body !== alert.body && !alert.isGeneral
     if (!isNew && source === 'page' && !isOutdated) return
-    const { title, body } = source === 'page' ? alert : (shown ?? alert)
+    const { title, body } = isOutdated ? alert : (shown ?? alert)
     const data = shown
       ? { ...dataOf(shown), ...(dataOf(shown).seq === seq && at && { at }) }
       : { url: recipient.url, storeName, convoId, seq, at, ...(alert.passesMute && { kind: 'mention' }) }

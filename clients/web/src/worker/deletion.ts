@@ -1,16 +1,22 @@
 // Takes the text of a deleted message off the screen. Browsers require a notification for each push, so it is replaced.
-import type { Options } from '@catbird/client'
-import { findOutdated, readGroupName, readPush, type Push } from '@catbird/client/push'
-import { countNew, dataOf, type AlertData } from '../notifications/alert.js'
+import { findOutdated, type Push } from '@catbird/client/push'
+import { countNew, dataOf, type Alert, type AlertData } from '../notifications/alert.js'
 import { display } from '../notifications/display.js'
 import { inTurn, type Recipient } from '../notifications/recipients.js'
-import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
 import { worker } from './scope.js'
-import { shownFor } from './upkeep.js'
+import { shownFor, type OptionsOf } from './upkeep.js'
+
+/** What a push has to show. It is `deleted` if a deletion has left nothing unread. */
+export type Decrypted = (Alert & { seq?: number }) | 'deleted' | undefined
 
 /** If the server does not report within this time which message was deleted, the text is removed anyway. */
 const CHECK_MS = 3000
+/**
+ * How long a notification stays that only reports a deletion. Chromium looks for a push's notification when the event
+ * ends, and Firefox 3 seconds after the push. Safari does not close it this early.
+ */
+const NOTICE_MS = 5000
 
 const running = new Map<Promise<void>, Push | undefined>()
 
@@ -34,32 +40,44 @@ async function newestFor(recipient: Recipient, convoId: string) {
   return all.sort((a, b) => (b.at ?? Infinity) - (a.at ?? Infinity) || b.seq - a.seq)[0]
 }
 
-/** Shows the conversation's notification again without a sound, and without its text if that is outdated. */
-export async function showDeletion(
+/** Returns the seq of the conversation's notification, unless the server confirms that it is still current. */
+export async function findOutdatedSeq({ convoId }: Push, recipient: Recipient, optionsOf: OptionsOf) {
+  const shown = await inTurn(() => newestFor(recipient, convoId))
+  if (!shown) return undefined
+  const outdated = await findOutdated(await optionsOf(recipient), [shown], { timeoutMs: CHECK_MS }).catch(() => [shown])
+  return outdated[0]?.seq
+}
+
+/** Closes the notice of a deletion, unless another notification has replaced it. */
+const closeNotice = ({ convoId, at }: Push, recipient: Recipient) =>
+  inTurn(async () => {
+    const shown = await newestFor(recipient, convoId)
+    if (shown?.seq === 0 && shown.at === at) shown.notification.close()
+  })
+
+/**
+ * Replaces the conversation's notification without a sound: with the latest unread message, or with itself unless it is
+ * `outdated`, or else with a general text.
+ */
+export function showDeletion(
   push: Push,
   recipient: Recipient,
-  options: Options,
-  { tidying, navigate }: { tidying: Promise<void>; navigate?: string },
+  { alert, name, outdated, navigate }: { alert: Decrypted; name: string; outdated?: number; navigate?: string },
 ): Promise<void> {
-  const { at, convoId, unread } = push
-  const checked = await inTurn(() => newestFor(recipient, convoId))
-  const limit = { timeoutMs: CHECK_MS }
-  const [outdated, name] = await Promise.all([
-    checked && findOutdated(options, [checked], { push, ...limit }).catch(() => [checked]),
-    readGroupName(options, convoId).catch(() => ''),
-    readPush(options, push, limit),
-    tidying,
-  ])
-  await inTurn(async () => {
+  const { at, convoId } = push
+  const data: AlertData = { url: recipient.url, storeName: recipient.storeName, convoId, seq: 0, at }
+  const show = (title: string, body: string, data: Partial<AlertData>) =>
+    display(worker.registration, title, { body, data, tag: convoId, silent: true, navigate })
+  return inTurn(async () => {
     const shown = await newestFor(recipient, convoId)
-    const kept = outdated?.some(({ seq }) => seq === shown?.seq) ? undefined : shown?.notification
-    const data: AlertData = { url: recipient.url, storeName: recipient.storeName, convoId, seq: 0, at }
-    await display(worker.registration, kept?.title ?? (plain(name).trim() || 'Catbird'), {
-      body: kept?.body ?? (unread > 0 ? countNew(unread) : t('This message was deleted.')),
-      data: kept ? dataOf(kept) : data,
-      tag: convoId,
-      silent: true,
-      navigate,
-    })
+    const kept = shown?.seq === outdated ? undefined : shown
+    if (alert !== 'deleted' && alert?.seq && !alert.settled && alert.seq >= (kept?.seq ?? 0))
+      return show(alert.title, alert.body, { ...data, seq: alert.seq, ...(alert.passesMute && { kind: 'mention' }) })
+    if (kept) return show(kept.notification.title, kept.notification.body, dataOf(kept.notification))
+    const title = shown?.notification.title ?? (name || 'Catbird')
+    if (!alert && push.unread > 0) return show(title, countNew(push.unread), data)
+    await show(title, t('This message was deleted.'), data)
+    // The push event must not wait for this, or the browser would find no notification.
+    setTimeout(() => void closeNotice(push, recipient).catch(console.warn), NOTICE_MS)
   })
 }

@@ -1,14 +1,6 @@
 // Shows a notification for each push, and opens its conversation on a click.
 import { parsePush, readGroupName, readPerson, readPush, type Push } from '@catbird/client/push'
-import {
-  closeAlerts,
-  countNew,
-  dataOf,
-  showAlert,
-  wordAlert,
-  type Alert,
-  type AlertData,
-} from '../notifications/alert.js'
+import { closeAlerts, countNew, dataOf, showAlert, wordAlert, type AlertData } from '../notifications/alert.js'
 import { setBadge } from '../notifications/badge.js'
 import { display } from '../notifications/display.js'
 import { inTurn, recipients, type Recipient } from '../notifications/recipients.js'
@@ -17,7 +9,7 @@ import { LIST, routeOf } from '../platform/route.js'
 import { askToJoin } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { afterDeletions, showDeletion } from './deletion.js'
+import { afterDeletions, findOutdatedSeq, showDeletion, type Decrypted } from './deletion.js'
 import { loadCachedLanguage } from './offline.js'
 import { worker } from './scope.js'
 import { resubscribe, shownFor, tagOf, tidy, type OptionsOf } from './upkeep.js'
@@ -40,17 +32,14 @@ const after = (ms: number) => new Promise<undefined>(resolve => setTimeout(resol
 /** Returns the `navigate` of a notification, which only a declarative push has. */
 type Navigate = (url: string) => string | undefined
 
-async function decrypt(
-  push: Push,
-  recipient: Recipient,
-  optionsOf: OptionsOf,
-): Promise<(Alert & { seq?: number }) | undefined> {
+async function decrypt(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<Decrypted> {
   const options = {
     ...(await optionsOf(recipient)),
     acceptSubgroups: !recipient.askForGroups,
   }
   const content = await readPush(options, push, readLimit())
   if (!content) return undefined
+  if (content.deleted) return 'deleted'
   if (content.joined) return { title: plain(content.name) || 'Catbird', body: t('You are now a member.'), once: true }
   const person = await readPerson(options, content.sender)
   const unread = (content.settled ?? content.passesMute) ? 0 : (content.latest ?? push).unread
@@ -68,7 +57,7 @@ async function groupName(push: Push, recipient: Recipient, optionsOf: OptionsOf)
 
 /** Returns the title for a message that cannot be read in time. */
 async function storedName(push: Push, recipient: Recipient, optionsOf: OptionsOf): Promise<string> {
-  return push.kind === 'message' ? plain(await readGroupName(await optionsOf(recipient), push.convoId)).trim() : ''
+  return push.kind !== 'invitation' ? plain(await readGroupName(await optionsOf(recipient), push.convoId)).trim() : ''
 }
 
 async function showRequests(push: Push, { url, storeName }: Recipient, title: string, navigate?: string) {
@@ -114,23 +103,25 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
     const [name] = await Promise.all([groupName(push, recipient, optionsOf).catch(() => ''), tidying])
     return showRequests(push, recipient, name, navigate)
   }
-  if (push.kind === 'deletion') {
-    await showDeletion(push, recipient, await optionsOf(recipient), { tidying, navigate })
-    if (await isInUse()) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
-    else if (push.badge !== undefined) setBadge(push.badge)
-    return
-  }
   const inTime = <T>(work: Promise<T>) => Promise.race([work.catch(console.warn), after(patienceMs())])
-  const [alert, name = ''] = await Promise.all([
+  const [alert, name = '', deletionCheck] = await Promise.all([
     inTime(decrypt(push, recipient, optionsOf)),
     inTime(storedName(push, recipient, optionsOf)),
+    push.kind === 'deletion' && findOutdatedSeq(push, recipient, optionsOf),
   ])
   await tidying
+  if (push.kind === 'deletion' || alert === 'deleted') {
+    const outdated = deletionCheck === false ? await findOutdatedSeq(push, recipient, optionsOf) : deletionCheck
+    await showDeletion(push, recipient, { alert: alert ?? undefined, name, outdated, navigate })
+    if (await isInUse()) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
+    else if (push.kind === 'deletion' && push.badge !== undefined) setBadge(push.badge)
+    return
+  }
   // A push can be hours old, so its count is not used while the app is in use and keeps its own.
   const isUsed = await isInUse()
   if (push.badge !== undefined && !alert?.settled && !isUsed) setBadge(push.badge)
   const seq = push.kind === 'invitation' && (!alert || alert.once) ? 0 : (alert?.seq ?? push.seq)
-  const shown = alert ?? { title: name || 'Catbird', body: generalText(push) }
+  const shown = alert ?? { title: name || 'Catbird', body: generalText(push), isGeneral: true }
   await showAlert(worker.registration, recipient, shown, { convoId: push.convoId, seq, at: push.at, navigate }, 'push')
   if (alert?.settled && isUsed) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
 }
