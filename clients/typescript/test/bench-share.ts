@@ -101,6 +101,7 @@ async function measure(cluster: Cluster, size: number, count: number): Promise<v
       await chat.add(did)
       await chat.messages({ from, signal: AbortSignal.timeout(PATIENCE_MS) }).next() // It announces the share.
       first.push(await visit(did))
+      await visit(did) // The first reopening builds the search index, for which the newcomer's visit was too short.
       again.push(await visit(did))
       await chat.remove(did)
     }

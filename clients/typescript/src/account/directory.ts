@@ -3,7 +3,7 @@ import { Task } from '../base/async.js'
 import { equal, fromBase64 } from '../base/bytes.js'
 import type { DeviceKey } from '../mls/engine.js'
 import type { NewDevice } from '../model/types.js'
-import { AccountRecords } from '../store/accountrecords.js'
+import { AccountRecords, forMany } from '../store/accountrecords.js'
 import type { Context } from './context.js'
 import { fingerprint, nameOf } from './lookups.js'
 import { Rechecks } from './rechecks.js'
@@ -100,14 +100,14 @@ export class Directory {
     for (const leaf of removed) this.rechecks.request(leaf.did, `removed ${fingerprint(leaf)}`)
     const byAccount = new Map<string, DeviceKey[]>()
     for (const leaf of added) byAccount.set(leaf.did, [...(byAccount.get(leaf.did) ?? []), leaf])
-    for (const [did, leaves] of byAccount) {
+    await forMany([...byAccount], async ([did, leaves]) => {
       const known = await this.#accounts.get(did)
       const unseen = leaves.filter(leaf => known && !hasSeen(known, leaf))
       const member = known ? undefined : await members(did)
       const first = { ...firstKnown(member && idsOf(member.devices)), installedAt: lastInstalled(member?.devices) }
       const announced = await this.#see(did, leaves, first)
       for (const leaf of unseen) if (announced.includes(leaf)) this.rechecks.request(did, `added ${fingerprint(leaf)}`)
-    }
+    })
   }
 
   async #refreshOwn(): Promise<void> {

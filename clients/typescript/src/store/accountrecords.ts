@@ -1,9 +1,18 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { BoundedMap } from '../base/boundedmap.js'
 import { toHex, toUtf8 } from '../base/bytes.js'
-import type { Records } from './store.js'
+import { MAX_SMALL_TOGETHER, type Records } from './store.js'
 
 const MAX_CACHED = 20_000
+
+/**
+ * Runs `work` for the members of a group, many at a time. Their records then share a few transactions, between which
+ * the store serves the app.
+ */
+export async function forMany<T>(items: T[], work: (item: T) => Promise<void>): Promise<void> {
+  for (let i = 0; i < items.length; i += MAX_SMALL_TOGETHER)
+    await Promise.all(items.slice(i, i + MAX_SMALL_TOGETHER).map(work))
+}
 
 /** One record in the store for each account, with a cache. */
 export class AccountRecords<T> {
@@ -15,7 +24,7 @@ export class AccountRecords<T> {
   ) {}
 
   get(did: string): Promise<T | undefined> {
-    return this.#cache.get(did) ?? this.#remember(did, this.records.get<T>(this.#key(did)))
+    return this.#cache.get(did) ?? this.#remember(did, this.records.get<T>(this.#key(did), MAX_SMALL_TOGETHER))
   }
 
   /** Changes of one account run in order. Nothing is written if `change` returns its argument. */

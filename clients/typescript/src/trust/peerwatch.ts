@@ -1,10 +1,15 @@
 import type { Context } from '../account/context.js'
 import { PATIENCE_MS } from '../account/lookups.js'
 import type { Member } from '../api/api.js'
-import { within } from '../base/async.js'
+import { Deferred, within } from '../base/async.js'
 import { equal } from '../base/bytes.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
+import { forMany } from '../store/accountrecords.js'
 import type { MemberList } from './memberlist.js'
+
+/** In a group above this size, the first checks of the members would keep the store from showing the messages. */
+const LARGE_GROUP = 100
+const HEAD_START_MS = 1500
 
 /** Returns the leaves of `a` that are not in `b`. */
 function without(a: Leaf[], b: Leaf[]): Leaf[] {
@@ -21,6 +26,7 @@ export class PeerWatch {
   #reportedMembers?: Member[]
   #peers: Leaf[] = []
   #pending?: { done: Promise<void>; since: number }
+  #headStart?: Deferred
 
   constructor(
     private readonly context: Context,
@@ -48,13 +54,27 @@ export class PeerWatch {
     }
     if (!members || members === this.#reportedMembers) return
     this.#reportedMembers = members
-    this.#enqueue(async () => {
-      for (const { did, devices } of members) if (members === this.#members) await directory.noteListed(did, devices)
-    })
+    this.#enqueue(() =>
+      forMany(members, async ({ did, devices }) => {
+        if (members === this.#members) await directory.noteListed(did, devices)
+      }),
+    )
+  }
+
+  /** Resolves when the checks of a large group may start: after the app's head start, or once a change needs them. */
+  headStart(): Promise<void> | undefined {
+    if (Math.max(this.#peers.length, this.#members?.length ?? 0) <= LARGE_GROUP) return undefined
+    if (!this.#headStart) {
+      this.#headStart = new Deferred()
+      void this.context.lifetime.sleep(HEAD_START_MS).then(this.#headStart.resolve)
+    }
+    return this.#headStart.promise
   }
 
   /** Waits briefly for the reports, and for the lookups that they cause. */
   async settle(): Promise<void> {
+    this.#headStart ??= new Deferred()
+    this.#headStart.resolve()
     const pending = this.#pending
     const patience = (pending?.since ?? -Infinity) + PATIENCE_MS - performance.now()
     if (pending && patience > 0) await within(patience, pending.done, () => undefined)
@@ -70,7 +90,7 @@ export class PeerWatch {
   }
 
   #enqueue(work: () => Promise<void>): void {
-    const done: Promise<void> = (this.#pending?.done ?? Promise.resolve())
+    const done: Promise<void> = (this.#pending?.done ?? this.headStart() ?? Promise.resolve())
       .then(work)
       .catch((error: unknown) => {
         this.context.report(error, this.convoId)

@@ -8,6 +8,7 @@ import { hasCode } from '../base/errors.js'
 import type { DeviceKey, Leaf } from '../mls/engine.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import type { State } from '../state/state.js'
+import { forMany } from '../store/accountrecords.js'
 import { MemberList } from './memberlist.js'
 import { PeerWatch } from './peerwatch.js'
 
@@ -175,12 +176,14 @@ export class Trust implements KeyHolder {
     const { verdicts } = this.context.lookups
     if (this.#revocations === verdicts.revocations) return
     this.#revocations = verdicts.revocations
-    for (const leaf of peers) {
-      if (!this.has(leaf) || (await verdicts.find(leaf))?.verified !== false) continue
-      this.#keys.delete(fingerprint(leaf))
-      this.#round = undefined
-      await this.#save()
-    }
+    const revoked: Leaf[] = []
+    await forMany(peers, async leaf => {
+      if (this.has(leaf) && (await verdicts.find(leaf))?.verified === false) revoked.push(leaf)
+    })
+    if (revoked.length === 0) return
+    for (const leaf of revoked) this.#keys.delete(fingerprint(leaf))
+    this.#round = undefined
+    await this.#save()
   }
 
   /**
@@ -224,6 +227,7 @@ export class Trust implements KeyHolder {
     const { lookups } = this.context
     const doubts: Doubts = { rejected: [], unknown: [] }
     const queue = round.peers.filter(leaf => !this.has(leaf))
+    if (queue.length > 0) await this.#watch.headStart()
     const lookUp = async () => {
       for (let leaf; this.#round === round && this.mayLookUp && (leaf = queue.pop());) {
         const trusted = await this.#verifyInTurn(leaf)
