@@ -89,9 +89,10 @@ export class Link {
   /** Imports the library only now, because loading it takes several times as long as a call to another process. */
   async #openHere(): Promise<Holding | undefined> {
     if (this.mode === 'brief') {
-      // In a process that ends within seconds, the optimizing compiler only adds a third to the CPU time.
+      // In a process that ends within seconds, optimizing only adds CPU time: a third for JavaScript, and a sixth for
+      // the WebAssembly with which fetch parses HTTP.
       const { setFlagsFromString } = await import('node:v8')
-      setFlagsFromString('--no-opt')
+      setFlagsFromString('--no-opt --no-wasm-tier-up --no-wasm-dynamic-tiering')
       void sleep(UNOPTIMIZED_MS, '--opt', { ref: false }).then(setFlagsFromString)
     }
     return (await import('./holder.js')).Holder.open()
