@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -17,11 +18,11 @@ const (
 	backupID     = "10ad10ad10ad10ad10ad10ad10ad10ad"
 	// manifestBytes is the size of one part's entry in the manifest.
 	manifestBytes = 250
+	// A backup has two parts for a conversation: the part with the newest messages, and the closing part
+	// (docs/protocol.md).
+	newestBytes  = 10 << 10
+	closingBytes = 1 << 10
 )
-
-// partBytes are the sizes of the two parts that a backup has for a conversation: the part with the newest messages, and
-// the closing part (docs/protocol.md).
-var partBytes = [...]int{10 << 10, 1 << 10}
 
 // backup records what a device has written to its account's backup. It is used only while the account's app closes.
 type backup struct {
@@ -31,8 +32,8 @@ type backup struct {
 
 type backedUp struct {
 	seq     int64
-	closing string // changes when the closing part does
-	uploads [len(partBytes)]string
+	closing string    // changes when the closing part does
+	uploads [2]string // of the newest part and of the closing
 }
 
 // leaveApp updates the account's backup if it has one, as the chat app does when its user leaves, and closes the app.
@@ -46,7 +47,7 @@ func (e *Engine) leaveApp(p *app) {
 	defer cancel()
 	now := time.Now()
 	o := Operation{Op: BackUp, DID: p.as.DID(), Due: now, Sent: now}
-	if o.Err = p.account.backup.update(ctx, p.as, p.account.toBackUp(isCurrent)); e.chat.lasting.Err() == nil {
+	if o.Err = p.account.backup.update(ctx, p.as, p.account.toBackUp(isCurrent), isCurrent); e.chat.lasting.Err() == nil {
 		e.finish(&o)
 	}
 }
@@ -67,28 +68,39 @@ func (a *account) toBackUp(keepsClosings bool) map[string]backedUp {
 	return convos
 }
 
-// update uploads the parts that have changed or that the server lacks, and then the manifest.
-func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[string]backedUp) error {
+// update uploads the parts that have changed or that the server lacks, and then the manifest. With packs, the newest
+// parts of all conversations share one upload.
+func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[string]backedUp, packs bool) error {
 	stored, err := as.GetBackups(ctx, backupID)
 	if err != nil {
 		return err
 	}
 	rng, changed := rand.New(rand.NewPCG(rand.Uint64(), 0)), false
+	upload := func(size int) (string, error) {
+		changed = true
+		return as.UploadToBackup(ctx, backupID, bytes.NewReader(randomPayload(rng, size)), int64(size))
+	}
 	var uploads []string
+	var pack string
 	for convo, c := range convos {
 		known := b.convos[convo]
 		c.uploads = known.uploads
 		isLost := len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, c.uploads[0])
-		for i, isOutdated := range [len(partBytes)]bool{c.seq != known.seq, c.closing != known.closing} {
-			if !isLost && !isOutdated {
-				continue
-			}
-			part := randomPayload(rng, partBytes[i])
-			if c.uploads[i], err = as.UploadToBackup(ctx, backupID, bytes.NewReader(part), int64(len(part))); err != nil {
-				return err
-			}
-			changed = true
+		if isOutdated := isLost || c.seq != known.seq; isOutdated && !packs {
+			c.uploads[0], err = upload(newestBytes)
+		} else if isOutdated && pack == "" {
+			pack, err = upload(newestBytes * len(convos))
 		}
+		if err == nil && (isLost || c.closing != known.closing) {
+			c.uploads[1], err = upload(closingBytes)
+		}
+		if err != nil {
+			return err
+		}
+		convos[convo] = c
+	}
+	for convo, c := range convos {
+		c.uploads[0] = cmp.Or(pack, c.uploads[0])
 		b.convos[convo] = c
 		uploads = append(uploads, c.uploads[:]...)
 	}

@@ -192,6 +192,42 @@ describe('a backup', () => {
     assert.ok((await sizeNow()) < 2000)
   })
 
+  test('sends the news of several conversations in one upload, which keeps no deleted text', async t => {
+    const spy = new Spy()
+    const alice = await open(t, { fetch: spy.fetch })
+    const chats = [await alice.create(), await alice.create(), await alice.create()]
+    const postToAll = (text: string) => Promise.all(chats.map(chat => chat.post(text)))
+    const uploadsOfUpdate = async () => {
+      spy.sizes.length = 0
+      await backUp(alice)
+      return spy.sizes.length
+    }
+    const sizeNow = async () => (await listBackups(alice)).backups[0]?.size ?? 0
+    await postToAll('one')
+    await backedUp(alice)
+    await postToAll('two')
+    const long = await chats[0]!.post('a'.repeat(20_000))
+    assert.deepEqual([await uploadsOfUpdate(), await uploadsOfUpdate()], [1, 0])
+    const before = await sizeNow()
+    await chats[0]!.delete(long)
+    assert.equal(await uploadsOfUpdate(), 1)
+    assert.ok((await sizeNow()) < before - 18_000)
+
+    // A backup whose pack is refused must not claim to cover those messages.
+    await chats[1]!.post('three')
+    spy.before = method =>
+      method === 'createUpload'
+        ? Response.json({ error: 'QuotaExceeded', message: 'full' }, { status: 400 })
+        : undefined
+    await assert.rejects(backUp(alice), { code: 'QuotaExceeded' })
+    await alice.close()
+    const phone = await newPhone(t, alice)
+    const restored = await Promise.all(chats.map(({ id }) => reaches(phone, id, 'active')))
+    assert.equal((await restoreBackups(phone, code)).missing, 0)
+    for (const chat of restored) assert.deepEqual(await shownTexts(chat), ['one', 'two'])
+    await until(phone, 'change', () => restored.map(chat => gapsOf(chat).length).join() === '0,1,0')
+  })
+
   test('drops a deleted message from an old part', async t => {
     const { alice, aliceChat, id } = await pair(t)
     const regretted = await aliceChat.post('oops')

@@ -26,6 +26,8 @@ export interface Part {
   salt: Uint8Array
   /** The pieces of the archive, in order. */
   uploads: Upload[]
+  /** Set if the uploads are a pack of several parts. It is where this part's archive starts and ends. */
+  range?: [start: number, end: number]
   messages: number
   /** The range of the messages that the part leaves out because they are disappearing messages, or are too large. */
   leftOut?: Covered
@@ -108,6 +110,7 @@ function toPart(value: unknown): Part {
     tooLarge: optional(fields.tooLarge, count),
     lastCovered: optional(fields.lastCovered, toCovered),
     salt: bytes(fields.salt),
+    range: optional(fields.range, range => [count(fieldsOf(range)[0]), count(fieldsOf(range)[1])]),
     uploads: list(fields.uploads, upload => [short(fieldsOf(upload)[0]), count(fieldsOf(upload)[1])]),
   }
 }

@@ -9,8 +9,10 @@ import type { Archived } from '../timeline/types.js'
 import { create, hasConflict, newOwn, opens, replacing } from './manage.js'
 import { CLOSING, oldestFirst, openedBy, type Part } from './manifest.js'
 import { BACKUP, readOwn, saveOwn, type Revision } from './own.js'
-import { readPart } from './part.js'
+import { partSource, readPart } from './part.js'
 import type { RestoreSummary } from './types.js'
+
+type Read = (part: Part, use: Parameters<typeof readPart>[3]) => Promise<boolean>
 
 /** Adds the messages of those backups to the timelines. From then on, the code also opens this device's backup. */
 export async function restoreBackups(me: Catbird, code: string, options: HistoryOptions = {}): Promise<RestoreSummary> {
@@ -33,8 +35,10 @@ export async function restoreBackups(me: Catbird, code: string, options: History
     const absorbed: Revision[] = []
     for (const { id, revision, secret, manifest } of backups) {
       const before = summary.missing
+      const source = partSource(me, signal)
+      const read: Read = (part, use) => readPart(source, secret, part, use, signal)
       for (const parts of byConversation(manifest.parts))
-        summary.missing += await importConversation(me, secret, parts, onStored, signal)
+        summary.missing += await importConversation(me, read, parts, onStored)
       if (summary.missing === before) absorbed.push({ id, revision })
     }
     const earlier = await takeOver(me, code, absorbed)
@@ -53,10 +57,9 @@ function byConversation(parts: Part[]): Part[][] {
 /** Returns the number of missing parts. */
 async function importConversation(
   me: Catbird,
-  secret: Uint8Array,
+  read: Read,
   parts: Part[],
   onStored: (count: number) => void,
-  signal?: AbortSignal,
 ): Promise<number> {
   let closing: ArchivedConversation | undefined
   let missing = 0
@@ -70,8 +73,7 @@ async function importConversation(
     onStored(messages.length)
   }
   for (const part of parts)
-    if (!(await readPart(me, secret, part, (conversation, messages) => store(conversation, messages, part), signal)))
-      missing++
+    if (!(await read(part, (conversation, messages) => store(conversation, messages, part)))) missing++
   if (closing && missing === 0) await me.link.call('importMessages', closing, [])
   return missing
 }

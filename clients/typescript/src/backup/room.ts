@@ -12,8 +12,9 @@ export class NoRoom extends CatbirdError {
   }
 }
 
+/** An upload that several parts share counts once. */
 export const bytesIn = (parts: Pick<Part, 'uploads'>[]) =>
-  parts.flatMap(part => part.uploads).reduce((sum, [, size]) => sum + size, 0)
+  [...new Map(parts.flatMap(part => part.uploads)).values()].reduce((sum, size) => sum + size, 0)
 
 export class Room {
   /** The bytes of this backup on the server. */

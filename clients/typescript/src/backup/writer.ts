@@ -1,6 +1,7 @@
 // Brings this device's backup up to date. It starts from the server's manifest, so it also repairs what a restore
 // of the server has undone.
 import { encode } from '@msgpack/msgpack'
+import { uploadParts } from '../archive/parts.js'
 import { optional, toConversation, toCovered } from '../archive/records.js'
 import { sha256 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
@@ -11,6 +12,7 @@ import type { ArchivedConversation, ConversationInfo, Covered } from '../model/t
 import type { Archived, Outline } from '../timeline/types.js'
 import { CLOSING, fetchBackup, openManifest, sealManifest, type Contents, type Part } from './manifest.js'
 import { saveOwn, type Own } from './own.js'
+import { inOutdatedPacks, MAX_PACKED_BYTES, Pack, PACK_BYTES } from './pack.js'
 import { writePart } from './part.js'
 import { bytesIn, NoRoom, type Room } from './room.js'
 
@@ -21,6 +23,7 @@ const RENEWAL_MS = 7 * 24 * 3600_000
 
 type Source = Outline & { info: ConversationInfo }
 type Label = Pick<Part, 'convoId' | 'name' | 'version'>
+type Written = Omit<Part, keyof Label> & { archive?: Uint8Array }
 
 const keyOf = ({ convoId, name }: Pick<Part, 'convoId' | 'name'>) => `${convoId} ${name}`
 const idsOf = ({ uploads }: Part) => uploads.map(([id]) => id)
@@ -29,6 +32,11 @@ export class Writer {
   readonly #parts = new Map<string, Part>()
   /** The uploads that the server has. */
   #uploads = new Set<string>()
+  readonly #pack = new Pack(bytes =>
+    uploadParts(this.me, [], bytes, this.signal, { backupId: this.own.id, replaces: this.room.replaces }),
+  )
+  /** The unchanged parts that must be written again because of their pack. */
+  #toRepack = new Set<Part>()
   /** The conversations with parts that do not fit into the quota. */
   readonly #crowdedOut = new Set<string>()
   #isStored = false
@@ -49,7 +57,9 @@ export class Writer {
     await this.#load(sources)
     try {
       for (const source of sources) await this.#fit(source).catch(ignore('ConvoNotFound'))
+      await this.#pack.flush()
     } catch (error) {
+      this.#pack.clear()
       // Storing the manifest keeps the parts written so far, frees obsolete parts, and renews the backup.
       if (hasCode(error, 'QuotaExceeded', 'UploadTooLarge')) await this.#store()
       throw error
@@ -115,6 +125,12 @@ export class Writer {
       ),
     )
     for (const part of parts) if (wanted.has(keyOf(part))) this.#parts.set(keyOf(part), part)
+    const versions = new Map(
+      sources.flatMap(({ info, blocks }) =>
+        blocks.map(block => [keyOf({ ...block, convoId: info.id }), block.version]),
+      ),
+    )
+    this.#toRepack = new Set(inOutdatedPacks(parts.filter(part => versions.get(keyOf(part)) === part.version)))
     this.#uploads = new Set(view?.uploads)
     this.room.used = view?.size ?? 0
     const isIntact = this.#parts.size === parts.length && parts.every(part => this.#isOnServer(part))
@@ -127,18 +143,26 @@ export class Writer {
     let { covers = [] } = closing
     for (const block of blocks.toReversed()) {
       const label = { convoId: info.id, name: block.name, version: block.version }
-      const { leftOut } = await this.#ensure(label, () => this.#writeBlock(conversation, block), block.replaces)
+      // A backup that is nearly full gets no packs, because only whole uploads can make room.
+      const packBelow = block === blocks.at(-1) && this.room.fits(2 * PACK_BYTES) ? MAX_PACKED_BYTES : 0
+      const write = () => this.#writeBlock(conversation, block, packBelow)
+      const { leftOut } = await this.#ensure(label, write, block.replaces)
       if (leftOut) covers = without(covers, leftOut)
     }
     const last = toConversation({ ...conversation, ...closing, covers: covers.slice(0, -1) })
     const label = { convoId: info.id, name: CLOSING, version: (await sha256(encode(last))).slice(0, 32) }
-    const part = await this.#ensure(label, () => writePart(this.me, this.own, this.room, last, [[]], this.signal))
+    const part = await this.#ensure(label, async () => {
+      await this.#pack.flush()
+      return writePart(this.me, this.own, this.room, last, [[]], { signal: this.signal })
+    })
     const lastCovered = optional(covers.at(-1), toCovered)
-    this.#isStored &&= JSON.stringify(part.lastCovered) === JSON.stringify(lastCovered)
-    part.lastCovered = lastCovered
+    this.#pack.after(() => {
+      this.#isStored &&= JSON.stringify(part.lastCovered) === JSON.stringify(lastCovered)
+      part.lastCovered = lastCovered
+    })
   }
 
-  async #writeBlock(conversation: ArchivedConversation, block: Block) {
+  async #writeBlock(conversation: ArchivedConversation, block: Block, packBelow: number) {
     const { me, room } = this
     let [bytes, tooLarge] = [0, 0]
     let leftOut: Covered | undefined
@@ -166,7 +190,7 @@ export class Writer {
         yield page.messages.filter(isKept)
       } while (cursor !== undefined)
     }
-    const written = await writePart(me, this.own, room, conversation, pages(), this.signal)
+    const written = await writePart(me, this.own, room, conversation, pages(), { signal: this.signal, packBelow })
     return { ...written, leftOut, ...(tooLarge > 0 && { tooLarge }) }
   }
 
@@ -174,15 +198,20 @@ export class Writer {
    * Returns the part with this label, and writes it unless the server has it. The parts named in `replaces` are dropped
    * only after the write.
    */
-  async #ensure(label: Label, write: () => Promise<Omit<Part, keyof Label>>, replaces: string[] = []): Promise<Part> {
+  async #ensure(label: Label, write: () => Promise<Written>, replaces: string[] = []): Promise<Part> {
     const known = this.#parts.get(keyOf(label))
-    if (known?.version === label.version && this.#isOnServer(known)) return known
-    const part = { ...label, ...(await write()) }
-    this.#parts.set(keyOf(part), part)
-    for (const name of replaces) this.#parts.delete(keyOf({ ...label, name }))
-    for (const id of idsOf(part)) this.#uploads.add(id)
-    this.room.used += bytesIn([part])
+    if (known?.version === label.version && this.#isOnServer(known) && !this.#toRepack.has(known)) return known
+    const { archive, ...part } = { ...label, ...(await write()) }
+    const keep = (place: Partial<Part>) => {
+      this.#parts.set(keyOf(part), Object.assign(part, place))
+      for (const name of replaces) this.#parts.delete(keyOf({ ...label, name }))
+      for (const id of idsOf(part)) this.#uploads.add(id)
+    }
+    if (archive) this.#pack.add(archive, keep)
+    else keep({})
+    this.room.used += archive?.length ?? bytesIn([part])
     this.#isStored = false
+    if (this.#pack.size >= PACK_BYTES) await this.#pack.flush()
     if (performance.now() - this.#storedAt >= CHECKPOINT_MS) await this.#store()
     return part
   }
@@ -193,10 +222,11 @@ export class Writer {
 
   async #store(partial = true): Promise<void> {
     if (this.#isStored) return
+    await this.#pack.flush()
     const { me, own } = this
     const parts = [...this.#parts.values()]
     // A lost part stays in the manifest until it is written again, so that a reader knows that it is missing.
-    const uploads = parts.flatMap(idsOf).filter(id => this.#uploads.has(id))
+    const uploads = [...new Set(parts.flatMap(idsOf))].filter(id => this.#uploads.has(id))
     own.revision++
     await saveOwn(me, own)
     await storeManifest(me, own, { parts, partial }, uploads)
