@@ -87,7 +87,7 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 	for i, did := range e.cfg.DIDs {
 		a := e.chat.accounts[did]
 		if p.away = append(p.away, a); i%backupsOneIn == 0 {
-			a.backup = &backup{convos: map[string]backedUp{}}
+			a.backup = &backup{convos: a.toBackUp(p.hasUpdates)}
 		}
 	}
 	e.chat.begin(ctx)

@@ -25,6 +25,7 @@ const (
 )
 
 // backup records what a device has written to its account's backup. It is used only while the account's app closes.
+// It starts as if it were up to date, without any uploads, because a user makes the first backup only once.
 type backup struct {
 	revision int64
 	convos   map[string]backedUp
@@ -85,7 +86,9 @@ func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[stri
 	for convo, c := range convos {
 		known := b.convos[convo]
 		c.uploads = known.uploads
-		isLost := len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, c.uploads[0])
+		isLost := slices.ContainsFunc(c.uploads[:], func(id string) bool {
+			return id != "" && (len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, id))
+		})
 		if isOutdated := isLost || c.seq != known.seq; isOutdated && !packs {
 			c.uploads[0], err = upload(newestBytes)
 		} else if isOutdated && pack == "" {
@@ -108,5 +111,6 @@ func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[stri
 		return nil
 	}
 	b.revision++
-	return as.PutBackup(ctx, backupID, b.revision, randomPayload(rng, manifestBytes*len(uploads)), uploads...)
+	manifest := randomPayload(rng, manifestBytes*len(uploads))
+	return as.PutBackup(ctx, backupID, b.revision, manifest, slices.DeleteFunc(uploads, func(id string) bool { return id == "" })...)
 }

@@ -164,7 +164,7 @@ test('unread messages', async t => {
       let late = ''
       await whileClosed(async () => {
         const middle = (await chat.entry((await post('Early', 65)).at(-1)!))!.seq!
-        late = (await post('Late', 65))[19]
+        late = (await post('Late', 65))[19]!
         const isSecondPage = (url: URL) => Number(url.searchParams.get('sinceSeq')) > middle
         await bob.route(isSecondPage, route => paused.then(() => route.fallback()))
       })
@@ -172,7 +172,7 @@ test('unread messages', async t => {
       // The page need not show the end of the first page, because it stands at the first unread message.
       await message(bob, 'Early 1.').waitFor()
       await becomes(
-        () => bob.evaluate(([id, late]) => me.conversation(id).entry(late).then(Boolean), [chat.id, late]),
+        () => bob.evaluate(([id, late]) => me.conversation(id).entry(late).then(Boolean), [chat.id, late] as const),
         true,
       )
       await box(bob).fill('Gym closed')
