@@ -176,11 +176,14 @@ test('the service worker reads a push while the app is closed', async t => {
 
 test('stored messages appear while the servers are unreachable', async () => {
   const isServer = (url: URL) => !url.href.startsWith(home)
+  let isReachable = false
   await page.route(isServer, route => route.abort())
+  await page.routeWebSocket(isServer, socket => void (isReachable ? socket.connectToServer() : socket.close()))
   await page.reload()
   await row(page, 'Hello from another PDS').waitFor()
   await page.getByText('You are offline').waitFor()
   await page.unroute(isServer)
+  isReachable = true
 })
 
 test('the app starts without any network, and later sends what was written', async () => {
