@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { closeSync, fsync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { withSteps } from './store/journal.js'
 import { errno, lock } from './store/lockfile.js'
 import { move } from './store/move.js'
@@ -9,6 +10,20 @@ import type { OpenStore, Store, Write } from './store/store.js'
 export { nodeSqlite } from './store/nodesqlite.js'
 
 const MAX_OPEN_FILES = 16
+
+/**
+ * Makes a directory durable, or a file after writing `value` to it. Only the wait for the disk is asynchronous, because
+ * each other step takes less time than a trip to the thread pool.
+ */
+async function flush(name: string, value?: Uint8Array): Promise<void> {
+  const file = openSync(name, value ? 'w' : 'r', 0o600)
+  try {
+    if (value) writeFileSync(file, value)
+    await promisify(fsync)(file)
+  } finally {
+    closeSync(file)
+  }
+}
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {
@@ -27,7 +42,7 @@ export function fileStore(directory: string): Store {
     const files = steps.flat().flatMap(([key, value]) => (value ? [{ name: `${path(key)}.new`, value }] : []))
     for (let i = 0; i < files.length; i += MAX_OPEN_FILES) {
       const batch = files.slice(i, i + MAX_OPEN_FILES)
-      const written = batch.map(({ name, value }) => writeFile(name, value, { mode: 0o600, flush: true }))
+      const written = batch.map(({ name, value }) => flush(name, value))
       await Promise.all(written).catch(async (error: unknown) => {
         await Promise.allSettled(written)
         for (const { name } of files) await rm(name, { force: true }) // On a full disk, they take the last space.
@@ -36,10 +51,9 @@ export function fileStore(directory: string): Store {
     }
     for (const step of steps) {
       for (const [key, value] of step)
-        await (value ? rename(`${path(key)}.new`, path(key)) : rm(path(key), { force: true }))
-      if (process.platform === 'win32') continue // Windows cannot sync a directory.
-      const handle = await open(directory)
-      await handle.sync().finally(() => handle.close())
+        if (value) renameSync(`${path(key)}.new`, path(key))
+        else rmSync(path(key), { force: true })
+      if (process.platform !== 'win32') await flush(directory) // Windows cannot sync a directory.
     }
   }
   return {
