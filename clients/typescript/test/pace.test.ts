@@ -349,6 +349,10 @@ test('a backlog is stored with few writes, and survives a crash at each of them'
   const store = copyableStore()
   const { bob, chat } = await group(t, { store })
   await bob.close()
+  // The first listing after a join can store the tag of the members, which is no write of the backlog.
+  const listed = await open(t, bob.options)
+  await listed.catchUp()
+  await listed.close()
   const texts = Array.from({ length: 70 }, (_, i) => (i === 30 ? 'large '.repeat(1000) : `text ${String(i)}.`))
   const ids: string[] = []
   for (const text of texts) ids.push(await chat.post(text))
