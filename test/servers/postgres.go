@@ -116,8 +116,17 @@ func (s *Server) StartStandby() (*Server, error) {
 	return standby, nil
 }
 
-// Promote makes a standby the primary server, and returns when it accepts writes.
-func (s *Server) Promote() error { return execSQL(s.url, "SELECT pg_promote()") }
+// Promote makes a standby the primary server, and returns when it accepts writes. It does not use pg_promote, because
+// the snapshot of that statement can keep the standby from replaying the rest of the log.
+func (s *Server) Promote() error {
+	promote := exec.Command(filepath.Join(filepath.Dir(s.program[0]), "pg_ctl"), "promote", "-D", filepath.Join(s.dir, "data"))
+	s.account.apply(promote)
+	promote.Dir = s.dir
+	if out, err := promote.CombinedOutput(); err != nil {
+		return fmt.Errorf("pg_ctl promote: %w\n%s", err, out)
+	}
+	return nil
+}
 
 // startPostgres runs program, such as initdb, to create a data directory, and starts a server on
 // it.

@@ -112,3 +112,29 @@ func TestRedisRespondsAfterKill(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The rest of the log removes rows that a statement on the standby could still see.
+func TestPromoteStandbyThatIsBehind(t *testing.T) {
+	primary, err := StartPostgres()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer primary.Close()
+	writer := connect(t, primary.URL())
+	mustExec(t, writer, "CREATE TABLE gone AS SELECT generate_series(1, 100)")
+	standby, err := primary.StartStandby()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer standby.Close()
+	reader := connect(t, standby.URL())
+	mustExec(t, reader, "SELECT pg_wal_replay_pause()")
+	for _, sql := range []string{awaitStandbySQL, "DELETE FROM gone", "VACUUM gone", "INSERT INTO gone VALUES (1)"} {
+		mustExec(t, writer, sql)
+	}
+
+	if err := standby.Promote(); err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, reader, "INSERT INTO gone VALUES (2)")
+}
