@@ -16,7 +16,7 @@ const CHECK_MS = 3000
  * How long a notification stays that only reports a deletion. Chromium looks for a push's notification when the event
  * ends, and Firefox 3 seconds after the push. Safari does not close it this early.
  */
-const NOTICE_MS = 5000
+const PLACEHOLDER_MS = 5000
 
 const running = new Map<Promise<void>, Push | undefined>()
 
@@ -48,8 +48,8 @@ export async function findOutdatedSeq({ convoId }: Push, recipient: Recipient, o
   return outdated[0]?.seq
 }
 
-/** Closes the notice of a deletion, unless another notification has replaced it. */
-const closeNotice = ({ convoId, at }: Push, recipient: Recipient) =>
+/** Closes the notification that only reports a deletion, unless another one has replaced it. */
+const closePlaceholder = ({ convoId, at }: Push, recipient: Recipient) =>
   inTurn(async () => {
     const shown = await newestFor(recipient, convoId)
     if (shown?.seq === 0 && shown.at === at) shown.notification.close()
@@ -78,6 +78,6 @@ export function showDeletion(
     if (!alert && push.unread > 0) return show(title, countNew(push.unread), data)
     await show(title, t('This message was deleted.'), data)
     // The push event must not wait for this, or the browser would find no notification.
-    setTimeout(() => void closeNotice(push, recipient).catch(console.warn), NOTICE_MS)
+    setTimeout(() => void closePlaceholder(push, recipient).catch(console.warn), PLACEHOLDER_MS)
   })
 }
