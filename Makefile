@@ -134,7 +134,7 @@ web: client ## Build the chat app into clients/web/dist
 site: ## Build the manual as a site with search into tools/site/dist, and check its links
 	@PACKAGE=../tools/site $(NPM) run --silent build
 
-test-web: client-js demo-race site
+test-web: client demo-race site
 	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) test
 
 .PHONY: test-slow

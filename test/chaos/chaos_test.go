@@ -120,6 +120,7 @@ func TestPlannedChangesFailNoRequest(t *testing.T) {
 
 // The test damages the data, and each check must report it.
 func TestDamageIsDetected(t *testing.T) {
+	tier.Long(t, "tests the checks of a chaos run")
 	opt := shortRun(t)
 	opt.Conversations, opt.Loopback = 6, true
 	r, err := newRun(t.Context(), opt)

@@ -23,6 +23,7 @@ import {
 } from './support/clients.js'
 import { storeWith } from './support/crashes.js'
 import { largeGroup } from './support/largegroup.js'
+import { long } from './support/tier.js'
 
 /** Returns the text of a notification, and where its pages of the log have started. */
 async function notify(options: Options, push: PushFields) {
@@ -139,37 +140,41 @@ test('a notification that is under way during a sign-out leaves no checkpoint', 
   assert.deepEqual([...pushStore.values.keys()], ['session'])
 })
 
-test('of a long log, an interrupted notification keeps its progress, and the app stores each page once', async t => {
-  let writes = 0
-  const identity = { verify: () => Promise.resolve(true) }
-  const store = storeWith('transactions', new Map(), () => writes++)
-  const bob = await open(t, { store, pushStore: memoryStore(), identity })
-  const group = await largeGroup(cluster, bob, 4)
-  await bob.close()
-  await group.updateKeys(205)
-  const push = await group.post('at last')
+test(
+  'of a long log, an interrupted notification keeps its progress, and the app stores each page once',
+  long,
+  async t => {
+    let writes = 0
+    const identity = { verify: () => Promise.resolve(true) }
+    const store = storeWith('transactions', new Map(), () => writes++)
+    const bob = await open(t, { store, pushStore: memoryStore(), identity })
+    const group = await largeGroup(cluster, bob, 4)
+    await bob.close()
+    await group.updateKeys(205)
+    const push = await group.post('at last')
 
-  const now = performance.now.bind(performance)
-  let late = 0
-  t.mock.method(performance, 'now', () => now() + late)
-  const failing: typeof fetch = async (url, init) => {
-    const query = new URL(url as string).searchParams
-    if (query.get('limit') !== '100') return fetch(url, init)
-    late += 500
-    return Number(query.get('sinceSeq')) < 200
-      ? fetch(url, init)
-      : Response.json({ error: 'InvalidRequest', message: 'stop' }, { status: 400 })
-  }
-  await assert.rejects(notify({ ...bob.options, fetch: failing }, push))
-  t.mock.restoreAll()
-  const { text, since } = await notify(bob.options, push)
-  assert.equal(text, 'at last')
-  assert(Math.min(...since) >= 99)
+    const now = performance.now.bind(performance)
+    let late = 0
+    t.mock.method(performance, 'now', () => now() + late)
+    const failing: typeof fetch = async (url, init) => {
+      const query = new URL(url as string).searchParams
+      if (query.get('limit') !== '100') return fetch(url, init)
+      late += 500
+      return Number(query.get('sinceSeq')) < 200
+        ? fetch(url, init)
+        : Response.json({ error: 'InvalidRequest', message: 'stop' }, { status: 400 })
+    }
+    await assert.rejects(notify({ ...bob.options, fetch: failing }, push))
+    t.mock.restoreAll()
+    const { text, since } = await notify(bob.options, push)
+    assert.equal(text, 'at last')
+    assert(Math.min(...since) >= 99)
 
-  writes = 0
-  await assertTexts((await open(t, bob.options)).conversation(group.convoId), 'at last')
-  assert(writes < 30, `${String(writes)} transactions`)
-})
+    writes = 0
+    await assertTexts((await open(t, bob.options)).conversation(group.convoId), 'at last')
+    assert(writes < 30, `${String(writes)} transactions`)
+  },
+)
 
 test('a newcomer looks up the senders of a backlog side by side, and stores its page once', async t => {
   const senders = 30

@@ -12,6 +12,7 @@ import { textOf } from '../src/cli/payloads.js'
 import { cluster, joined, newDid, newDirectory, open, recordsOf, texts, until } from './support/clients.js'
 import { Command } from './support/command.js'
 import { handleOf, PASSWORD, startPds } from './support/httppds.js'
+import { long } from './support/tier.js'
 
 const numbered = (count: number, prefix: string) => Array.from({ length: count }, (_, i) => `${prefix} ${String(i)}`)
 
@@ -198,7 +199,7 @@ test('send fails while the server lacks the message, which then arrives once', a
   assert.deepEqual(await statuses(), [404, 404, 200])
 })
 
-test('a send alone waits for a server that restarts', async t => {
+test('a send alone waits for a server that restarts', long, async t => {
   const { catbird, chat } = await team(t)
   await catbird.ok('send', 'Team', 'before')
   const nodes = (await cluster.cluster()).nodes.map(({ name }) => name)

@@ -20,6 +20,7 @@ import {
 } from './support/clients.js'
 import { recordLookups } from './support/lookups.js'
 import { assertLeaves } from './support/mls.js'
+import { long } from './support/tier.js'
 
 const DAY_MS = 86_400_000
 
@@ -128,7 +129,7 @@ test('new devices and keys of the own account are announced without a conversati
   assert(!later.some(device => device.deviceId === 'old'))
 })
 
-test('a removed device can register again at once, and the others keep working', async t => {
+test('a removed device can register again at once, and the others keep working', long, async t => {
   const { alice, bob, aliceChat, id } = await pair(t)
   await (await open(t, { did: alice.did, deviceId: 'phone' })).close()
   await alice.removeDevice('phone')

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import type { Conversation } from '@catbird/client'
 import { cluster, copyableStore, gapsOf, joined, open, reaches, unreachable, until } from './support/clients.js'
 import { Network } from './support/network.js'
+import { long } from './support/tier.js'
 import { recordsWith, showsMessages } from './support/timeline.js'
 
 /** Each returns the conversation in which Alice goes on. */
@@ -45,7 +46,7 @@ test('a deletion reaches somebody who has blocked its author', async t => {
   await showsMessages(await reaches(await open(t, bob.options), chat.id, 'removed'), '(deleted)', '(deleted)')
 })
 
-test('a deletion that cannot be sent outlasts its device', { concurrency: true }, async t => {
+test('a deletion that cannot be sent outlasts its device', { ...long, concurrency: true }, async t => {
   const run = async (end: 'signOut' | 'deleteAccount', obstacle: 'lookup' | 'sendMessage') => {
     const network = new Network()
     const [alice, bob, carol] = await Promise.all([open(t, { fetch: network.fetch }), open(t), open(t)])

@@ -6,6 +6,7 @@ import { Deferred } from '../src/base/async.js'
 import { backUp } from './support/backups.js'
 import { cluster, joined, methodOf, open, pair, reaches, until } from './support/clients.js'
 import { Network } from './support/network.js'
+import { long } from './support/tier.js'
 import { shows, showsMessages } from './support/timeline.js'
 import { isListing } from './support/updates.js'
 
@@ -32,7 +33,7 @@ test('leave() waits for an upload that works', async t => {
   await showsMessages(bobChat, 'photo')
 })
 
-test('leave() gives up an upload that keeps failing, and sends the text behind it', async t => {
+test('leave() gives up an upload that keeps failing, and sends the text behind it', long, async t => {
   const network = new Network()
   const { aliceChat, bobChat } = await pair(t, { fetch: network.fetch })
   network.refuses = method => method === 'createUpload'

@@ -9,6 +9,7 @@ import { begin, compare, inherit } from '../src/timeline/attendance.js'
 import { copyableStore, joined, open, reaches, texts, until, type Client } from './support/clients.js'
 import { Log, shortenPauses } from './support/handlers.js'
 import { replayScene } from './support/scenes.js'
+import { long } from './support/tier.js'
 
 const nameIn = (did: string) => did.replace(/^did:plc:|-.*/g, '')
 let accounts = 0
@@ -157,7 +158,7 @@ describe('onMember', { concurrency: 3 }, () => {
     await listen(await open(t, bot.options)).next('carol left')
   })
 
-  test('follows two replacements that a stopped bot has missed', async t => {
+  test('follows two replacements that a stopped bot has missed', long, async t => {
     const { bob, carol, bot, chat, stop } = await club(t)
     await stop()
     await add(chat, carol)
@@ -169,7 +170,7 @@ describe('onMember', { concurrency: 3 }, () => {
     await events.next('bob left')
   })
 
-  test('counts the members of a group that the bot creates, also when it replaces that', async t => {
+  test('counts the members of a group that the bot creates, also when it replaces that', long, async t => {
     const { bob, carol, bot, events } = await club(t)
     const own = await bot.create({ members: [bob.did, carol.did] })
     await joined(bob, own.id)
@@ -197,7 +198,7 @@ describe('onMember', { concurrency: 3 }, () => {
     await events.next('dave joined')
   })
 
-  test('starts afresh when the bot is added again, and leaves no record of a forgotten group', async t => {
+  test('starts afresh when the bot is added again, and leaves no record of a forgotten group', long, async t => {
     const { carol, dave, bot, store, chat, events } = await club(t)
     await chat.remove(bot.did)
     await reaches(bot, chat.id, 'removed')

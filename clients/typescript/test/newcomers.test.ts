@@ -19,6 +19,7 @@ import {
   withoutPastStates,
 } from './support/clients.js'
 import type { Client } from './support/clients.js'
+import { long } from './support/tier.js'
 
 /** Collects every question that the client shows from now on: an invitation, or something unconfirmed. */
 function questionsOf(client: Client): string[] {
@@ -55,7 +56,7 @@ test('a member who was added from a browser that has signed out gets messages', 
   assert.deepEqual([questions, browser.questions], [[], []])
 })
 
-test('an invitee can send although the inviter is deactivated', async t => {
+test('an invitee can send although the inviter is deactivated', long, async t => {
   const { alice, bobChat, aliceChat, id } = await pair(t)
   await bobChat.send('hello')
   const carol = await open(t)

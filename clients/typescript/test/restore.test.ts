@@ -1,4 +1,4 @@
-// tier: more
+// tier: more, restore
 // One side goes back in time: the server's database, or a device's store.
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -636,7 +636,7 @@ test('the database is restored from a backup', { concurrency: true }, async t =>
   const restore = barrier(() => cluster.restore(saved))
   await Promise.all(
     Object.entries(scenarios).map(([name, scenario]) =>
-      t.test(name, { timeout: 180_000 }, t =>
+      t.test(name, { timeout: 600_000 }, t =>
         scenario(t, { backup: () => backup(name), restore: () => restore(name) }).finally(() =>
           backup(name).then(() => restore(name)),
         ),

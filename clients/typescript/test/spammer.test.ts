@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { repositoryIdentity, summarize, type Conversation } from '@catbird/client'
 import { joined, methodOf, newDid, open, pair, until } from './support/clients.js'
 import { Network } from './support/network.js'
+import { long } from './support/tier.js'
 import { when } from './support/timeline.js'
 
 const hasNone = async (chat: Conversation, did: string) => (await chat.messagesOf(did)).length === 0
@@ -41,7 +42,7 @@ test('a removal deletes what was posted while it was on its way, and is told fro
   assert.deepEqual(await aliceChat.departures(), [{ did: carol.did, by: carol.did }])
 })
 
-test('the deletions of a removal go on after a restart, and spare what is written after a return', async t => {
+test('the deletions of a removal go on after a restart, and spare what is written after a return', long, async t => {
   const network = new Network()
   const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: network.fetch })
   const carol = await open(t)

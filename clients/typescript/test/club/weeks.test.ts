@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { Catbird } from '@catbird/client'
 import { Random } from '../simulation/random.js'
 import { Club, type Person } from './club.js'
-import { LONG } from '../support/tier.js'
+import { long } from '../support/tier.js'
 
-const WEEKS = LONG ? 6 : 1
+const WEEKS = 6
 const EVENTS_A_DAY = 3
 const MAX_QUESTIONS_PER_EVENT = 0.02
 
@@ -136,7 +136,7 @@ class Weeks {
   }
 }
 
-test('in the honest weeks of a growing club, at most 2 events in 100 cause a question', async t => {
+test('in the honest weeks of a growing club, at most 2 events in 100 cause a question', long, async t => {
   const club = new Club(new Random(process.env.SEED ?? '1'))
   const weeks = new Weeks(club)
   await weeks.play()
@@ -144,7 +144,7 @@ test('in the honest weeks of a growing club, at most 2 events in 100 cause a que
   const kinds = [...new Set(events)].map(kind => `${kind}: ${events.filter(other => other === kind).length}`)
   t.diagnostic(`${club.questions.length} questions in ${events.length} events (${kinds.join(', ')})`)
   for (const question of club.questions) t.diagnostic(question)
-  assert(events.length >= (LONG ? 100 : 12))
+  assert(events.length >= 100)
   const story = club.story.map((step, i) => `${i + 1}. ${step}`)
   assert(club.questions.length <= events.length * MAX_QUESTIONS_PER_EVENT, [...club.questions, ...story].join('\n'))
 })

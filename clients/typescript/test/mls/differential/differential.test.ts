@@ -18,7 +18,7 @@ import { CREATOR, ForgedGroup } from './group.js'
 import { Mutations, numbers, uint16 } from './mutations.js'
 import { Server } from './server.js'
 import { importClient, releasedUrl } from '../../support/released.js'
-import { LONG } from '../../support/tier.js'
+import { LONG, long } from '../../support/tier.js'
 
 const SEED = process.env.SEED ?? '1'
 const SCALE = LONG ? 10 : 1
@@ -63,7 +63,7 @@ test('the client follows every commit and proposal that package mls accepts', t 
 
 test('the client follows every commit and proposal that a protected conversation accepts', t => forgeChanges(t, true))
 
-test('so does a client of the previous release', async t => forgeChanges(t, true, await releasedEngine()))
+test('so does a client of the previous release', long, async t => forgeChanges(t, true, await releasedEngine()))
 
 /** Encodes a key package without ts-mls. Its parts change before they are signed. */
 async function mutatedKeyPackage(random: Mutations) {
