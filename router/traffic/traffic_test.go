@@ -115,9 +115,8 @@ func TestConcurrentSamplesAreLimited(t *testing.T) {
 	})
 }
 
-// requestCost is a node's CPU time for a request of the everyday load: 6.0 ms for a message (docs/performance.md),
-// which causes 30 requests (docs/sizing.md).
-const requestCost = 6 * time.Millisecond / 30
+// requestCost is a node's CPU time for a cheap request (docs/performance.md).
+const requestCost = 200 * time.Microsecond
 
 // cpuTime includes the garbage collector, and excludes other processes.
 func cpuTime(b *testing.B) time.Duration {
@@ -131,7 +130,7 @@ func cpuTime(b *testing.B) time.Duration {
 // BenchmarkRequest fails if counting takes 1% of requestCost. Every request is a write, and the time includes the
 // report of each sample.
 func BenchmarkRequest(b *testing.B) {
-	const requestsPerSample = 6000 // two seconds with 30,000 daily users
+	const requestsPerSample = 6000 // two seconds with 90,000 daily users
 	for _, c := range []struct {
 		name         string
 		samples, ids int
