@@ -1,8 +1,8 @@
 # An image with two static binaries, the chat app and no shell. To build it with tags and labels, use
 # `make image`. Without VERSION, the version comes from git, or from the changelog if there is no .git.
 
-ARG GO_VERSION=1.26
-FROM --platform=$BUILDPLATFORM node:22 AS web
+ARG GO_VERSION=1.27
+FROM --platform=$BUILDPLATFORM node:26 AS web
 WORKDIR /src
 COPY LICENSE ./
 COPY docs docs

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
 	"catbird/cluster"
@@ -59,7 +59,7 @@ func newCluster(t *testing.T) (*cluster.Cluster, persistence.Store) {
 }
 
 func newRequest(c conversation.Command) *conversation.Request {
-	return &conversation.Request{ID: uuid.Must(uuid.NewV7()).String(), Convo: convo, Caller: alice, Command: c}
+	return &conversation.Request{ID: uuid.NewV7().String(), Convo: convo, Caller: alice, Command: c}
 }
 
 func start(t *testing.T, c *cluster.Cluster) {

@@ -4,8 +4,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 )
@@ -20,7 +19,7 @@ func TestKeyedID(t *testing.T) {
 			t.Fatal(err)
 		}
 		parsed, err := uuid.Parse(id(at))
-		if err != nil || parsed.Version() != 8 || parsed.Variant() != uuid.RFC4122 {
+		if err != nil || parsed[6]>>4 != 8 || parsed[8]>>6 != 0b10 {
 			t.Errorf("%s is not a UUID of version 8: %v", id(at), err)
 		}
 		for _, later := range []time.Duration{0, -time.Minute, 12 * time.Hour, 24 * time.Hour} {

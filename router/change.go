@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"math"
 	"unicode/utf8"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -69,11 +68,7 @@ func (r *request) newChange(convo, key string, input any) (*conversation.Request
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
-	id, err := uuid.NewV7()
-	if err != nil {
-		return nil, fmt.Errorf("generate the id of a change: %w", err)
-	}
-	change := &conversation.Request{ID: id.String(), Convo: convo, Caller: r.caller, Key: key}
+	change := &conversation.Request{ID: uuid.NewV7().String(), Convo: convo, Caller: r.caller, Key: key}
 	if key != "" {
 		change.Digest = conversation.DigestOf(input)
 	}

@@ -10,8 +10,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/internal/workload/transcripts"
@@ -115,7 +114,7 @@ func TestChangesHaveIDKeyAndDigest(t *testing.T) {
 	for i, want := range []struct {
 		convo, key string
 		digest     []byte
-		version    uuid.Version // 8: derived from the key
+		version    byte // 8: derived from the key
 	}{
 		{"abcd", "id", nil, 8},
 		{"abcd", "key", nil, 8},
@@ -126,7 +125,7 @@ func TestChangesHaveIDKeyAndDigest(t *testing.T) {
 		if r.Convo != want.convo || r.Key != want.key || string(r.Digest) != string(want.digest) || r.Caller != alice || r.Retry {
 			t.Errorf("request %d: %+v", i, r)
 		}
-		if id, err := uuid.Parse(r.ID); err != nil || id.Version() != want.version {
+		if id, err := uuid.Parse(r.ID); err != nil || id[6]>>4 != want.version {
 			t.Errorf("request %d has id %q", i, r.ID)
 		}
 	}

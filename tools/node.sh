@@ -1,13 +1,13 @@
 #!/bin/sh
-# Installs Node 22 from the Node.js project's downloads, once, and prints the directory that has its bin/.
+# Installs Node 26 from the Node.js project's downloads, once, and prints the directory that has its bin/.
 # NODEJS_ORG_MIRROR names another copy of them.
 set -eu
 cd "$(dirname "$0")/.."
 prefix=$PWD/.tools/nodejs
-from=${NODEJS_ORG_MIRROR:-https://nodejs.org/dist}/latest-v22.x
+from=${NODEJS_ORG_MIRROR:-https://nodejs.org/dist}/latest-v26.x
 
 fail() {
-  echo "$1: install Node 20.19 or later yourself (https://nodejs.org/en/download)" >&2
+  echo "$1: install Node 26 or later yourself (https://nodejs.org/en/download)" >&2
   exit 1
 }
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs npm in clients/typescript, or in clients/$PACKAGE. It first installs what is missing:
-# Node 20.19 or later, the dependencies, Chromium if NEED_CHROMIUM is set, and ffmpeg if NEED_FFMPEG is.
+# Node 26 or later, the dependencies, Chromium if NEED_CHROMIUM is set, and ffmpeg if NEED_FFMPEG is.
 # Node comes from conda-forge if there is micromamba, and else from its makers: that of Debian 12 and
 # Ubuntu 24.04 is too old. System packages need root and apt.
 set -eu
@@ -17,15 +17,14 @@ require() {
 }
 
 has_node() {
-  command -v npm >/dev/null &&
-    node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", { numeric: true }) < 0))'
+  command -v npm >/dev/null && node -e 'process.exit(+(parseInt(process.versions.node) < 26))'
 }
 
 if ! has_node; then
   if command -v micromamba >/dev/null; then
-    node=$(sh tools/conda.sh nodejs=22)
+    node=$(sh tools/conda.sh nodejs=26)
   else
-    require curl "install it, or Node 20.19 or later"
+    require curl "install it, or Node 26 or later"
     node=$(sh tools/node.sh)
   fi
   PATH=$node/bin:$PATH

@@ -1,8 +1,8 @@
 package catbird
 
 import (
-	"github.com/go-json-experiment/json"
-	jsonv1 "github.com/go-json-experiment/json/v1"
+	jsonv1 "encoding/json"
+	"encoding/json/v2"
 )
 
 // decodeOptions accept what encoding/json accepts. Its way of reporting errors is off, because it

@@ -1,7 +1,7 @@
 // Finds the texts in the source, and checks translations of them. texts.js and the tests use it.
 import { readdirSync, readFileSync } from 'node:fs'
 import { IntlMessageFormat } from 'intl-messageformat'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 /** The type of `#` in the parser's tree. Plain text has the type 0. */
 const POUND = 7

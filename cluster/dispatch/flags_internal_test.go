@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // The share of covered conversations equals the percentage for every form of ids, and a

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.uber.org/goleak"
 
 	"catbird/actor"
@@ -239,7 +239,7 @@ type remoteContext struct{ context.Context }
 
 func (remoteContext) Value(any) any { return nil }
 
-func newID() string { return uuid.Must(uuid.NewV7()).String() }
+func newID() string { return uuid.NewV7().String() }
 
 func request(convo, caller string, c conversation.Command) *conversation.Request {
 	return &conversation.Request{ID: newID(), Convo: convo, Caller: caller, Command: c, Digest: conversation.DigestOf(c)}

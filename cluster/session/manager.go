@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/internal/ctxwait"
@@ -233,7 +233,7 @@ func (m *Manager) renew(ctx context.Context) bool {
 
 func (m *Manager) begin(ctx context.Context) bool {
 	sent := time.Now()
-	s := &Session{id: uuid.NewString(), began: sent}
+	s := &Session{id: uuid.New().String(), began: sent}
 	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
 	err := m.cfg.Store.StartSession(callCtx, persistence.Session{

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/bluesky-social/indigo/atproto/atcrypto"
-	"gopkg.in/yaml.v3"
+	"go.yaml.in/yaml/v4"
 
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -347,13 +347,7 @@ func queueRequests(b *pgx.Batch, writes []*write) {
 }
 
 // newID generates an ID for a row that does not take its ID from a request.
-func newID() string {
-	id, err := uuid.NewV7()
-	if err != nil {
-		panic("postgres: no random numbers: " + err.Error())
-	}
-	return id.String()
-}
+func newID() string { return uuid.NewV7().String() }
 
 // timeOrNull returns NULL for the zero time.
 func timeOrNull(t time.Time) pgtype.Timestamptz {

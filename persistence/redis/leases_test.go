@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 	"unicode"
+	"uuid"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/google/uuid"
 	"github.com/redis/go-redis/v9"
 	"pgregory.net/rapid"
 
@@ -48,7 +48,7 @@ var leasesFixtures = map[string]func(t *testing.T) func(t *testing.T) leasesFixt
 
 // serverFixture advances time by reducing the TTL of the keys that were used.
 func serverFixture(t *testing.T, c *Client) leasesFixture {
-	l := NewLeases(LeasesConfig{Redis: c, Label: "test-" + uuid.NewString()})
+	l := NewLeases(LeasesConfig{Redis: c, Label: "test-" + uuid.New().String()})
 	keys := map[string]bool{}
 	c.connections.Load().client.AddHook(commandHook(func(cmd redis.Cmder) {
 		for _, arg := range cmd.Args()[1:] {

@@ -4,8 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -160,18 +159,12 @@ func changeCreator(c *conn, convo, creator string) error {
 }
 
 func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
-	data, err := uuid.NewV7()
-	if err != nil {
-		return err
-	}
+	data := uuid.NewV7()
 	if _, err := c.exec(`INSERT INTO catbird_welcomes (id, data) VALUES (?1, ?2)`, data.String(), blob(w.Data)); err != nil {
 		return err
 	}
 	for _, r := range w.Recipients {
-		id, err := uuid.NewV7()
-		if err != nil {
-			return err
-		}
+		id := uuid.NewV7()
 		var hash any
 		if r.KeyPackageHash != nil {
 			hash = r.KeyPackageHash

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -19,7 +18,7 @@ func env() conversation.Env {
 }
 
 func request(convo string, c conversation.Command) *conversation.Request {
-	return &conversation.Request{ID: uuid.Must(uuid.NewV7()).String(), Convo: convo, Caller: alice, Command: c}
+	return &conversation.Request{ID: uuid.NewV7().String(), Convo: convo, Caller: alice, Command: c}
 }
 
 // create creates a conversation with one member.

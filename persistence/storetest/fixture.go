@@ -7,8 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -61,13 +60,7 @@ func (f *fixture) did(name string) string { return "did:plc:" + f.tag + name }
 
 func newConvoID() string { return randomHex(16) }
 
-func newID() string {
-	id, err := uuid.NewV7()
-	if err != nil {
-		panic("storetest: no random numbers: " + err.Error())
-	}
-	return id.String()
-}
+func newID() string { return uuid.NewV7().String() }
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Microsecond) }
 

@@ -2,11 +2,10 @@ package xrpc
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"reflect"
 	"strconv"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // MaxListLength is the maximum number of elements of a list in a body or a query.

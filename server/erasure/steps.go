@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -88,11 +87,7 @@ func (e *Eraser) leaveConvos(ctx context.Context, job *persistence.Erasure) (boo
 
 // leave sends the same command as a client, so roles pass on and the other members remove the keys.
 func (e *Eraser) leave(ctx context.Context, m *persistence.Record) error {
-	id, err := uuid.NewV7()
-	if err != nil {
-		return fmt.Errorf("generate the id of a change: %w", err)
-	}
-	_, err = e.cfg.Dispatcher.Execute(ctx, &conversation.Request{ID: id.String(), Convo: m.Convo, Caller: m.DID, Command: conversation.Leave{}})
+	_, err := e.cfg.Dispatcher.Execute(ctx, &conversation.Request{ID: uuid.NewV7().String(), Convo: m.Convo, Caller: m.DID, Command: conversation.Leave{}})
 	if err != nil {
 		return fmt.Errorf("leave conversation %s: %w", m.Convo, err)
 	}

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 
 	"catbird/internal/disk"
 	"catbird/internal/printable"
@@ -185,5 +185,8 @@ func (n *Notifier) request(ctx context.Context, method string, target config.Sec
 		}
 		return none, err
 	}, backoff.WithBackOff(pauses), backoff.WithMaxTries(sendAttempts))
+	if failure := backoff.AsRetryError(err); failure != nil {
+		err = failure.LastErr
+	}
 	return status, err
 }

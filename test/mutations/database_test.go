@@ -6,8 +6,7 @@ import (
 	"log/slog"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -80,4 +79,4 @@ func (d database) create(t testing.TB) string {
 	return r.Convo
 }
 
-func newID() string { return uuid.Must(uuid.NewV7()).String() }
+func newID() string { return uuid.NewV7().String() }

@@ -15,9 +15,9 @@ func TestNodeIsDownloadedAndVerified(t *testing.T) {
 		t.Skip("tools/node.sh installs Node only on Linux")
 	}
 	mirror, root := t.TempDir(), t.TempDir()
-	shell(t, mirror, `mkdir latest-v22.x && cd latest-v22.x && for arch in x64 arm64; do
-		name=node-v22.1.2-linux-$arch
-		mkdir -p $name/bin && printf '#!/bin/sh\necho v22.1.2\n' >$name/bin/node && chmod +x $name/bin/node
+	shell(t, mirror, `mkdir latest-v26.x && cd latest-v26.x && for arch in x64 arm64; do
+		name=node-v26.1.2-linux-$arch
+		mkdir -p $name/bin && printf '#!/bin/sh\necho v26.1.2\n' >$name/bin/node && chmod +x $name/bin/node
 		tar -czf $name.tar.gz $name
 	done && sha256sum *.tar.gz >../right && sed 's/^[0-9a-f]\{8\}/00000000/' ../right >SHASUMS256.txt`)
 	server := httptest.NewServer(http.FileServer(http.Dir(mirror)))
@@ -32,9 +32,9 @@ func TestNodeIsDownloadedAndVerified(t *testing.T) {
 		t.Fatalf("a failed download has left %v, %v", left, err)
 	}
 
-	shell(t, mirror, "cp right latest-v22.x/SHASUMS256.txt")
+	shell(t, mirror, "cp right latest-v26.x/SHASUMS256.txt")
 	for range 2 { // the second run needs no server
-		if out := shell(t, root, `"$(sh tools/node.sh)/bin/node"`, env...); strings.TrimSpace(out) != "v22.1.2" {
+		if out := shell(t, root, `"$(sh tools/node.sh)/bin/node"`, env...); strings.TrimSpace(out) != "v26.1.2" {
 			t.Fatalf("the installed program printed %q", out)
 		}
 		server.Close()

@@ -4,11 +4,10 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Catbird, memoryStore, sqliteStore, type Store } from '@catbird/client'
-import { fileStore } from '@catbird/client/node'
+import { fileStore, nodeSqlite } from '@catbird/client/node'
 import { randomId } from '../src/base/bytes.js'
 import { atMost, setting } from './bench-figures.js'
 import type { Cluster } from './support/cluster.js'
-import { testDriver } from './support/sqlite.js'
 
 const MESSAGES = setting('MESSAGES', 1000, 20)
 /** Half of the block that a file for each message would take. */
@@ -44,7 +43,7 @@ export async function disk(cluster: Cluster): Promise<void> {
     const [files, database] = [join(root, 'files'), join(root, 'sqlite')]
     const costs = {
       fileStore: await measure(cluster, files, fileStore(files)),
-      sqliteStore: await measure(cluster, database, sqliteStore(join(database, 'db'), testDriver)),
+      sqliteStore: await measure(cluster, database, sqliteStore(join(database, 'db'), nodeSqlite())),
     }
     console.log(`receiving ${MESSAGES} messages of ${TEXT.length} characters, one at a time`)
     for (const [name, { bytes, ms }] of Object.entries(costs))

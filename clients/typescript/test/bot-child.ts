@@ -6,7 +6,6 @@ import * as atproto from '@catbird/client/atproto'
 import * as node from '@catbird/client/node'
 import { Random } from './simulation/random.js'
 import { DevServer } from './support/dev.js'
-import { testDriver } from './support/sqlite.js'
 
 const [guide = '', service = '', did = ''] = process.argv.slice(2)
 const agent = { did, fetchHandler: async () => Response.json({ token: await new DevServer(service).token(did) }) }
@@ -30,7 +29,7 @@ async function think(text: string): Promise<string> {
 const modules = {
   '@catbird/client': client,
   '@catbird/client/atproto': { ...atproto, openWithAgent },
-  '@catbird/client/node': { ...node, nodeSqlite: () => testDriver },
+  '@catbird/client/node': node,
 }
 
 const [, code = ''] = /^## A bot\n.*?```ts\n(.*?)```/ms.exec(readFileSync(guide, 'utf8')) ?? []

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
 import { sqliteStore, type OpenStore } from '@catbird/client'
-import { fileStore, moveFileStore } from '@catbird/client/node'
-import { testDriver } from './support/sqlite.js'
+import { fileStore, moveFileStore, nodeSqlite } from '@catbird/client/node'
 
 const [check = '', disk = ''] = process.argv.slice(2)
-const store = sqliteStore(`${disk}/db`, testDriver)
+const store = sqliteStore(`${disk}/db`, nodeSqlite())
 const piece = (n: number) => Buffer.alloc(1 << 20, `<piece ${String(n)}>`)
 const piecesLeft = () =>
   [...new Set(readFileSync(`${disk}/db`, 'latin1').match(/(?<=<piece )\d(?=>)/g))].sort().join('')

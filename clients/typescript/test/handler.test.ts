@@ -14,6 +14,7 @@ import {
   type HandlerOptions,
   type MessageHandler,
 } from '@catbird/client'
+import { nodeSqlite } from '@catbird/client/node'
 import { storedDeviceId } from '../src/atproto/deviceid.js'
 import { Deferred } from '../src/base/async.js'
 import { Random } from './simulation/random.js'
@@ -33,7 +34,6 @@ import { KINDS, storeWith } from './support/crashes.js'
 import { photo } from './support/files.js'
 import { Log, shortenPauses } from './support/handlers.js'
 import { replayScene } from './support/scenes.js'
-import { testDriver } from './support/sqlite.js'
 import { LONG } from './support/tier.js'
 import { withoutLogs } from './support/updates.js'
 
@@ -416,7 +416,7 @@ test(`the bot of the guide answers each message once and in order, wherever it i
   }
   const repeated = readFileSync(join(cwd, 'log'), 'utf8').trim().split('\n').length - asked.flat().length
   assert.ok(repeated > 0 && repeated <= (kills + 1) * chats.length, `${String(repeated)} messages came again`)
-  const store = sqliteStore(join(cwd, 'bot.db'), testDriver)
+  const store = sqliteStore(join(cwd, 'bot.db'), nodeSqlite())
   const deviceId = await storedDeviceId({ store })
   assert.deepEqual(await (await open(t, { did, deviceId, store, fetch: offline })).fileUsage(), { files: 0, bytes: 0 })
 })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { test } from 'node:test'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 const ENTRY_POINTS = ['archive.ts', 'atproto.ts', 'backup.ts', 'index.ts', 'node.ts', 'push.ts']
 

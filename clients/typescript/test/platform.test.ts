@@ -11,7 +11,7 @@ import { runInNewContext } from 'node:vm'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { Catbird, indexedDBStore, repositoryIdentity, tsMls, type Options } from '@catbird/client'
 import { decryptPush, newPushReceiver, readNotification, type PushReceiver } from '@catbird/client/push'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 import { gunzip, gzip } from '../src/archive/gzip.js'
 
 const words = (text: string) => new Set(text.trim().split(/\s+/))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 const ENTRY_POINTS = ['src/index.ts', 'src/node.ts', 'src/push.ts', 'src/archive.ts', 'src/backup.ts', 'src/atproto.ts']
 

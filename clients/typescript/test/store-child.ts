@@ -1,11 +1,10 @@
 // Writes rising numbers to a store until it is killed, and reports each that is durable.
 import { sqliteStore } from '@catbird/client'
-import { fileStore } from '@catbird/client/node'
+import { fileStore, nodeSqlite } from '@catbird/client/node'
 import { commitTo } from '../src/store/journal.js'
-import { testDriver } from './support/sqlite.js'
 
 const [kind, directory = ''] = process.argv.slice(2)
-const store = await (kind === 'file' ? fileStore(directory) : sqliteStore(`${directory}/db`, testDriver)).open()
+const store = await (kind === 'file' ? fileStore(directory) : sqliteStore(`${directory}/db`, nodeSqlite())).open()
 for (let n = 1; process.connected; n++) {
   const value = new Uint8Array(new Uint32Array(5000).fill(n).buffer)
   await commitTo(store, [

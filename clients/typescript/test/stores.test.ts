@@ -28,9 +28,8 @@ import { launchOptions } from './support/browser.js'
 import { assertTexts, cluster, newDirectory, open, pair, texts } from './support/clients.js'
 import { checks } from './support/conformance.js'
 import { replayScene } from './support/scenes.js'
-import { testDriver } from './support/sqlite.js'
 
-const sqliteIn = (directory: string, driver = testDriver) => sqliteStore(join(directory, 'db'), driver)
+const sqliteIn = (directory: string, driver = nodeSqlite()) => sqliteStore(join(directory, 'db'), driver)
 const onDisk = { file: fileStore, sqlite: sqliteIn }
 const contentOf = (directory: string) =>
   readdirSync(directory)
@@ -41,7 +40,7 @@ const contentOf = (directory: string) =>
 const through =
   (query: (run: (sql?: string) => Promise<unknown[]>, sql: string) => Promise<unknown[]>): SqliteDriver =>
   async name => {
-    const db = await testDriver(name)
+    const db = await nodeSqlite()(name)
     return { ...db, query: (sql, parameters) => query(async (other = sql) => db.query(other, parameters), sql) }
   }
 
@@ -110,7 +109,7 @@ test('of two writers that have passed the lock of a SQLite store, only one can w
   const directory = newDirectory()
   const first = await sqliteIn(directory).open()
   symlinkSync('db', join(directory, 'link'))
-  const second = await sqliteStore(join(directory, 'link'), testDriver).open()
+  const second = await sqliteStore(join(directory, 'link'), nodeSqlite()).open()
   t.after(() => Promise.all([first.close(), second.close()]))
   await first.set('key', Uint8Array.of(1))
   for (let i = 0; i < 2; i++) await assert.rejects(second.set('key', Uint8Array.of(2)), { code: 'StoreLocked' })
@@ -185,9 +184,7 @@ test('a SQLite store says what is wrong, and stays unlocked', async t => {
   for (let i = 0; i < 2; i++)
     await assert.rejects(open(t, { store: sqliteIn(directory) }), { code: 'StoreFailed', message: /not a database/ })
   assert.match(contentOf(directory), /^a letter/)
-  for (const name of ['', ':memory:']) assert.throws(() => sqliteStore(name, testDriver), { code: 'InvalidRequest' })
-  t.mock.method(process, 'getBuiltinModule', () => undefined)
-  await assert.rejects(sqliteIn(newDirectory(), nodeSqlite()).open(), { message: /Node 22.13.*better-sqlite3/ })
+  for (const name of ['', ':memory:']) assert.throws(() => sqliteStore(name, nodeSqlite()), { code: 'InvalidRequest' })
 })
 
 test('a device moves from a fileStore to SQLite, wherever the move is interrupted', async t => {

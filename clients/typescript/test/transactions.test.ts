@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore, sqliteStore, type OpenStore, type SqliteDriver } from '@catbird/client'
+import { nodeSqlite } from '@catbird/client/node'
 import { Lifetime } from '../src/base/async.js'
 import { Parts } from '../src/store/parts.js'
 import { openForDevice, Records } from '../src/store/store.js'
 import { assertTexts, copyableStore, newDirectory, open, pair, storedTexts, texts } from './support/clients.js'
 import { crashing, KINDS, storeWith } from './support/crashes.js'
-import { testDriver } from './support/sqlite.js'
 
 for (const kind of KINDS)
   test(`after a crash, the parts are those of one save, and no others are left, with ${kind}`, async () => {
@@ -43,7 +43,7 @@ test('commits that wait next to each other share a transaction, and none overtak
 test('a post() makes at most four commits in SQLite', async t => {
   let commits = 0
   const counting: SqliteDriver = async name => {
-    const db = await testDriver(name)
+    const db = await nodeSqlite()(name)
     return { ...db, query: (sql, parameters) => ((commits += Number(sql === 'COMMIT')), db.query(sql, parameters)) }
   }
   const { alice, aliceChat } = await pair(t, { store: sqliteStore(`${newDirectory()}/db`, counting) })

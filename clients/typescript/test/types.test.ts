@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { test } from 'node:test'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 
 const OUT = 'build/types'
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { test } from 'node:test'
-import ts from 'typescript'
+import ts from '@typescript/typescript6'
 import { nodesOf, sourceFiles } from '../texts-check.js'
 
 const ROOT = ['App.tsx', 'Client.tsx', 'check.js', 'large.css', 'layout.css', 'main.css', 'main.tsx', 'style.css']

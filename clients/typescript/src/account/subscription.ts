@@ -84,10 +84,9 @@ async function connect(
   restart: Promise<unknown>,
   onEvent: (event: ServerEvent) => void,
 ): Promise<number> {
-  const Socket = globalThis.WebSocket ?? (await import('ws')).default
   const query = 'heartbeat=true&devices=true&bookmarks=true&preferences=true&links=true&calls=true'
   const url = `${api.http.url('subscribeEvents').href.replace(/^http/, 'ws')}?${query}`
-  const socket = new Socket(url, ['xrpc.v1.json', `bearer.${token}`])
+  const socket = new WebSocket(url, ['xrpc.v1.json', `bearer.${token}`])
   const ended = new Deferred<number>()
   const end = () => ended.resolve(0)
   let timer = setTimeout(end, RESPONSE_TIMEOUT_MS)

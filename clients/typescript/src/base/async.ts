@@ -1,4 +1,4 @@
-/** A substitute for Promise.withResolvers, which Node 20 lacks. Unhandled rejections are ignored. */
+/** A substitute for Promise.withResolvers, which React Native lacks. Unhandled rejections are ignored. */
 export class Deferred<T = void> {
   resolve!: (value: T) => void
   reject!: (error: unknown) => void

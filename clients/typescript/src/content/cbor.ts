@@ -7,7 +7,7 @@ const MAX_VALUES = 32_768
 
 const OPTIONS: DecodeOptions = {
   strict: true,
-  strictUtf8: true,
+  rejectInvalidUtf8: true,
   useMaps: true,
   allowBigInt: true,
   allowIndefinite: false,

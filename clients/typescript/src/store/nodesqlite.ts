@@ -1,6 +1,5 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { CatbirdError } from '../base/errors.js'
 import { errno } from './lockfile.js'
 import type { SqliteDriver } from './sqlite.js'
 
@@ -16,7 +15,7 @@ type Library = new (path: string) => { prepare(sql: string): Statement; close():
 /** Returns a driver for sqliteStore. `Database` is the class of a library such as better-sqlite3. Default: node:sqlite. */
 export function nodeSqlite(Database?: Library): SqliteDriver {
   return async path => {
-    const Connection = Database ?? builtIn()
+    const Connection: Library = Database ?? process.getBuiltinModule('node:sqlite').DatabaseSync
     await mkdir(dirname(path), { recursive: true, mode: 0o700 })
     // Only a new file may be opened here: closing one drops the locks that this process has on it.
     await writeFile(path, '', { flag: 'wx', mode: 0o600 }).catch((error: unknown) => {
@@ -35,11 +34,4 @@ export function nodeSqlite(Database?: Library): SqliteDriver {
       close: () => db.close(),
     }
   }
-}
-
-function builtIn(): Library {
-  const module = process.getBuiltinModule('node:sqlite') as { DatabaseSync: Library } | undefined
-  if (module) return module.DatabaseSync
-  const advice = 'use Node 22.13 or later, or install better-sqlite3 and pass its class to nodeSqlite()'
-  throw new CatbirdError('StoreFailed', `Node ${process.versions.node} has no node:sqlite: ${advice}`)
 }

@@ -9,11 +9,11 @@ import { createInterface } from 'node:readline'
 import type { TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeviceRecord, SqliteConnection } from '@catbird/client'
+import { nodeSqlite } from '@catbird/client/node'
 import WebSocket from 'ws'
 import { Deferred, within } from '../../src/base/async.js'
 import { cluster, newDirectory, recordsOf } from '../support/clients.js'
 import { accountIn, answerQuery } from '../support/repository.js'
-import { testDriver } from '../support/sqlite.js'
 import type { Commands } from './app.js'
 import { MARK, toAscii, Wire, type Call } from './wire.js'
 
@@ -65,7 +65,7 @@ function sqliteProxy() {
   const connections: SqliteConnection[] = []
   mkdirSync(directory)
   return {
-    openDatabase: async (name: string) => connections.push(await testDriver(`${directory}/${name}`)) - 1,
+    openDatabase: async (name: string) => connections.push(await nodeSqlite()(`${directory}/${name}`)) - 1,
     query: (id: number, sql: string, parameters: (string | Uint8Array)[]) => connections[id]!.query(sql, parameters),
     closeDatabase: async (id: number) => void (await connections[id]!.close()),
   }

@@ -1,4 +1,4 @@
-// The Web Locks of one simulated browser. Node 20 has none, and later versions cannot tell tabs apart.
+// The Web Locks of one simulated browser. Those of Node cannot tell tabs apart.
 import { abortable } from '../../src/archive/streams.js'
 import { Deferred } from '../../src/base/async.js'
 import { currentClock, type Clock } from './clock.js'

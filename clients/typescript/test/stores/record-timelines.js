@@ -7,7 +7,6 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync,
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { DatabaseSync } from '@photostructure/sqlite'
 import { dumpFiles, dumpIndexedDB, provideIndexedDB } from './containers.js'
 
 const [client, service] = process.argv.slice(2)
@@ -57,7 +56,7 @@ function write(did, method, url, init) {
 function storeOf(name, directory, keys) {
   mkdirSync(directory, { recursive: true })
   const stores = {
-    alice: () => sqliteStore(join(directory, 'catbird.db'), nodeSqlite(DatabaseSync)),
+    alice: () => sqliteStore(join(directory, 'catbird.db'), nodeSqlite()),
     bob: () => indexedDBStore('bob'),
   }
   const store = stores[name]?.() ?? fileStore(directory)

@@ -1,9 +1,8 @@
 import { join } from 'node:path'
 import { sqliteStore } from '@catbird/client'
-import { fileStore } from '@catbird/client/node'
+import { fileStore, nodeSqlite } from '@catbird/client/node'
 import type { KINDS } from './crashes.js'
-import { testDriver } from './sqlite.js'
 
 /** Returns a store of that kind which outlasts its process. */
 export const crashStore = (kind: (typeof KINDS)[number], directory: string) =>
-  kind === 'transactions' ? sqliteStore(join(directory, 'db'), testDriver) : fileStore(directory)
+  kind === 'transactions' ? sqliteStore(join(directory, 'db'), nodeSqlite()) : fileStore(directory)

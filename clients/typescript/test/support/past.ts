@@ -48,13 +48,9 @@ export class Past {
         return super.emit(event, ...(event === 'message' ? [translate(String(args[0])), false] : args))
       }
     }
-    const before = { fetch, WebSocket: globalThis.WebSocket }
-    const hasSocket = 'WebSocket' in globalThis // Node 20 has none.
+    const before = { fetch, WebSocket }
     Object.assign(globalThis, { fetch: shifting, WebSocket: ShiftingSocket })
-    t.after(() => {
-      Object.assign(globalThis, before)
-      if (!hasSocket) Reflect.deleteProperty(globalThis, 'WebSocket')
-    })
+    t.after(() => Object.assign(globalThis, before))
   }
 
   #shown(time: number): number {

@@ -3,11 +3,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { indexedDBStore, sqliteStore, type Options, type SharedLink, type Store } from '@catbird/client'
-import { fileStore } from '@catbird/client/node'
+import { fileStore, nodeSqlite } from '@catbird/client/node'
 import { provideIndexedDB, restoreFiles, restoreIndexedDB, type Database, type Files } from '../stores/containers.js'
 import { newDirectory } from './clients.js'
 import { Repeater, type Write } from './repeater.js'
-import { testDriver } from './sqlite.js'
 import { editing } from './updates.js'
 
 export interface Recording {
@@ -46,7 +45,7 @@ async function restore(t: TestContext, dump: Files | Database): Promise<Store> {
     return { ...indexedDBStore(directory), sharedName: undefined } // Node has only one tab.
   }
   restoreFiles(directory, dump as Files)
-  return 'catbird.db' in dump ? sqliteStore(join(directory, 'catbird.db'), testDriver) : fileStore(directory)
+  return 'catbird.db' in dump ? sqliteStore(join(directory, 'catbird.db'), nodeSqlite()) : fileStore(directory)
 }
 
 /** Returns the options of a recorded device, with a new copy of its store. Bob's is encrypted. */
