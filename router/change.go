@@ -2,7 +2,6 @@ package router
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"unicode/utf8"
 	"uuid"

@@ -164,19 +164,18 @@ func insertWelcome(c *conn, convo string, w *conversation.Welcome) error {
 		return err
 	}
 	for _, r := range w.Recipients {
-		id := uuid.NewV7()
 		var hash any
 		if r.KeyPackageHash != nil {
 			hash = r.KeyPackageHash
 		}
-		_, err = c.exec(`
+		_, err := c.exec(`
 			INSERT INTO welcome_messages (id, convo_id, recipient_did, catbird_welcome, key_package_hash, created_at, catbird_epoch, catbird_seq, catbird_device,
 				catbird_past, consumed)
 			SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, k.device, ?9, ?9
 			FROM (SELECT coalesce((SELECT catbird_device FROM catbird_key_packages WHERE did = ?3 AND key_package_hash = lower(hex(?5))), '') AS device) k
 			WHERE NOT EXISTS (SELECT 1 FROM welcome_messages
 				WHERE convo_id = ?2 AND recipient_did = ?3 AND catbird_device = k.device AND catbird_welcome = ?4)`,
-			id.String(), convo, r.DID, data.String(), hash, micros(w.At), w.Epoch, w.Seq, r.Past)
+			uuid.NewV7().String(), convo, r.DID, data.String(), hash, micros(w.At), w.Epoch, w.Seq, r.Past)
 		if err != nil {
 			return err
 		}
