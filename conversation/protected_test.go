@@ -96,7 +96,7 @@ func TestFullGroupAdmitsFewDevices(t *testing.T) {
 		{1, 0, false, true},
 	} {
 		tr := transition{
-			submission: submission{caller: "a"}, details: &mls.Commit{External: c.external},
+			caller: "a", details: &mls.Commit{External: c.external},
 			before: roster{"a": c.own, "others": MaxGroupLeaves}, after: roster{"a": c.own + c.change, "others": MaxGroupLeaves},
 		}
 		if err := tr.checkSize(); (err == nil) != c.allowed {
@@ -111,7 +111,7 @@ func TestFullGroupAdmitsFewDevices(t *testing.T) {
 func TestPendingProposalsAreBounded(t *testing.T) {
 	device := mlstest.NewClient(1, "did:a:b#c", ExtensionRoles)
 	group := mlstest.NewGroup([]byte("id"), device, Roles{Admins: []string{"did:a:b"}}.Extensions()...)
-	g := (&GroupSource{StoredGroup: StoredGroup{Info: group.GroupInfo(true)}}).Restore()
+	g := (&GroupSource{Info: group.GroupInfo(true)}).Restore()
 	g.pending = make([]*mls.Proposal, MaxPendingProposals)
 	_, err := g.withProposal(Env{}, "did:a:b", group.Propose(device, group.Update(device)).Message)
 	if mls.ReasonOf(err) != mls.TooLarge {

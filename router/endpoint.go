@@ -142,7 +142,8 @@ func query[In, Out any](name string, f func(*Router, *request, *In) (Out, error)
 			if err := rt.checkDeviceScope(r, in); err != nil {
 				return nil, err
 			}
-			return f(rt, r, in)
+			out, err := f(rt, r, in)
+			return &out, err
 		},
 	}
 }
@@ -190,7 +191,8 @@ func frequentProcedure[In, Out any](name string, maxBody int64, f func(*Router, 
 				return nil, err
 			}
 			r.mayHaveWritten = true
-			return f(rt, r, in)
+			out, err := f(rt, r, in)
+			return &out, err
 		},
 	}
 }

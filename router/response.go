@@ -2,7 +2,9 @@ package router
 
 import (
 	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"math"
 	"strconv"
@@ -35,15 +37,14 @@ func putBuffer(b *bytes.Buffer) {
 	}
 }
 
+var encodeOptions = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+
 // encode writes v as JSON, without the escape sequences that only HTML needs. Stored digests depend
 // on the exact output; see firstReleaseDigest.
 func encode(b *bytes.Buffer, v any) error {
-	e := json.NewEncoder(b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	if err := json.MarshalWrite(b, v, encodeOptions); err != nil {
 		return fmt.Errorf("encode the response: %w", err)
 	}
-	b.Truncate(b.Len() - 1) // the newline that Encode adds
 	return nil
 }
 

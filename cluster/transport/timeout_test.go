@@ -107,6 +107,7 @@ func (c *pipeConn) Close() error {
 func inVirtualTime(t *testing.T, h Handler, f func(t *testing.T, call func(Request) error, network *pipeNetwork, s *Server)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Second) }) // net/http lingers on a connection whose request it has not read
 		network := newPipeNetwork()
 		n := serveNode(t, network, h, nil)
 		c := newTestClient(t, func(cfg *ClientConfig) { cfg.Dial = network.dial })

@@ -17,11 +17,12 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // node returns a healthy node with the given changes.
 func node(name string, changes ...func(*Node)) Node {
-	n := Node{Reports: true, Report: Report{
+	n := Node{
+		Reports: true,
 		Version: "0.7.0", State: "ready", ActorsEnabled: true, RolloutPercent: 100, Unseen: map[string]bool{},
 		Settings: map[string]string{"MESSAGE_RETENTION": "30 days", "CLUSTER_SECRET": "#1"},
-	}}
-	n.NodeRecord = persistence.NodeRecord{Session: persistence.Session{Node: name}, Report: "{}"}
+	}
+	n.NodeRecord = persistence.NodeRecord{Node: name, Report: "{}"}
 	for _, change := range changes {
 		change(&n)
 	}

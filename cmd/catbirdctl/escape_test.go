@@ -32,7 +32,7 @@ func TestOutputsContainNoInvisibleCharacters(t *testing.T) {
 	} {
 		for _, asJSON := range []bool{false, true} {
 			var out strings.Builder
-			if err := show(&tool{streams: streams{out: &out}, json: asJSON}); err != nil {
+			if err := show(&tool{out: &out, json: asJSON}); err != nil {
 				t.Fatal(err)
 			}
 			want := "before����after"

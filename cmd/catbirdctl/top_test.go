@@ -153,7 +153,7 @@ func TestOldAndDeadNodesGetALine(t *testing.T) {
 func TestTopFitsTheScreen(t *testing.T) {
 	var rows []traffic.Row
 	for i := range 30 {
-		rows = append(rows, traffic.Row{ID: strings.Repeat("ab", 32+i) + "\x1b", Counts: traffic.Counts{Requests: 100 - i}})
+		rows = append(rows, traffic.Row{ID: strings.Repeat("ab", 32+i) + "\x1b", Requests: 100 - i})
 	}
 	v := (&topCmd{Limit: 20}).merge([]nodeResult[traffic.Report]{{Node: "a", Value: traffic.Report{Seconds: 1, Conversations: rows, Accounts: rows}}})
 	for _, size := range [][2]int{{80, 24}, {20, 5}, {1, 1}, {300, 100}} {

@@ -30,8 +30,7 @@ const (
 
 // asSetupError returns a SetupError if err shows that the set-up is wrong, and otherwise err.
 func asSetupError(err error) error {
-	var setup *SetupError
-	if errors.As(err, &setup) {
+	if setup, ok := errors.AsType[*SetupError](err); ok {
 		return setup
 	}
 	connect, connecting := errors.AsType[*pgconn.ConnectError](err)

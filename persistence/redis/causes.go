@@ -23,80 +23,80 @@ type cause struct {
 var (
 	// causes are matched in order.
 	causes = []cause{{
-		Cause:   rejection.Cause{Name: "password", Problem: "Redis does not accept the user or the password: correct them in REDIS_URL"},
+		Name: "password", Problem: "Redis does not accept the user or the password: correct them in REDIS_URL",
 		replies: []string{"NOAUTH", "WRONGPASS", "ERR AUTH", "invalid password", "protected mode"},
 		outage:  true, setup: true,
 	}, {
-		Cause: rejection.Cause{Name: "permission", Problem: "the Redis user lacks a permission: " +
-			"allow the commands in docs/postgresql.md#permissions, the keys ~LABEL:* and the channels &LABEL:*, where LABEL is CLUSTER_LABEL"},
+		Name: "permission", Problem: "the Redis user lacks a permission: " +
+			"allow the commands in docs/postgresql.md#permissions, the keys ~LABEL:* and the channels &LABEL:*, where LABEL is CLUSTER_LABEL",
 		replies: []string{"NOPERM", "ACL failure", "The user executing the script"},
 		setup:   true,
 	}, {
-		Cause:   rejection.Cause{Name: "url", Problem: "the server is part of a Redis Cluster: begin REDIS_URL with redis+cluster://, without a database"},
+		Name: "url", Problem: "the server is part of a Redis Cluster: begin REDIS_URL with redis+cluster://, without a database",
 		replies: []string{"MOVED ", "not allowed in cluster mode"},
 		setup:   true,
 	}, {
-		Cause:   rejection.Cause{Name: "url", Problem: "the server is not part of a Redis Cluster: use redis:// with one host in REDIS_URL"},
+		Name: "url", Problem: "the server is not part of a Redis Cluster: use redis:// with one host in REDIS_URL",
 		replies: []string{"cluster support disabled"},
 		setup:   true,
 	}, {
-		Cause:   rejection.Cause{Name: "url", Problem: "Redis has no database with this number: correct it in REDIS_URL"},
+		Name: "url", Problem: "Redis has no database with this number: correct it in REDIS_URL",
 		replies: []string{"DB index is out of range"},
 		setup:   true,
 	}, {
-		Cause: rejection.Cause{Name: "command", Problem: "the server lacks a command: " +
-			"enable the commands in docs/postgresql.md#permissions, or use redis-sentinel:// in REDIS_URL if it is a Sentinel"},
+		Name: "command", Problem: "the server lacks a command: " +
+			"enable the commands in docs/postgresql.md#permissions, or use redis-sentinel:// in REDIS_URL if it is a Sentinel",
 		replies: []string{"unknown command", "unknown subcommand"},
 		setup:   true,
 	}, {
-		Cause:   rejection.Cause{Name: "memory", Problem: "Redis is out of memory: raise maxmemory"},
+		Name: "memory", Problem: "Redis is out of memory: raise maxmemory",
 		replies: []string{"OOM "},
 	}, {
-		Cause:   rejection.Cause{Name: "read_only", Problem: "the Redis server is a replica: unless a failover is in progress, point REDIS_URL at the master or its Sentinels"},
+		Name: "read_only", Problem: "the Redis server is a replica: unless a failover is in progress, point REDIS_URL at the master or its Sentinels",
 		replies: []string{"READONLY", "MASTERDOWN"},
 		outage:  true,
 	}, {
-		Cause:   rejection.Cause{Name: "unavailable", Problem: "the Redis Cluster is down: restore a master for each of its slots"},
+		Name: "unavailable", Problem: "the Redis Cluster is down: restore a master for each of its slots",
 		replies: []string{"CLUSTERDOWN"},
 		outage:  true,
 	}, {
-		Cause:   rejection.Cause{Name: "unavailable", Problem: "Redis cannot save to its disk: free space, or turn persistence off"},
+		Name: "unavailable", Problem: "Redis cannot save to its disk: free space, or turn persistence off",
 		replies: []string{"MISCONF"},
 		outage:  true,
 	}, {
-		Cause: rejection.Cause{Name: "unavailable", Problem: "Redis is loading or busy, or lacks replicas or connections: " +
-			"if this lasts, see the error in the log"},
+		Name: "unavailable", Problem: "Redis is loading or busy, or lacks replicas or connections: " +
+			"if this lasts, see the error in the log",
 		replies: []string{"LOADING", "TRYAGAIN", "NOREPLICAS", "BUSY", "max number of clients"},
 		outage:  true,
 	}}
 
 	causeSentinelLogin = cause{
-		Cause: rejection.Cause{Name: "sentinel", Problem: "the Sentinels reject this client: " +
-			"check their addresses, sentinel_username and sentinel_password in REDIS_URL"},
+		Name: "sentinel", Problem: "the Sentinels reject this client: " +
+			"check their addresses, sentinel_username and sentinel_password in REDIS_URL",
 		outage: true, setup: true,
 	}
 	// An unknown master is not marked as an error of the setup, because a Sentinel that has just started may not have
 	// been configured yet.
 	causeUnknownMaster = cause{
-		Cause:  rejection.Cause{Name: "sentinel", Problem: "the Sentinels monitor no master of this name: correct it in REDIS_URL"},
+		Name: "sentinel", Problem: "the Sentinels monitor no master of this name: correct it in REDIS_URL",
 		outage: true,
 	}
 	// A failed handshake is not marked as an error of the setup, because a proxy in front of a Redis that is still
 	// starting causes the same failure.
 	causeHandshake = cause{
-		Cause: rejection.Cause{Name: "handshake", Problem: "the server accepts connections but does not respond as Redis: " +
-			"check the port and the scheme in REDIS_URL (rediss:// with TLS, redis:// without), and the server's certificate"},
+		Name: "handshake", Problem: "the server accepts connections but does not respond as Redis: " +
+			"check the port and the scheme in REDIS_URL (rediss:// with TLS, redis:// without), and the server's certificate",
 		outage: true,
 	}
 	causeEviction = cause{
-		Cause: rejection.Cause{Name: "eviction", Problem: "Redis evicts keys, so used tokens can be used again: " +
-			"raise maxmemory, and set maxmemory-policy to noeviction"},
+		Name: "eviction", Problem: "Redis evicts keys, so used tokens can be used again: " +
+			"raise maxmemory, and set maxmemory-policy to noeviction",
 	}
 	causeSubscription = cause{
-		Cause: rejection.Cause{Name: "subscription", Problem: "this node misses live events, because its subscription to Redis does not receive them: " +
-			"unless a failover is in progress, make sure that REDIS_URL leads to one master"},
+		Name: "subscription", Problem: "this node misses live events, because its subscription to Redis does not receive them: " +
+			"unless a failover is in progress, make sure that REDIS_URL leads to one master",
 	}
-	causeOther = cause{Cause: rejection.Cause{Name: "other", Problem: "Redis rejects commands: see the error in the log"}}
+	causeOther = cause{Name: "other", Problem: "Redis rejects commands: see the error in the log"}
 )
 
 func allCauses() (all []rejection.Cause) {

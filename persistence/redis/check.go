@@ -42,8 +42,7 @@ func (r *Client) Verify(ctx context.Context) error {
 
 // replyOf returns the error reply in err.
 func replyOf(err error) error {
-	var reply redis.Error
-	if errors.As(err, &reply) {
+	if reply, ok := errors.AsType[redis.Error](err); ok {
 		return reply
 	}
 	return err

@@ -41,7 +41,7 @@ func TestSampleCountsItsOwnRequestsAndAllQueuedWrites(t *testing.T) {
 		c.Dequeue(hot)
 		c.Count(Request{Source: hot, Write: true})
 		c.Count(Request{Source: hot, Failed: true})
-		c.Count(Request{Source: Source{Account: "alice"}})
+		c.Count(Request{Account: "alice"})
 		c.Count(Request{Failed: true})
 	})
 	want := Report{

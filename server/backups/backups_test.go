@@ -15,7 +15,6 @@ import (
 	"filippo.io/age"
 	"go.uber.org/goleak"
 
-	"catbird/internal/disk"
 	"catbird/server/config"
 	"catbird/test/servers"
 	"catbird/test/tier"
@@ -75,7 +74,7 @@ func TestDisplaced(t *testing.T) {
 		"today's afterward":            {all: aged(48, 24, 1), free: 3, after: aged(1)},
 		"no room for both of today":    {all: aged(48, 24, 1), free: 2, before: aged(48, 24)},
 	} {
-		room := Room{Space: disk.Space{Size: 40 << 30, Free: c.free << 30}, All: c.all, Next: aged(0)[0], Days: 4, Release: func(b Backup) int64 { return b.Size }}
+		room := Room{Size: 40 << 30, Free: c.free << 30, All: c.all, Next: aged(0)[0], Days: 4, Release: func(b Backup) int64 { return b.Size }}
 		if before, after, err := room.Displaced(); (err != nil) != c.fails || !slices.Equal(before, c.before) || !slices.Equal(after, c.after) {
 			t.Errorf("%s: got %v and %v, %v", name, before, after, err)
 		}

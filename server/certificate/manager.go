@@ -173,7 +173,7 @@ func (m *Manager) report(err error, previous time.Duration) (retry time.Duration
 }
 
 func (m *Manager) newClient() (*acme.Client, *patientTransport) {
-	transport := &patientTransport{Transport: http.Transport{Proxy: http.ProxyFromEnvironment}}
+	transport := &patientTransport{Proxy: http.ProxyFromEnvironment}
 	return &acme.Client{Directory: m.cfg.Directory, UserAgent: "catbird", HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout}}, transport
 }
 

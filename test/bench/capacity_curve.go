@@ -72,7 +72,7 @@ const (
 )
 
 func newCurve(name, dir string, l layout, seeks sought) *curve {
-	return &curve{seeks: seeks, everyday: everyday{chatSide: chatSide{name: name}, dir: dir, layout: l, attempts: 1}}
+	return &curve{seeks: seeks, name: name, dir: dir, layout: l, attempts: 1}
 }
 
 // capacity returns the highest rate that was within the limits, or 0.

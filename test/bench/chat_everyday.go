@@ -54,8 +54,8 @@ func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 		if err != nil {
 			return nil, err
 		}
-		now := &everyday{chatSide: chatSide{name: "now"}, dir: s.dir, layout: layout{nodes: nodes}}
-		old := &everyday{chatSide: chatSide{name: base}, dir: baseDir, layout: now.layout}
+		now := &everyday{name: "now", dir: s.dir, layout: layout{nodes: nodes}}
+		old := &everyday{name: base, dir: baseDir, layout: now.layout}
 		results, err := s.runEveryday(ctx, now, old)
 		if err != nil {
 			return results, err
@@ -71,8 +71,8 @@ func (s *suite) growChat(ctx context.Context) ([]result, error) {
 	if err := checkFreeSpace(stored * storedBytes); err != nil {
 		return nil, err
 	}
-	large := &everyday{chatSide: chatSide{name: "large"}, dir: s.dir, layout: layout{nodes: 1}, crowd: largeCrowd, stored: stored}
-	small := &everyday{chatSide: chatSide{name: "small"}, dir: s.dir, layout: layout{nodes: 1}}
+	large := &everyday{name: "large", dir: s.dir, layout: layout{nodes: 1}, crowd: largeCrowd, stored: stored}
+	small := &everyday{name: "small", dir: s.dir, layout: layout{nodes: 1}}
 	results, err := s.runEveryday(ctx, large, small)
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ type rollout struct {
 func (s *suite) rolloutSteps(ctx context.Context) (results []result, err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // like catbirdctl load
 	settings := []string{actorsOff, "DRAIN_DELAY=" + shortened(chartPause).String()}
-	r := &rollout{everyday: everyday{dir: s.dir, layout: layout{nodes: 3, settings: settings}}}
+	r := &rollout{dir: s.dir, layout: layout{nodes: 3, settings: settings}}
 	transport := catbird.NewTransport()
 	transport.Proxy, transport.DialContext = nil, r.dial
 	r.transport = transport

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
 	"maps"
 	"net/http"
 	"reflect"
@@ -39,18 +37,14 @@ func (a *api) openAPI() ([]byte, error) {
 	for name, v := range a.defs {
 		schemas[name] = v.schema()
 	}
-	out := bytes.NewBufferString(openAPIHeader)
-	e := yaml.NewEncoder(out)
-	e.SetIndent(2)
-	err := e.Encode(struct{ Paths, Components object }{paths, object{
+	text, err := yaml.Dump(struct{ Paths, Components object }{paths, object{
 		"schemas":   schemas,
 		"responses": a.errorResponses(),
 		"securitySchemes": object{"bearer": object{
 			"type": "http", "scheme": "bearer", "description": "An access token from createSession, or an AT Protocol service token.",
 		}},
-	}})
-	err = cmp.Or(err, e.Close())
-	return out.Bytes(), err
+	}}, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
+	return append([]byte(openAPIHeader), text...), err
 }
 
 func (a *api) pathItem(m method) object {

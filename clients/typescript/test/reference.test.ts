@@ -35,7 +35,9 @@ function readExports(): Map<string, string[]> {
   const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).flatMap(name =>
     name.endsWith('.ts') ? [`src/${name}`] : [],
   )
-  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, noLib: true, noResolve: true, types: [] })
+  // With `strict`, the type of an optional member would lose its name.
+  const options = { module: ts.ModuleKind.NodeNext, noLib: true, noResolve: true, types: [], strict: false }
+  const program = ts.createProgram(files, options)
   const checker = program.getTypeChecker()
   const exports = new Map<string, string[]>()
   for (const path of ENTRY_POINTS) {

@@ -39,8 +39,8 @@ func messageOf(seq int64, size int) persistence.Message {
 func carried(t *testing.T, size int, member persistence.Waiting, entries ...persistence.Message) (seqs []int64) {
 	t.Helper()
 	member.Convo = string(bytes.Repeat([]byte("c"), 32))
-	target := &persistence.PushTarget{PushSubscription: persistence.PushSubscription{MaxSize: size, URL: "https://chat.example.org/#/chat/{convoId}"}}
-	m := &message{Notification: push.Notification{DID: "bob", ConvoID: member.Convo, Seq: 10}, target: target}
+	target := &persistence.PushTarget{MaxSize: size, URL: "https://chat.example.org/#/chat/{convoId}"}
+	m := &message{DID: "bob", ConvoID: member.Convo, Seq: 10, target: target}
 	s := &Sender{cfg: Config{Store: &world{entries: entries}}}
 	s.addContents(t.Context(), []*message{m}, push.Totals{"bob": {Convos: []persistence.Waiting{member}}}, time.Now())
 	text, err := m.payload(size - overhead)
@@ -150,8 +150,8 @@ func TestOnlyGoogleNeedsSessions(t *testing.T) {
 		{chrome, 0, askAfter, false, false},
 		{endpoint, 4096, askAfter, false, false},
 	} {
-		target := &persistence.PushTarget{PushSubscription: persistence.PushSubscription{Endpoint: c.endpoint, MaxSize: c.maxSize}, Unanswered: c.unanswered}
-		m := &message{Notification: push.Notification{Unread: fewUnread + 1}, target: target}
+		target := &persistence.PushTarget{Endpoint: c.endpoint, MaxSize: c.maxSize, Unanswered: c.unanswered}
+		m := &message{Unread: fewUnread + 1, target: target}
 		(&Sender{cfg: Config{Store: &world{unanswered: map[string]int{}}}}).dropTopics(t.Context(), []*message{m})
 		if m.contents.NewSession != c.newSession || m.withoutTopic != c.withoutTopic {
 			t.Errorf("%+v: got newSession %t and withoutTopic %t", c, m.contents.NewSession, m.withoutTopic)

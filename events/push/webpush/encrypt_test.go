@@ -51,7 +51,7 @@ func TestBodiesHaveOneSizeAndAlwaysFit(t *testing.T) {
 		{push.Notification{DID: did, ConvoID: strings.Repeat("a", conversation.MaxGroupID), Seq: 1e9, Unread: 1e6, Invitation: true}, link, bodyStep},
 		{longest, "{convoId}" + strings.Repeat(`"`, conversation.MaxPushURL), maxBody},
 	} {
-		text, err := (&message{Notification: c.n, badge: new(int64(1e6)), target: &persistence.PushTarget{PushSubscription: persistence.PushSubscription{URL: c.link}}}).payload(0)
+		text, err := (&message{Notification: c.n, badge: new(int64(1e6)), target: &persistence.PushTarget{URL: c.link}}).payload(0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"catbird/events/push"
 	"catbird/persistence"
 )
 
@@ -49,7 +48,7 @@ func TestABurstWaitsAndLeavesRoomForOtherServices(t *testing.T) {
 
 func (w *world) queueFor(target *persistence.PushTarget, convos int) {
 	for i := range convos {
-		w.enqueue(&message{Notification: push.Notification{DID: target.DID, ConvoID: strconv.Itoa(i)}, target: target})
+		w.enqueue(&message{DID: target.DID, ConvoID: strconv.Itoa(i), target: target})
 	}
 }
 

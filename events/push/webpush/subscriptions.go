@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"catbird/conversation"
-	"catbird/events/push"
 	"catbird/persistence"
 )
 
@@ -44,7 +43,7 @@ func (s *Sender) Test(ctx context.Context, did, device string) (string, error) {
 	if err != nil || i < 0 {
 		return string(gone), err
 	}
-	m := &message{Notification: push.Notification{DID: did}, target: &targets[i], withoutTopic: true, isTest: true}
+	m := &message{DID: did, target: &targets[i], withoutTopic: true, isTest: true}
 	call, cancel := context.WithTimeout(ctx, testTimeout)
 	defer cancel()
 	r := s.post(call, m)
