@@ -260,7 +260,7 @@ func TestEnablingTheAutoscalerKeepsTheReplicas(t *testing.T) {
 	}
 	set.ManagedFields = []metav1.ManagedFieldsEntry{{
 		Manager: "kube-controller-manager", Operation: metav1.ManagedFieldsOperationUpdate, Subresource: "scale",
-		FieldsType: "FieldsV1", FieldsV1: &metav1.FieldsV1{Raw: []byte(`{"f:spec":{"f:replicas":{}}}`)},
+		FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:replicas":{}}}`),
 	}}
 	if got := replicas(); got != nil {
 		t.Errorf("an upgrade changes the replicas that the autoscaler has set: %d", *got)

@@ -45,7 +45,7 @@ func TestPrivateServiceIsRestoredFromTheBucket(t *testing.T) {
 	node := startNode(t, harness.DataDir(data), "PRIVATE_SERVICE=true", `OPERATOR_CONTACT=Al "\" Ice`, "ALLOWED_ACCOUNTS="+staying)
 	_, err := node.Admin("a").Allow(t.Context(), joining)
 	check(t, err)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	check(t, err)
 	settings := filepath.Join(dir, "catbird.env")
 	check(t, os.WriteFile(settings, []byte(strings.Join([]string{
@@ -71,7 +71,7 @@ func TestPrivateServiceIsRestoredFromTheBucket(t *testing.T) {
 	bucket.Intercept(fakes3.Deny(http.MethodPut))
 	expectNightly(t, env, exitFailure, "on this machine, but not in the bucket")
 
-	other, err := age.GenerateX25519Identity()
+	other, err := age.GenerateHybridIdentity()
 	check(t, err)
 	for name, content := range map[string]string{"copy": encrypted, "half": encrypted[:len(encrypted)/2], "key": "\ufeff " + key.String() + " \r\n", "other": other.String()} {
 		check(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))

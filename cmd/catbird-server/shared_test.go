@@ -44,7 +44,7 @@ func newNights(t *testing.T, dir string) *nights {
 }
 
 func (n *nights) changeKey() {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	check(n.t, err)
 	n.key, n.env = filepath.Join(n.t.TempDir(), "key"), append(n.env, "BACKUP_PUBLIC_KEY="+key.Recipient().String())
 	check(n.t, os.WriteFile(n.key, []byte(key.String()), 0o600))

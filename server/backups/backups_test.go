@@ -99,7 +99,7 @@ func TestListHasOnlyNightlyBackups(t *testing.T) {
 func TestCopiesInARealBucket(t *testing.T) {
 	tier.Long(t, "starts SeaweedFS")
 	s3 := servers.SeaweedFS(t)
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	check(t, err)
 	cfg := &config.Backups{
 		PublicKey: key.Recipient().String(), S3Bucket: s3.Name, S3Endpoint: s3.Endpoint, S3AccessKeyID: s3.AccessKeyID, S3SecretAccessKey: config.Secret(s3.SecretAccessKey),

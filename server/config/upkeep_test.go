@@ -9,7 +9,7 @@ import (
 )
 
 func TestBackupAndAlertSettings(t *testing.T) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}

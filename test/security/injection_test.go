@@ -34,7 +34,7 @@ var hostileInputs = []string{
 	"a\x1b[2J\x1b]0;forged\a\u202e\u2028\u0085b",
 	"a\x00b",
 	"../../../../etc/passwd%00${jndi:ldap://x}{{7*7}}<script>",
-	strings.Repeat("%n%s", 2000),
+	strings.Repeat("%n%s", 1500), // in a path and three headers, it must fit the limit for the head of a request
 }
 
 // injector sends requests to one node and counts them.
