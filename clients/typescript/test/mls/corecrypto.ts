@@ -1,4 +1,5 @@
 // core-crypto is OpenMLS compiled to WebAssembly. Its license is GPL-3.0, so only tests may import it.
+// It must stay at version 9: version 10 accepts only identities of the form uuid:device@domain, not did#deviceId.
 import 'fake-indexeddb/auto'
 import fs from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
