@@ -50,7 +50,7 @@ export function checkPlatform(options?: { fetch?: unknown; store?: { sharedName?
     missing.push({ name: 'crypto.getRandomValues', advice: QUICK_CRYPTO })
   const fetch: unknown = options?.fetch ?? globalThis.fetch
   // React Native's own fetch is the package whatwg-fetch, which follows every redirect, also to a private address.
-  if (options && (!fetch || 'polyfill' in Object(fetch)))
+  if (options && (!fetch || 'polyfill' in (Object(fetch) as object)))
     missing.push({ name: 'a fetch that can refuse redirects', advice: `${EXPO}, without EXPO_PUBLIC_USE_RN_FETCH` })
   if (options?.store?.sharedName && !has('navigator.locks'))
     missing.push({ name: 'Web Locks, which a store for browser tabs needs', advice: 'as in Node, use sqliteStore' })

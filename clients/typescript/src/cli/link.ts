@@ -61,7 +61,7 @@ export class Link {
         }
       } catch (error) {
         // A process that is killed can leave half a line.
-        if (!(error instanceof SyntaxError) && !('syscall' in Object(error))) throw error
+        if (!(error instanceof SyntaxError) && !('syscall' in (Object(error) as object))) throw error
       } finally {
         if (socket.bytesWritten > 0) since = performance.now()
         socket.destroy()

@@ -71,7 +71,7 @@ export class Reader {
     const { accept, signal } = options
     if (accept !== undefined && typeof accept !== 'function')
       throw new CatbirdError('InvalidRequest', 'accept must be a function, such as () => true')
-    if (signal !== undefined && !('aborted' in Object(signal)))
+    if (signal !== undefined && !('aborted' in (Object(signal) as object)))
       throw new CatbirdError('InvalidRequest', 'signal must be the signal of an AbortController')
     const earlier = readers.get(client)
     if (earlier && !earlier.signal?.aborted)

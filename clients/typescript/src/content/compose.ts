@@ -114,7 +114,7 @@ function checkFiles(value: unknown, convoId: string): (NewFile | Attachment)[] {
     throw invalid(`files must be a list of at most ${String(MAX_FILES)} files`)
   return value.map((file: unknown) => {
     if (file instanceof Blob || file instanceof Uint8Array) return { data: file }
-    if ('data' in Object(file)) return file as NewFile
+    if ('data' in (Object(file) as object)) return file as NewFile
     const { url, key } = Object(file) as Partial<Attachment>
     if (typeof url === 'string' && key instanceof Uint8Array && uploadIdOf(file as Attachment, convoId) !== undefined)
       return { ...(file as Attachment), ...checkAppearance(file as Attachment) }

@@ -4,7 +4,6 @@ import type { Task } from '../base/async.js'
 import type { Messages } from '../messages/messages.js'
 import { taskContext } from '../messages/taskcontext.js'
 import type { Loss } from '../mls/header.js'
-import type { Change } from '../model/types.js'
 import { Entries } from '../receive/entries.js'
 import { Erasures } from '../receive/erasures.js'
 import { Joiner } from '../receive/joiner.js'
@@ -45,7 +44,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const predecessor = new Predecessor(context, id => host.messagesOf(id)?.state)
   const starts = new Starts(context, state, trust, task, predecessor)
   const guard = new Guard(context, state, trust, starts, task)
-  const outbox = new Outbox(state, device.lifetime, wake, (change: Change) => guard.noteChange(change))
+  const outbox = new Outbox(state, device.lifetime, wake, change => guard.noteChange(change))
   const writers = new Writers(state.self, state, host.snapshotOf)
   const holds: Holds = new Holds(device, state, messages, trust, guard, writers, task, () => notices.readTimers(true))
   const roster = new Roster(context, state, trust, guard, task)

@@ -34,7 +34,7 @@ export function checkDid(value: unknown, { fragment = false } = {}): string {
 }
 
 export function checkList(values: Iterable<unknown>): unknown[] {
-  if (typeof values === 'string' || !(Symbol.iterator in Object(values)))
+  if (typeof values === 'string' || !(Symbol.iterator in (Object(values) as object)))
     throw invalid('members must be a list of DIDs or handles')
   return Array.from(values)
 }

@@ -45,7 +45,7 @@ export function decodeProfile({ bytes }: EncodedProfile): Profile {
 }
 
 /** Returns what follows the four fields, which release 0.5 ignores. */
-export function extrasOf({ bytes }: EncodedProfile = NO_PROFILE): Uint8Array {
+export function extrasOf({ bytes } = NO_PROFILE): Uint8Array {
   const reader = new Reader(bytes)
   try {
     reader.bytes(SALT_BYTES)

@@ -50,7 +50,7 @@ const isSame = (a: DeviceKey | undefined, b: DeviceKey) =>
   a?.did === b.did && a.deviceId === b.deviceId && equal(a.signatureKey, b.signatureKey)
 
 /** Returns the keys whose lookups can change the roster. */
-export function awaitedKeys({ events }: RosterLog = NO_LOG): DeviceKey[] {
+export function awaitedKeys({ events } = NO_LOG): DeviceKey[] {
   const keys = events.flatMap(event => awaited(event) ?? [])
   return keys.filter((key, i) => keys.findIndex(other => isSame(other, key)) === i)
 }
