@@ -1,27 +1,18 @@
 #!/bin/sh
 # Installs the reference PLC directory and the reference PDS into PDS_INSTALL (default: .tools/pds).
-# It does nothing if they are up to date. They need Node 22, which comes from the PATH, or else from
-# conda-forge. System packages need root and apt.
+# It does nothing if they are up to date. System packages need root and apt.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../../../.." && pwd)
 target=${PDS_INSTALL:-$root/.tools/pds}
 
-stamp=$(cksum <"$here/packages/package-lock.json")
-if [ -x "$target/node/bin/node" ] && [ "$(cat "$target/.installed" 2>/dev/null)" = "$stamp" ]; then exit 0; fi
+# The SQLite module works only with the major version of Node that it was compiled for.
+stamp="$(cksum <"$here/packages/package-lock.json") $(node -p process.versions.modules)"
+if [ "$(cat "$target/.installed" 2>/dev/null)" = "$stamp" ]; then exit 0; fi
 # npm ci deletes node_modules, so the target must not be another project.
 if [ -e "$target/package.json" ] && ! grep -q '"catbird-test-network"' "$target/package.json"; then
   echo "$target contains another npm package: set PDS_INSTALL to an empty directory" >&2
   exit 1
-fi
-
-# Node runs TypeScript files as they are since 22.18. The SQLite module needs its headers.
-node=$(node -p '/^v22\.(1[89]|[2-9]\d)\./.test(process.version) ? path.resolve(process.execPath, "../..") : ""' 2>/dev/null || true)
-if [ -z "$node" ] || [ ! -e "$node/include/node/node.h" ]; then
-  node=$(sh "$root/tools/conda.sh" nodejs=22) || {
-    echo "the PDS needs Node 22: put 22.18 or a later 22.x on the PATH (https://nodejs.org/en/download)" >&2
-    exit 1
-  }
 fi
 
 missing=
@@ -43,14 +34,12 @@ mkdir -p "$target"
 cd "$target"
 rm -f .installed
 cp "$here/packages/package.json" "$here/packages/package-lock.json" .
-ln -sfn "$node" node
-PATH=$node/bin:$PATH
 npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
 
 # The module's own install script downloads a binary from GitHub. Compile it instead, with npm's
 # node-gyp and the headers of this Node. Without optimizations, that is several times faster.
 # The variable overrides a nodedir in the user's npm configuration, which the flag --nodedir does not.
-npm_config_nodedir=$node CFLAGS='-O0 -w' CXXFLAGS='-O0 -w' MAKEFLAGS=-s \
+npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') CFLAGS='-O0 -w' CXXFLAGS='-O0 -w' MAKEFLAGS=-s \
   npm explore --loglevel=error better-sqlite3 -- node-gyp rebuild --release --jobs=2
 node -e 'new (require("better-sqlite3"))(":memory:").close()'
 echo "$stamp" >.installed

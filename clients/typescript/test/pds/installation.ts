@@ -13,7 +13,6 @@ function findRoot(directory: string): string {
 export const root = findRoot(process.cwd())
 export const sources = join(root, 'clients/typescript/test/pds')
 export const installation = resolve(process.env.PDS_INSTALL || join(root, '.tools/pds'))
-export const node22 = join(installation, 'node/bin/node')
 
 /** Installs the packages of packages/package.json, unless they are up to date. */
 export function install(): void {

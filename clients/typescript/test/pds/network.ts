@@ -14,7 +14,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
-import { install, installation, load, node22, root, sources } from './installation.js'
+import { install, installation, load, root, sources } from './installation.js'
 import type { Addresses, Controls } from './serve.js'
 
 const TIMEOUT_MS = 120_000
@@ -170,7 +170,6 @@ export class Network {
 
   private async startPdses(hosted: NetworkOptions['hosted'], rateLimits = {}): Promise<void> {
     const child = fork(join(sources, 'serve.ts'), [installation, this.directory, this.adminPassword], {
-      execPath: node22,
       execArgv: ['--no-warnings', '--import', join(sources, 'loopback.ts')],
       env: {
         RATE_LIMITS: JSON.stringify(rateLimits),

@@ -42,6 +42,7 @@ function newOAuthClient(redirectUri: string, scope: string) {
     clientMetadata: atprotoLoopbackClientMetadata(clientId),
     responseMode: 'query',
     allowHttp: true,
+    safeFetch: fetch, // loopback.ts confines it.
     plcDirectoryUrl: network.plcUrl,
     handleResolver: network.handleResolver,
     stateStore: mapStore(),

@@ -1,4 +1,4 @@
-// The child process of Network: a PLC directory, two PDSes and a handle resolver. Node 22 runs this file as it is.
+// The child process of Network: a PLC directory, two PDSes and a handle resolver. Node runs this file as it is.
 // No AppView, relay or mail server is configured.
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -11,6 +11,10 @@ import { join } from 'node:path'
 interface Keypair {
   did(): string
   export(): Promise<Uint8Array>
+}
+
+interface PlcData {
+  verificationMethods: Record<string, string>
 }
 
 interface Sqlite {
@@ -30,7 +34,7 @@ interface Pds {
       createEmailToken(did: string, purpose: string): Promise<string>
     }
     actorStore: { getLocation(did: string): Promise<{ keyLocation: string }> }
-    plcClient: { updateAtprotoKey(did: string, signer: Keypair, key: string): Promise<void> }
+    plcClient: { updateData(did: string, signer: Keypair, change: (last: PlcData) => PlcData): Promise<void> }
     plcRotationKey: Keypair
   }
 }
@@ -130,7 +134,10 @@ const controls = {
     const { actorStore, plcClient, plcRotationKey } = hosts[pds].ctx
     const key = await Secp256k1Keypair.create({ exportable: true })
     writeFileSync((await actorStore.getLocation(did)).keyLocation, await key.export())
-    await plcClient.updateAtprotoKey(did, plcRotationKey, key.did())
+    await plcClient.updateData(did, plcRotationKey, last => ({
+      ...last,
+      verificationMethods: { ...last.verificationMethods, atproto: key.did() },
+    }))
   },
   /** An app on loopback has no metadata of its own, and would always get refresh tokens. */
   async setGrantTypes(types: string[]) {

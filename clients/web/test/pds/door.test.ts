@@ -85,7 +85,7 @@ test('a user name and an email address lead to the sign-in, and a member’s lin
   for (const typed of [' Helga ', 'helga@mail.test']) {
     const page = await visit(home)
     await submit(page, 'Your handle', typed)
-    const name = page.locator('input[name=username]')
+    const name = page.locator('input[name=identifier]')
     if (typed.includes('@')) await name.fill(typed)
     else assert.equal(await name.inputValue(), 'helga.test')
     await approveOAuth(page, PASSWORD)

@@ -297,7 +297,7 @@ test('“I am new here” with a sign-in to an existing one shows its profile, a
     .getByRole('button', { name: /^sign in$/i })
     .first()
     .click()
-  await page.locator('input[name=username]').fill(hana.handle)
+  await page.locator('input[name=identifier]').fill(hana.handle)
   await approveOAuth(page, hana.password)
   await problem(page, 'cannot be loaded')
   assert.equal(await page.getByRole('button', { name: 'Save' }).count(), 0)
