@@ -146,7 +146,7 @@ test-slow: demo-race site
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
 .PHONY: pds test-pds test-week pds-network test-unifiedpush
 pds-network: build web
-	@sh clients/typescript/test/pds/install.sh
+	@$(NPM) exec --call 'sh test/pds/install.sh'
 
 pds: pds-network ## Run a PLC directory, two PDSes with an account each, a server and the chat app on loopback
 	@$(NPM) run --silent pds
@@ -198,11 +198,11 @@ test-unifiedpush: client-js demo-race
 
 .PHONY: test-phones test-runtimes
 test-phones: client demo-race
-	@sh clients/typescript/test/phones/install.sh phones
+	@$(NPM) exec --call 'sh test/phones/install.sh phones'
 	@$(WITH_DEMO) $(NPM) run --silent test:phones
 
 test-runtimes: client-js demo-race
-	@sh clients/typescript/test/phones/install.sh runtimes
+	@$(NPM) exec --call 'sh test/phones/install.sh runtimes'
 	@$(WITH_DEMO) $(NPM) run --silent test:runtimes
 
 test-simulation: client demo

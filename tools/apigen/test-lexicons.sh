@@ -5,17 +5,12 @@ set -eu
 lexicons=$PWD/lexicons/blue/catbird/mls
 indigo=github.com/bluesky-social/indigo
 version=$(go list -m -f '{{.Version}}' $indigo)
-# The versions of lex-cli that know permission sets need Node 22.
-if ! node -e 'process.exit(+(parseInt(process.versions.node) < 22))'; then
-	node=$(sh tools/conda.sh nodejs=22)
-	PATH=$node/bin:$PATH
-fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+
+sh tools/npm.sh exec --yes -- @atproto/lex-cli@0.10.18 gen-api --yes "$work/typescript" "$lexicons"/*.json > /dev/null
+
 cd "$work"
-
-npx --yes @atproto/lex-cli@0.10.18 gen-api --yes typescript "$lexicons"/*.json > /dev/null
-
 # A permission set has no code, and lexgen refuses one.
 cp -R "$lexicons" methods
 rm methods/authChat.json

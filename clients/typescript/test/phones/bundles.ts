@@ -10,7 +10,7 @@ const system = process.platform === 'darwin' ? 'osx-bin' : 'linux64-bin'
 // Metro keeps its cache in TMPDIR.
 const env = { ...process.env, TMPDIR: `${project}/tmp`, EXPO_OFFLINE: '1', EXPO_NO_TELEMETRY: '1' }
 
-export const node = (...args: string[]) => run(`${project}/node/bin/node`, args, { cwd: project, env })
+export const node = (...args: string[]) => run(process.execPath, args, { cwd: project, env })
 
 const BUNDLERS = {
   // What Gradle runs for a release.
