@@ -7,6 +7,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/router/auth"
 	"catbird/router/xrpc"
 )
 
@@ -62,6 +63,12 @@ type getDevicesOutput struct {
 
 // getDevices returns the caller's devices, and the status of the device that the input names.
 func (rt *Router) getDevices(r *request, in *getDevicesInput) (getDevicesOutput, error) {
+	// A browser cannot see why a subscription was refused. It learns from this query that its session has ended.
+	if in.DeviceID != "" && auth.IsAccessToken(r.token) {
+		if err := rt.recheckToken(r); err != nil {
+			return getDevicesOutput{}, err
+		}
+	}
 	devices, err := rt.config.Store.DeviceDetails(r.ctx, r.caller)
 	if err != nil {
 		return getDevicesOutput{}, err

@@ -9,8 +9,8 @@ import (
 	"catbird/router/moderation"
 )
 
-func TestARemovalStopsNotificationsAtEveryNode(t *testing.T) {
-	for _, query := range []string{"getConvos?", "getMessages?withConvo=true&"} {
+func TestARemovalStopsNotificationsAndDeviceChecksAtEveryNode(t *testing.T) {
+	for _, query := range []string{"getConvos?", "getMessages?withConvo=true&", "getDevices?deviceId=phone&"} {
 		e := newEnv(t, nil)
 		e.createConvo(bob)
 		session := e.post(bob, "createSession", obj{"deviceId": "phone"}).want(t, "").body["accessToken"].(string)
