@@ -14,6 +14,8 @@ const (
 	connectTurns = 32
 	// turnTime is how long a request keeps its turn, so that slow ones do not block the others.
 	turnTime = time.Second
+	// A request that would probably wait longer than maxExpectedWait is refused as it arrives.
+	maxExpectedWait = time.Second
 	// maxTurnWait is well below the time after which clients give up a silent connection.
 	maxTurnWait = 5 * time.Second
 )
@@ -27,6 +29,7 @@ type connects struct {
 	turns      chan struct{} // one element for each turn in use
 	waiting    atomic.Int64
 	maxWaiting int64
+	meanTurn   atomic.Int64 // a moving average of how long a turn lasts, in nanoseconds
 }
 
 // newConnects returns a queue whose waiting requests use at most half of maxInFlight.
@@ -48,7 +51,11 @@ func (c *connects) await(ctx context.Context) (end func(), err error) {
 			return nil, err
 		}
 	}
-	free := sync.OnceFunc(func() { <-c.turns })
+	start := time.Now()
+	free := sync.OnceFunc(func() {
+		c.meanTurn.Add((int64(time.Since(start)) - c.meanTurn.Load()) / connectTurns)
+		<-c.turns
+	})
 	timer := time.AfterFunc(turnTime, free)
 	return func() {
 		timer.Stop()
@@ -58,7 +65,7 @@ func (c *connects) await(ctx context.Context) (end func(), err error) {
 
 func (c *connects) queue(ctx context.Context) error {
 	defer c.waiting.Add(-1)
-	if c.waiting.Add(1) > c.maxWaiting {
+	if place := c.waiting.Add(1); place > c.maxWaiting || time.Duration(place*c.meanTurn.Load()/connectTurns) > maxExpectedWait {
 		return errConnecting
 	}
 	select {

@@ -56,6 +56,40 @@ func TestConnectsTakeTurns(t *testing.T) {
 	})
 }
 
+func TestConnectsThatWouldWaitLongAreRefusedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newConnects(1 << 20)
+		// burst returns how many of its requests are refused. Each of the others keeps its turn for the time turn.
+		burst := func(size int, turn time.Duration) int64 {
+			var refused atomic.Int64
+			var requests sync.WaitGroup
+			start := time.Now()
+			for range size {
+				requests.Go(func() {
+					if end, err := c.await(t.Context()); err == nil {
+						<-time.After(turn)
+						end()
+					} else if refused.Add(1); time.Since(start) > 0 {
+						t.Errorf("a request was refused after %v", time.Since(start))
+					}
+				})
+			}
+			requests.Wait()
+			return refused.Load()
+		}
+		burst(4*connectTurns, turnTime/2)
+		if refused := burst(1000, turnTime/2); refused < 800 {
+			t.Errorf("%d of 1000 slow requests were refused", refused)
+		}
+		for range 4 {
+			burst(connectTurns, time.Millisecond)
+		}
+		if refused := burst(1000, time.Millisecond); refused > 0 {
+			t.Errorf("%d of 1000 quick requests were refused", refused)
+		}
+	})
+}
+
 // slowTokenStore is a store that cannot look up access tokens in time.
 type slowTokenStore struct{ noAccessTokens }
 

@@ -50,9 +50,11 @@ func (r *request) class() class {
 }
 
 const (
-	// A node is under pressure once the wait for a database connection exceeds backlogLimit. With each doubling of the
-	// wait, it refuses one more class.
+	// A node is under pressure once the wait for a database connection or a CPU exceeds backlogLimit. With each doubling
+	// of the wait, it refuses one more class.
 	backlogLimit = 50 * time.Millisecond
+	// The wait for a CPU is multiplied by cpuWeight, because each request waits for a CPU several times.
+	cpuWeight = 2
 	// A node is under pressure once more than crowdedShare of MaxInFlight is in use. The rest is reserved for classSend
 	// and above.
 	crowdedShare = .75
@@ -103,7 +105,8 @@ func (o *overload) admits(c class, now time.Time, pressure float64) bool {
 // Requests that wait for a handoff or a takeover do not wait for a database connection, so they add no backlog.
 func (rt *Router) shed(c class) error {
 	inFlight := float64(rt.inFlight.requests.Load()) / float64(rt.inFlight.maxRequests)
-	if pressure := pressureOf(rt.config.Store.Backlog(), inFlight); !rt.overload.admits(c, rt.config.Clock(), pressure) {
+	backlog := max(rt.config.Store.Backlog(), cpuWeight*rt.config.CPUBacklog())
+	if !rt.overload.admits(c, rt.config.Clock(), pressureOf(backlog, inFlight)) {
 		return errOverload
 	}
 	return nil

@@ -138,10 +138,23 @@ type backloggedStore struct {
 func (s backloggedStore) Backlog() time.Duration { return *s.backlog }
 
 func TestRequestsAreRefusedInTheOrderOfTheirClasses(t *testing.T) {
+	t.Run("database", func(t *testing.T) {
+		testOrderOfRefusals(t, func(c *Config, backlog *time.Duration) { c.Store = backloggedStore{c.Store, backlog} })
+	})
+	t.Run("CPU", func(t *testing.T) {
+		testOrderOfRefusals(t, func(c *Config, backlog *time.Duration) {
+			c.CPUBacklog = func() time.Duration { return *backlog / cpuWeight }
+		})
+	})
+}
+
+func testOrderOfRefusals(t *testing.T, connect func(*Config, *time.Duration)) {
+	t.Helper()
 	var backlog time.Duration
 	o, now := lasting()
 	e := newEnv(t, func(c *Config) {
-		c.Store, c.Clock = backloggedStore{c.Store, &backlog}, func() time.Time { return now }
+		c.Clock = func() time.Time { return now }
+		connect(c, &backlog)
 	})
 	e.createConvo(bob)
 	e.rt.overload.first, e.rt.overload.last = o.first, o.last

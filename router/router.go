@@ -131,6 +131,8 @@ type Config struct {
 	// quarter of each. Requests beyond a limit fail with Overloaded.
 	MaxInFlight      int
 	MaxInFlightBytes int64
+	// CPUBacklog returns how long goroutines wait for a CPU, or 0 if few do. It may be nil.
+	CPUBacklog func() time.Duration
 	// RateLimit is the number of requests per second for each account, and for each address that
 	// sends requests without a valid token. 0 means no limit. RateBurst is the largest burst; 0
 	// means four times the rate.
@@ -230,6 +232,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.Draining == nil {
 		c.Draining = func() bool { return false }
+	}
+	if c.CPUBacklog == nil {
+		c.CPUBacklog = func() time.Duration { return 0 }
 	}
 	if c.Traffic == nil {
 		c.Traffic = new(traffic.Counter)

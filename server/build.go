@@ -100,7 +100,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		Decisions:  adminDecisions{s},
 		Diagnosis:  s.diagnosis,
 	})
-	if err := s.buildAPI(log, o.DIDTransport); err != nil {
+	if err := s.buildAPI(log, o); err != nil {
 		return err
 	}
 	return s.buildSite(o.App)

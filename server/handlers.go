@@ -22,17 +22,17 @@ import (
 )
 
 // buildAPI builds the client API and the verifier of its tokens.
-func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
+func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 	var resolver auth.Resolver
 	var sessionCreated func(context.Context, string)
 	var status router.AccountStatus // nil with DEV_TOKENS, whose DIDs need not exist
 	if !s.cfg.Auth.DevTokens {
 		r := auth.NewResolver(auth.ResolverConfig{
-			PLCURL: s.cfg.Auth.PLCURL, HandleResolverURL: s.cfg.Site.HandleResolver, Transport: documents, Store: s.store, Logger: log, Registerer: s.registry,
+			PLCURL: s.cfg.Auth.PLCURL, HandleResolverURL: s.cfg.Site.HandleResolver, Transport: o.DIDTransport, Store: s.store, Logger: log, Registerer: s.registry,
 		})
 		checker := auth.NewStatusChecker(auth.StatusConfig{
 			Resolver: r,
-			PLCURL:   s.cfg.Auth.PLCURL, Transport: documents, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
+			PLCURL:   s.cfg.Auth.PLCURL, Transport: o.DIDTransport, AllowPrivatePDS: bool(s.cfg.Auth.AllowPrivatePDS), Logger: log, Registerer: s.registry,
 		})
 		s.hooks.Add("resolver", 0, func(context.Context) error {
 			r.Close()
@@ -69,7 +69,7 @@ func (s *Server) buildAPI(log *slog.Logger, documents http.RoundTripper) error {
 	}
 	api, err := router.New(router.Config{
 		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.policy(),
-		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight,
+		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight, CPUBacklog: o.CPUBacklog,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },
 		OwnerName:        s.cluster.Dispatcher.OwnerName,

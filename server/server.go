@@ -43,6 +43,8 @@ type Options struct {
 	App fs.FS
 	// DIDTransport fetches DID documents. The default connects only to public addresses.
 	DIDTransport http.RoundTripper
+	// CPUBacklog returns how long goroutines wait for a CPU. It is nil if the node shares its process.
+	CPUBacklog func() time.Duration
 	// UnreadInterval is how often stored unread counts are updated. 0 selects the default.
 	UnreadInterval time.Duration
 	// ModerationInterval is how often bans, usage and undelivered reports are read. 0 selects the default.

@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"catbird/clients/web"
+	"catbird/internal/backlog"
 	"catbird/server"
 	"catbird/server/config"
 	"catbird/server/crashes"
@@ -39,7 +40,7 @@ func (c *serveCmd) Run(ctx context.Context, s streams, command *kong.Context) er
 		return err
 	}
 	defer ignoreHangups(log)()
-	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App()})
+	node, err := server.New(ctx, server.Options{Config: c.Config, Logger: log, App: web.App(), CPUBacklog: new(backlog.CPU).Age})
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,9 @@ const (
 	// of each limit.
 	totalSlots = 8 * hostSlots
 	retrySlots = 1024
+	// encryptingPerCPU limits the pushes that compete with requests for a CPU. Pushes come in batches of hundreds, and
+	// requests would otherwise wait until a whole batch is encrypted.
+	encryptingPerCPU = 8
 )
 
 // lane limits concurrent requests, in total and for each host. The hosts take turns, and each one's requests start

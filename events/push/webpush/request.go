@@ -44,9 +44,11 @@ func (s *Sender) post(ctx context.Context, m *message) result {
 	if err != nil {
 		return result{outcome: forbidden, err: err}
 	}
+	s.encrypting <- struct{}{}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req, err := s.newRequest(ctx, m, endpoint)
+	<-s.encrypting
 	if err != nil {
 		return result{outcome: refused, err: err}
 	}

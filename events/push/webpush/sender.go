@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -42,6 +43,7 @@ type Sender struct {
 	public, private http.RoundTripper // only private may reach private addresses; it serves the allowed hosts
 	tokens          tokens
 	first, retries  *lane
+	encrypting      chan struct{} // one element for each push that is being encrypted
 	outcomes        *prometheus.CounterVec
 	reporter        *reporter
 	warnings        rate.Sometimes
@@ -76,6 +78,7 @@ func NewSender(cfg Config) *Sender {
 		warnings: rate.Sometimes{Interval: time.Minute}, queues: map[address]*queue{}, queuedFor: map[string]int{},
 	}
 	s.first, s.retries = newLane(totalSlots, &s.running), newLane(retrySlots, &s.running)
+	s.encrypting = make(chan struct{}, encryptingPerCPU*runtime.GOMAXPROCS(0))
 	s.stopped, s.abort = context.WithCancel(context.Background())
 	s.stopping, s.beginStop = context.WithCancel(s.stopped)
 	s.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
