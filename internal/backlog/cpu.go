@@ -1,6 +1,7 @@
 package backlog
 
 import (
+	"math"
 	"runtime"
 	"runtime/metrics"
 	"sync"
@@ -10,38 +11,40 @@ import (
 const (
 	// probeInterval is the shortest time between two counts of the queue.
 	probeInterval = 10 * time.Millisecond
-	// probeLifetime is how long after its end a probe still describes the queue.
-	probeLifetime = 100 * time.Millisecond
+	// smoothing is the time constant of the average. It hides short bursts, such as one message to a large group.
+	smoothing = 250 * time.Millisecond
 )
 
 // CPU measures the queue of this process's goroutines that are ready to run. While the queue is long and somebody asks,
 // it sends probes through it. Its zero value is ready, and it is safe for concurrent use.
 type CPU struct {
 	mu      sync.Mutex
-	counted time.Time     // when the queue was last counted, which is also when the latest probe started
-	probing bool          // that probe still waits
-	wait    time.Duration // of the last probe that has ended
+	average time.Duration // as of updated
+	updated time.Time
+	probing bool // a probe has been waiting since updated
 }
 
-// Age returns how long a goroutine waits for a CPU, or 0 if fewer than MinCalls are waiting.
+// Age returns a moving average of how long goroutines wait for a CPU. The wait counts as 0 while fewer than MinCalls
+// are waiting.
 func (c *CPU) Age() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	since := now.Sub(c.counted)
-	if c.probing {
-		return max(c.wait, since)
-	}
-	if since > probeInterval {
-		c.counted, c.probing = now, runnable() >= MinCalls
-		if !c.probing || since > c.wait+probeLifetime {
-			c.wait = 0
-		}
-		if c.probing {
+	if !c.probing && now.Sub(c.updated) > probeInterval {
+		c.average, c.updated = c.averageAt(now), now
+		if c.probing = runnable() >= MinCalls; c.probing {
 			go c.probe()
 		}
 	}
-	return c.wait
+	return max(c.average, c.averageAt(now))
+}
+
+func (c *CPU) averageAt(now time.Time) time.Duration {
+	elapsed, wait := now.Sub(c.updated), time.Duration(0)
+	if c.probing {
+		wait = elapsed
+	}
+	return wait + time.Duration(float64(c.average-wait)*math.Exp(-float64(elapsed)/float64(smoothing)))
 }
 
 func runnable() uint64 {
@@ -54,5 +57,6 @@ func (c *CPU) probe() {
 	runtime.Gosched() // moves to the end of the queue, like a goroutine whose connection has received data
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.probing, c.wait = false, time.Since(c.counted)
+	now := time.Now()
+	c.average, c.updated, c.probing = c.averageAt(now), now, false
 }

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -111,7 +113,8 @@ func (e *Engine) forEachAccount(ctx context.Context, f func(ctx context.Context,
 	return g.Wait()
 }
 
-// step runs one operation of the preparation within Config.Timeout, unless the run has ended.
+// step runs one operation of the preparation within Config.Timeout, unless the run has ended. It repeats an operation
+// that an overloaded node has refused, whatever Config.Attempts is.
 func (e *Engine) step(ctx context.Context, f func(context.Context) error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -121,7 +124,11 @@ func (e *Engine) step(ctx context.Context, f func(context.Context) error) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.Timeout)
 	defer cancel()
-	return f(ctx)
+	for {
+		if err := f(ctx); catbird.NameOf(err) != conversation.Overloaded || !ctxwait.Sleep(ctx, time.Second) {
+			return err
+		}
+	}
 }
 
 // sendCreateConvo sends the createConvo request for c, with its own timeout.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"runtime"
 	"strconv"
 	"time"
 )
@@ -45,6 +46,7 @@ func (s *Sender) post(ctx context.Context, m *message) result {
 		return result{outcome: forbidden, err: err}
 	}
 	s.encrypting <- struct{}{}
+	runtime.Gosched() // Go runs a goroutine that another has woken before those that have received data
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req, err := s.newRequest(ctx, m, endpoint)
