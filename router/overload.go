@@ -54,7 +54,7 @@ const (
 	// of the wait, it refuses one more class.
 	backlogLimit = 50 * time.Millisecond
 	// The wait for a CPU is multiplied by cpuWeight, because each request waits for a CPU several times.
-	cpuWeight = 2
+	cpuWeight = 4
 	// A node is under pressure once more than crowdedShare of MaxInFlight is in use. The rest is reserved for classSend
 	// and above.
 	crowdedShare = .75
