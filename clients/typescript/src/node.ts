@@ -1,6 +1,6 @@
 import { closeSync, fsync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { withSteps } from './store/journal.js'
 import { errno, lock } from './store/lockfile.js'
@@ -10,6 +10,7 @@ import type { OpenStore, Store, Write } from './store/store.js'
 export { nodeSqlite } from './store/nodesqlite.js'
 
 const MAX_OPEN_FILES = 16
+const sync = promisify(fsync)
 
 /**
  * Makes a directory durable, or a file after writing `value` to it. Only the wait for the disk is asynchronous, because
@@ -19,7 +20,7 @@ async function flush(name: string, value?: Uint8Array): Promise<void> {
   const file = openSync(name, value ? 'w' : 'r', 0o600)
   try {
     if (value) writeFileSync(file, value)
-    await promisify(fsync)(file)
+    await sync(file)
   } finally {
     closeSync(file)
   }
@@ -27,7 +28,8 @@ async function flush(name: string, value?: Uint8Array): Promise<void> {
 
 /** Returns a store with one file for each value. Do not share the directory between hosts or running containers. */
 export function fileStore(directory: string): Store {
-  const path = (key: string) => join(directory, `${encodeURIComponent(key)}.bin`)
+  const prefix = join(directory, sep)
+  const path = (key: string) => `${prefix}${encodeURIComponent(key)}.bin`
   async function get(key: string) {
     try {
       // Values are small, so that the four trips of readFile() to the thread pool would cost far more than the read.

@@ -4,7 +4,7 @@ import { Lane, type Priority, type Turn } from '../base/lane.js'
 // A browser opens six connections to an HTTP/1.1 server, so background work leaves two to the user.
 const REQUESTS = { user: 8, background: 4 }
 const LOOKUPS = { user: Infinity, background: 8 }
-const STEPS = { user: Infinity, background: 4 }
+const STEPS = { user: Infinity, background: 16 }
 /** The share of the account's rate limit that each priority leaves unused, also for the account's other devices. */
 const RESERVE = { user: 0.15, background: 0.5 }
 const MAX_RATE_WAIT_MS = 10_000

@@ -37,12 +37,18 @@ const isChanged = (store: Marked, original = store[ORIGINAL]) =>
 export const commitOf = (store: Marked): Commit | undefined =>
   isChanged(store) ? undefined : store.commit?.bind(store)
 
+const stepsOf = (store: Marked) => (isChanged(store) ? undefined : store[ORIGINAL]?.inSteps)
+
+/** Reports whether two transactions are faster as one. A single write needs no journal, so it is faster alone. */
+export const isFasterTogether = (store: Marked, a: Write[], b: Write[]): boolean =>
+  commitOf(store) !== undefined || (stepsOf(store) !== undefined && a.length > 1 && b.length > 1)
+
 export async function commitTo(store: Marked, writes: Write[]): Promise<void> {
   if (writes.length <= 1) return apply(store, writes)
   const commit = commitOf(store)
   if (commit) return commit(writes)
   const journal = encode(writes).slice()
-  const inSteps = !isChanged(store) && store[ORIGINAL]?.inSteps
+  const inSteps = stepsOf(store)
   if (inSteps) return inSteps([[[JOURNAL, journal]], writes, [[JOURNAL, undefined]]])
   await store.set(JOURNAL, journal)
   await finish(store, writes)

@@ -3,7 +3,7 @@ import { within, type Lifetime } from '../base/async.js'
 import { seal, unseal, type Key } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { Serial } from '../base/serial.js'
-import { commitOf, commitTo, replayJournal, withCommit } from './journal.js'
+import { commitTo, isFasterTogether, replayJournal, withCommit } from './journal.js'
 
 /** Holds the keys and messages of one device. */
 export interface Store {
@@ -198,7 +198,8 @@ export class Records {
   commit(writes: Write[]): Promise<void> {
     const [key] = writes.at(-1) ?? []
     if (key === undefined) return Promise.resolve()
-    if (!this.#commit || this.#commit.writes.length >= MAX_SMALL_TOGETHER || !commitOf(this.store)) {
+    const waiting = this.#commit?.writes ?? []
+    if (!this.#commit || waiting.length >= MAX_SMALL_TOGETHER || !isFasterTogether(this.store, waiting, writes)) {
       const all: Write[] = []
       const done = this.#enqueue(`write ${key}`, () => {
         if (this.#commit?.writes === all) this.#commit = undefined
