@@ -101,8 +101,6 @@ func (c *curve) nextRate(first float64) float64 {
 	switch {
 	case c.seeks == seekNothing:
 		return 0
-	case n == 0 && c.seeks == seekPeak:
-		return first * rateStep * rateStep
 	case n == 0:
 		return first
 	}

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import fs, { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { memoryStore } from '@catbird/client'
 import { fileStore } from '@catbird/client/node'
+import { Lifetime } from '../src/base/async.js'
+import { put, Records, type Write } from '../src/store/store.js'
 import { assertTexts, newDirectory, next, open } from './support/clients.js'
 
 test('a file store is locked, encrypted and bound to its device', async t => {
@@ -31,6 +34,25 @@ test('a failed write stops the client', async t => {
   store.set = () => Promise.reject(new Error('disk full'))
   await assert.rejects(chat.send('lost'), { code: 'StoreFailed' })
   assert.equal((await closed)[0].code, 'StoreFailed')
+})
+
+test('waiting transactions of a file store share a journal, and single writes need none', async t => {
+  const directory = newDirectory()
+  const records = new Records(await fileStore(directory).open(), new Lifetime())
+  t.after(() => records.close())
+  const journals = async (transactions: Write[][]) => {
+    const rename = t.mock.method(fs, 'renameSync')
+    syncBuiltinESMExports()
+    await Promise.all(transactions.map(writes => records.commit(writes))).finally(() => {
+      t.mock.restoreAll()
+      syncBuiltinESMExports()
+    })
+    return rename.mock.calls.filter(call => call.arguments[1] === join(directory, 'journal.bin')).length
+  }
+  assert.equal(await journals([1, 2, 3].map(n => [put(`own${String(n)}`, n), put('shared', n)])), 1)
+  assert.equal(await journals([1, 2].map(n => [put(`single${String(n)}`, n)])), 0)
+  const keys = ['own1', 'own2', 'own3', 'shared', 'single1', 'single2']
+  assert.deepEqual(await Promise.all(keys.map(key => records.get(key))), [1, 2, 3, 3, 1, 2])
 })
 
 test('a lock ends with its process, even if another process has got the pid', async t => {
