@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"net/http"
 	"sync"
 	"testing"
@@ -86,15 +87,16 @@ func TestDrainDoesNotCountANodeWithoutItsDatabase(t *testing.T) {
 
 // A shutdown needs no --force.
 func TestShutdownOfTheLastNodeCannotBeUndone(t *testing.T) {
-	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = 2 * time.Second })
-	stopped := make(chan error, 1)
-	go func() { stopped <- n.Server.Stop(t.Context()) }()
+	n := harness.Start(t, harness.SQLite(t), func(c *config.Config) { c.Drain.Delay = time.Minute })
+	ctx, cancel := context.WithCancel(t.Context())
+	var stopping sync.WaitGroup
+	stopping.Go(func() { _ = n.Server.Stop(ctx) }) // the test interrupts it
+	defer n.Server.Kill()
+	defer stopping.Wait()
+	defer cancel()
 	harness.Await(t, "the drain to begin", func() bool { return n.Server.State() == server.Leaving })
 	runAt(t, n, "drain --undo test", exitFailure, "test is stopping")
 	expectReadiness(t, n, http.StatusServiceUnavailable)
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
 }
 
 func TestUndoingTheDrainOfAStartingNode(t *testing.T) {

@@ -354,11 +354,21 @@ for (const first of ['admin', 'witness']) {
   }
 }
 
-test('a deletion outlasts a restore', { concurrency: true }, async t => {
+/** With more scenarios at a time, each wait of one would include the work of all others. */
+const CONCURRENCY = 5
+
+test('a deletion outlasts a restore', { concurrency: CONCURRENCY }, async t => {
   const runs = Object.entries(scenarios).map(([name, scenario]) => ({ name, run: scenario(t) }))
-  await Promise.all(runs.map(({ run }) => run.next()))
+  const advanceAll = async () => {
+    for (let i = 0; i < runs.length; i += CONCURRENCY) {
+      const steps = runs.slice(i, i + CONCURRENCY).map(({ run }) => run.next())
+      await Promise.allSettled(steps) // A client that opens after the test has failed would never be closed.
+      await Promise.all(steps)
+    }
+  }
+  await advanceAll()
   const backup = await cluster.backup()
-  await Promise.all(runs.map(({ run }) => run.next()))
+  await advanceAll()
   await cluster.restore(backup)
   await Promise.all(runs.map(({ name, run }) => t.test(name, async () => void (await run.next()))))
 })
