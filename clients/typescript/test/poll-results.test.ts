@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { newPoll, readPoll, totalsOf, type Conversation } from '@catbird/client'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
-import { identity, joined, open, pair, texts, until, type Client } from './support/clients.js'
+import { identity, joined, methodOf, next, open, pair, texts, until, type Client } from './support/clients.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { LONG } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
@@ -74,6 +74,30 @@ test('an author who closes right after reconnecting counts the votes that were c
   await settle(back, bobChat)
   assert.match((await bobChat.entry(poll))!.text, /Result:\n1 × Sunday\n0 × Saturday$/)
   for (const chat of [back, bobChat]) assert.deepEqual(await shown(chat, poll), own(0, 1))
+})
+
+test('an author counts the votes although the device connects while it reads them', async t => {
+  const { alice, bobChat, id, poll } = await withPoll(t)
+  await alice.close()
+  await bobChat.vote(poll, 1)
+  const closed = Promise.withResolvers<void>()
+  let hasReconnected = false
+  const back = await open(t, {
+    ...alice.options,
+    async fetch(url, init) {
+      if (methodOf(url) === 'getUpdates') await closed.promise
+      if (methodOf(url) === 'getMessages' && !hasReconnected) {
+        hasReconnected = true
+        back.reconnect()
+        await next(back, 'online')
+        await until(back, 'online', () => back.online)
+      }
+      return fetch(url, init)
+    },
+  })
+  await back.conversation(id).closePoll(poll, 'Result:').finally(closed.resolve)
+  await settle(back.conversation(id), bobChat)
+  assert.match((await bobChat.entry(poll))!.text, /Result:\n1 × Sunday\n0 × Saturday$/)
 })
 
 test('of the votes of two devices in a poll with one choice, the latest counts', async t => {

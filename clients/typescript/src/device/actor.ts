@@ -312,8 +312,11 @@ export class Actor {
     const read = async () => {
       await (isFinal ? this.drained() : this.context.connecting)
       if (!isFinal && !this.context.online) return false
-      if (isFinal || !log.isCurrent) log.doubt()
-      for (let n = 0; n < MAX_READINGS && !log.isRead; n++) await this.#awaitStep()
+      if (isFinal) log.doubt()
+      for (let n = 0; n < MAX_READINGS && !log.isRead; n++) {
+        if (!log.isCurrent) log.doubt() // A connect during the previous step has outdated what that step has read.
+        await this.#awaitStep()
+      }
       return log.isRead
     }
     return this.context.lifetime.limit(JOIN_PATIENCE_MS, read, () => false)
