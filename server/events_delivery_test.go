@@ -32,8 +32,6 @@ func TestEventsInACluster(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), func(c *config.Config) {
 		database(c)
 		c.Policy.RemovePolicy = config.RemoveMember
-		// The clients do not retry, and a node refuses requests if it has not renewed its session in time.
-		c.Cluster.LeaseTTL = harness.DefaultTimeout
 	}, "a", "b")
 	client := func() *catbird.Client { return harness.Client(t, nil, nodes[0].URL, nodes[1].URL) }
 

@@ -17,7 +17,7 @@ import (
 func startOnSharedStore(t *testing.T, store server.Store, name string) *server.Server {
 	t.Helper()
 	n, err := server.New(t.Context(), server.Options{
-		Config: harness.Settings(harness.Actors(true), func(c *config.Config) { c.Cluster.NodeName = name }),
+		Config: harness.Settings(harness.ShortLease(harness.Actors(true)), func(c *config.Config) { c.Cluster.NodeName = name }),
 		Logger: harness.Logger(t), Store: store,
 	})
 	if err != nil {
@@ -42,7 +42,7 @@ func startOnSharedStore(t *testing.T, store server.Store, name string) *server.S
 // A killed node leaves its session behind. Other nodes end it when its TTL has passed, and not before.
 func TestKilledNodeKeepsItsSession(t *testing.T) {
 	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
-		cfg := harness.Settings(database)
+		cfg := harness.Settings(harness.ShortLease(database))
 		store, err := server.OpenStore(t.Context(), &cfg, harness.Logger(t))
 		if err != nil {
 			t.Fatal(err)

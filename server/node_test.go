@@ -210,7 +210,7 @@ func TestTwoServersOnOneDatabase(t *testing.T) {
 	tier.More(t)
 	for _, flags := range [][2]bool{{true, true}, {true, false}, {false, false}} {
 		t.Run(map[bool]string{true: "on", false: "off"}[flags[0]]+" and "+map[bool]string{true: "on", false: "off"}[flags[1]], func(t *testing.T) {
-			database := harness.Postgres(servers.Postgres(t))
+			database := harness.ShortLease(harness.Postgres(servers.Postgres(t)))
 			named := func(name string) harness.Option {
 				return func(c *config.Config) { c.Cluster.NodeName = name }
 			}

@@ -20,7 +20,7 @@ func TestNodesWithACopyOfTheDatabase(t *testing.T) {
 	tier.More(t)
 	database, redis := servers.Postgres(t), servers.Redis(t)
 	proxy, proxied := network.ProxyURL(t, database)
-	nodes := harness.StartCluster(t, redis, harness.Postgres(proxied), "a", "b")
+	nodes := harness.StartCluster(t, redis, harness.ShortLease(harness.Postgres(proxied)), "a", "b")
 	c := harness.Client(t, func(c *catbird.Config) { c.Attempts = 20 }, nodes[0].URL)
 	groups := harness.NewGroups(t, c, 12, 2)
 	proxy.Cut()
@@ -29,7 +29,7 @@ func TestNodesWithACopyOfTheDatabase(t *testing.T) {
 
 	var odd []*harness.Node
 	for _, name := range []string{"x", "y"} {
-		n := harness.StartUnready(t, harness.Postgres(copied), harness.Actors(true), harness.InCluster(name, redis, nodes[0].Server.GossipAddr()))
+		n := harness.StartUnready(t, harness.ShortLease(harness.Postgres(copied)), harness.Actors(true), harness.InCluster(name, redis, nodes[0].Server.GossipAddr()))
 		odd = append(odd, n)
 	}
 	awaitBody(t, nodes[0], "/health", "4 members")
@@ -56,7 +56,7 @@ func TestNodesWithACopyOfTheDatabase(t *testing.T) {
 	awaitBody(t, odd[0], "/health", `"cluster":"2 members"`)
 	awaitMismatch(t, odd[0], "") // the copy is not served only because the other nodes are gone
 
-	harness.Start(t, harness.Postgres(copied), harness.InCluster("a", redis, odd[0].Server.GossipAddr()))
+	harness.Start(t, harness.ShortLease(harness.Postgres(copied)), harness.InCluster("a", redis, odd[0].Server.GossipAddr()))
 	for _, n := range odd {
 		awaitBody(t, n, "/health/ready", `"ready":true`)
 	}
@@ -81,13 +81,13 @@ func TestLeasesOfAnotherDatabase(t *testing.T) {
 	tier.More(t)
 	database, redis := servers.Postgres(t), servers.Redis(t)
 	proxy, proxied := network.ProxyURL(t, database)
-	a := harness.Start(t, harness.Postgres(proxied), harness.Actors(true), harness.InCluster("a", redis))
+	a := harness.Start(t, harness.ShortLease(harness.Postgres(proxied)), harness.Actors(true), harness.InCluster("a", redis))
 	c := harness.Client(t, func(c *catbird.Config) { c.Attempts = 20 }, a.URL)
 	groups := harness.NewGroups(t, c, 12, 2)
 	proxy.Cut()
 	copied := servers.CopyPostgres(t, database)
 	proxy.Restore()
-	x := harness.Start(t, harness.Postgres(copied), harness.Actors(true), harness.InCluster("x", redis))
+	x := harness.Start(t, harness.ShortLease(harness.Postgres(copied)), harness.Actors(true), harness.InCluster("x", redis))
 	for _, g := range groups {
 		if _, err := harness.Client(t, nil, x.URL).As(g.Members[0]).GetEpoch(t.Context(), g.ID); err != nil {
 			t.Fatal(err)
@@ -118,7 +118,7 @@ func TestPromotedStandbyBesideItsPrimary(t *testing.T) {
 		both := parseURL(t, proxied)
 		both.Host += "," + parseURL(t, standby.URL()).Host
 		both.RawQuery += "&target_session_attrs=read-write"
-		n := harness.Start(t, harness.Postgres(both.String()), harness.Actors(true), harness.InCluster(name, redis, join...))
+		n := harness.Start(t, harness.ShortLease(harness.Postgres(both.String())), harness.Actors(true), harness.InCluster(name, redis, join...))
 		nodes, proxies, join = append(nodes, n), append(proxies, proxy), append(join, n.Server.GossipAddr())
 	}
 	c := harness.Client(t, func(c *catbird.Config) { c.Attempts = 20 }, nodes[2].URL)

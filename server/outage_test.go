@@ -81,7 +81,7 @@ func TestDatabaseOutage(t *testing.T) {
 	for _, actors := range []bool{true, false} {
 		t.Run(fmt.Sprintf("actors=%v", actors), func(t *testing.T) {
 			proxy, url := network.ProxyURL(t, servers.Postgres(t))
-			n := harness.Start(t, harness.Postgres(url), harness.Actors(actors))
+			n := harness.Start(t, harness.ShortLease(harness.Postgres(url)), harness.Actors(actors))
 			c := harness.Client(t, nil, n.URL)
 			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 8, Members: 3, ThinkTime: 30 * time.Millisecond})
 			load.AwaitMore(t, 200)
@@ -122,7 +122,7 @@ func TestStalledDatabaseAndLostResponses(t *testing.T) {
 	for _, actors := range []bool{true, false} {
 		t.Run(fmt.Sprintf("actors=%v", actors), func(t *testing.T) {
 			proxy, url := network.ProxyURL(t, servers.Postgres(t))
-			n := harness.Start(t, harness.Postgres(url), harness.Actors(actors))
+			n := harness.Start(t, harness.ShortLease(harness.Postgres(url)), harness.Actors(actors))
 			c := harness.Client(t, nil, n.URL)
 			load := harness.StartLoad(t, workload.Config{BaseURLs: []string{n.URL}, Conversations: 4, Members: 3, Clients: 8})
 			other := harness.NewGroup(t, c, 2)
@@ -170,7 +170,7 @@ func checkIntegrity(t *testing.T, n *harness.Node) {
 func TestPoolExhausted(t *testing.T) {
 	tier.More(t)
 	url := servers.Postgres(t)
-	n := harness.Start(t, harness.Postgres(url), harness.Actors(false), func(c *config.Config) { c.Database.MaxConnections = 4 })
+	n := harness.Start(t, harness.ShortLease(harness.Postgres(url)), harness.Actors(false), func(c *config.Config) { c.Database.MaxConnections = 4 })
 	c := harness.Client(t, nil, n.URL)
 	g := harness.NewGroup(t, c, 2)
 	ledger := harness.NewLedger()

@@ -66,7 +66,7 @@ func TestFailoverToLaggingStandby(t *testing.T) {
 
 // checkRewind runs two nodes on a database that rewind takes back to the time of mark.
 func checkRewind(t *testing.T, database string, mark, rewind func()) {
-	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(database), "a", "b")
+	nodes := harness.StartCluster(t, servers.Redis(t), harness.ShortLease(harness.Postgres(database)), "a", "b")
 	var clients []*catbird.Client
 	for _, n := range nodes {
 		clients = append(clients, harness.Client(t, func(c *catbird.Config) { c.Attempts = 20 }, n.URL))

@@ -13,7 +13,7 @@ import (
 
 // The nodes a and b have sessions, but never meet c and d in gossip.
 func TestCommandsReachOrNameEveryNode(t *testing.T) {
-	database, redis := harness.Postgres(servers.Postgres(t)), servers.Redis(t)
+	database, redis := harness.ShortLease(harness.Postgres(servers.Postgres(t))), servers.Redis(t)
 	const account, contact = "did:web:ann.test", "ann.example.test"
 	c := harness.Start(t, database, harness.Actors(true), harness.InCluster("c", redis))
 	d := harness.Start(t, database, harness.Actors(true), harness.InCluster("d", redis, c.GossipAddr()), func(cfg *config.Config) {

@@ -75,8 +75,8 @@ func TestDrainSparesTheLastNodeAndCanBeUndone(t *testing.T) {
 func TestDrainDoesNotCountANodeWithoutItsDatabase(t *testing.T) {
 	database, redis := servers.Postgres(t), servers.Redis(t)
 	proxy, proxied := network.ProxyURL(t, database)
-	a := harness.Start(t, harness.Postgres(database), harness.InCluster("a", redis))
-	b := harness.Start(t, harness.Postgres(proxied), harness.InCluster("b", redis, a.GossipAddr()))
+	a := harness.Start(t, harness.ShortLease(harness.Postgres(database)), harness.InCluster("a", redis))
+	b := harness.Start(t, harness.ShortLease(harness.Postgres(proxied)), harness.InCluster("b", redis, a.GossipAddr()))
 	defer proxy.Restore()
 	runAt(t, a, "nodes --expect=2", exitOK)
 	proxy.Cut()

@@ -200,7 +200,7 @@ func TestRollbackWithoutTheDatabase(t *testing.T) {
 func TestRollbackIsStoredWhenTheDatabaseReturns(t *testing.T) {
 	database := servers.Postgres(t)
 	proxy, proxied := network.ProxyURL(t, database)
-	n := startPolling(t, harness.Postgres(proxied))
+	n := startPolling(t, harness.ShortLease(harness.Postgres(proxied)))
 	defer proxy.Restore()
 	proxy.Cut()
 	runAt(t, n, turnOff, exitOK, "has not stored the rollback yet")

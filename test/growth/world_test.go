@@ -145,7 +145,6 @@ func startOn(t *testing.T, s size, db *pgx.Conn) *world {
 func start(t *testing.T, s size, options ...harness.Option) *world {
 	w := &world{T: t, size: s, erased: make(chan struct{}, 1)}
 	cfg := harness.Settings(append(options, harness.Actors(true))...)
-	cfg.Cluster.LeaseTTL = 5 * time.Minute
 	log := slog.New(slog.NewMultiHandler(harness.Logger(t).Handler(), slog.NewTextHandler(lineWatcher{"account erased", w.erased}, nil)))
 	w.store = must(server.OpenStore(t.Context(), &cfg, log))
 	t.Cleanup(func() { check(t, w.store.Close()) })

@@ -82,12 +82,20 @@ func InCluster(name, redis string, join ...string) Option {
 	}
 }
 
-// Settings returns the settings of a test node, with free loopback ports and a short LEASE_TTL. It
-// applies the options in order.
+// ShortLease adds a short LEASE_TTL to an option, for a test in which sessions must expire or be renewed.
+func ShortLease(option Option) Option {
+	return func(c *config.Config) {
+		option(c)
+		c.Cluster.LeaseTTL = 2 * time.Second
+	}
+}
+
+// Settings returns the settings of a test node, with free loopback ports. Its LEASE_TTL is long, so that
+// the node keeps its session while a busy machine suspends it. Settings applies the options in order.
 func Settings(options ...Option) config.Config {
 	c := config.Default()
 	c.Server.Host, c.Server.Port, c.Server.InternalPort = "127.0.0.1", 0, 0
-	c.Cluster.NodeName, c.Cluster.LeaseTTL, c.Cluster.Secret = "test", 2*time.Second, ClusterSecret
+	c.Cluster.NodeName, c.Cluster.LeaseTTL, c.Cluster.Secret = "test", 5*time.Minute, ClusterSecret
 	c.Auth.DevTokens, c.Auth.JWTSecret = true, Secret
 	c.Limits.RequestTimeout = 15 * time.Second
 	c.Limits.RateRPS = 0 // tests send as fast as they can
