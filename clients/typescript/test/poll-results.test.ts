@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { newPoll, readPoll, totalsOf, type Conversation } from '@catbird/client'
+import { Deferred } from '../src/base/async.js'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
 import { identity, joined, methodOf, next, open, pair, texts, until, type Client } from './support/clients.js'
@@ -80,7 +81,7 @@ test('an author counts the votes although the device connects while it reads the
   const { alice, bobChat, id, poll } = await withPoll(t)
   await alice.close()
   await bobChat.vote(poll, 1)
-  const closed = Promise.withResolvers<void>()
+  const closed = new Deferred()
   let hasReconnected = false
   const back = await open(t, {
     ...alice.options,
