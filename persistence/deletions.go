@@ -26,9 +26,13 @@ type Deletions interface {
 	// sender follows it. It examines at most [RecentMessagesDepth] rows of each.
 	LatestMessages(ctx context.Context, convos []string, seqs []int64) ([][]RecentMessage, error)
 	// TakeRetractions forgets the retractions of a conversation whose last deletion is at least age old. It returns
-	// their members, apart from those who have left.
+	// their members.
 	TakeRetractions(ctx context.Context, convo string, age time.Duration) (dids []string, err error)
 }
+
+// RetractAfterLeaving is how long a former member still gets retractions. Each one briefly shows a notification, which
+// must not go on forever.
+const RetractAfterLeaving = 24 * time.Hour
 
 // Deletion is a request to delete messages.
 type Deletion struct {
@@ -38,7 +42,8 @@ type Deletion struct {
 	// Retract records a retraction for the members whose notification may show one of the messages. That includes those
 	// who have read it, because they may have done so on another device. It leaves out silent messages, a member's own,
 	// those from before the membership, and invitees. It also leaves out the messages since a member's mute, unless the
-	// member has [MutedExceptMentions] and is in Mentioned.
+	// member has [MutedExceptMentions] and is in Mentioned. A former member counts for [RetractAfterLeaving], unless it
+	// has blocked Caller.
 	Retract   bool
 	Mentioned []string
 }

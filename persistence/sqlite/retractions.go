@@ -8,14 +8,18 @@ import (
 )
 
 const (
-	selectRetractions = `SELECT member_did FROM members WHERE convo_id = ?1 AND catbird_retracted_at <= ?2 AND left_at IS NULL`
+	selectRetractions = `SELECT member_did FROM members WHERE convo_id = ?1 AND catbird_retracted_at <= ?2`
 	forgetRetractions = `UPDATE members SET catbird_retracted_at = NULL WHERE convo_id = ?1 AND catbird_retracted_at <= ?2`
 )
 
 var markRetracted = `UPDATE members AS m SET catbird_retracted_at = ?4 FROM conversations c
-	WHERE c.id = ?1 AND m.convo_id = ?1 AND m.left_at IS NULL AND NOT ` + memberAsked + ` AND EXISTS (
+	WHERE c.id = ?1 AND m.convo_id = ?1 AND NOT ` + memberAsked + `
+	AND (m.left_at IS NULL OR m.left_at > ?5 AND m.catbird_declined IS NOT TRUE AND NOT EXISTS (
+		SELECT 1 FROM catbird_blocks b WHERE b.account = ` + accountOf("m.member_did") + ` AND b.blocked = ` + accountOf("?6") + `))
+	AND EXISTS (
 		SELECT 1 FROM messages g WHERE g.id IN (SELECT value FROM json_each(?3))
 			AND g.catbird_silent IS NULL AND g.sender_did <> m.member_did AND +g.seq > coalesce(m.catbird_joined_seq, 0)
+			AND (m.left_at IS NULL OR +g.seq <= m.catbird_left_seq)
 			AND (NOT ` + memberMuted + ` OR +g.created_at <= m.catbird_muted_at
 				OR m.member_did IN (SELECT value FROM json_each(?2)) AND ` + exceptsMentions + `))`
 
@@ -29,7 +33,8 @@ func retract(c *conn, d persistence.Deletion, rows []persistence.Erasable) error
 	for i, row := range rows {
 		ids[i] = row.ID
 	}
-	_, err := c.exec(markRetracted, d.Convo, jsonList(d.Mentioned), jsonList(ids), micros(time.Now()))
+	now := time.Now()
+	_, err := c.exec(markRetracted, d.Convo, jsonList(d.Mentioned), jsonList(ids), micros(now), micros(now.Add(-persistence.RetractAfterLeaving)), d.Caller)
 	return err
 }
 

@@ -15,6 +15,7 @@ var tailTests = []test{
 	{name: "ATailHasWhatItsMessageNeeds", run: aTailHasWhatItsMessageNeeds},
 	{name: "ABadgeListsItsConversations", run: aBadgeListsItsConversations},
 	{name: "DeletionsAreRetractedOnce", run: deletionsAreRetractedOnce},
+	{name: "FormerMembersGetRetractions", run: formerMembersGetRetractions},
 }
 
 // acceptedConvo returns a conversation that all of its members have accepted.
@@ -137,4 +138,28 @@ func deletionsAreRetractedOnce(_ *testing.T, f *fixture) {
 	f.mute(convo, bob, true)
 	remove(before, true)
 	expect(0, "of a message from before a mute", bob, reader)
+}
+
+func formerMembersGetRetractions(_ *testing.T, f *fixture) {
+	alice, before, after, longAgo, blocker := f.did("alice"), f.did("before"), f.did("after"), f.did("longago"), f.did("blocker")
+	absent, invitee := f.did("absent"), f.did("invitee")
+	convo := f.convo(alice, before, after, longAgo, blocker, absent, invitee)
+	for _, did := range []string{before, after, longAgo, blocker, absent} {
+		f.ok(f.Store.Accept(f.ctx, convo, did), "accept")
+	}
+	f.executeDirect(convo, absent, conversation.Leave{})
+	seq := f.executeDirect(convo, alice, send(1, "secret")).Seq
+	past := env()
+	past.Now = past.Now.Add(-persistence.RetractAfterLeaving - time.Minute)
+	f.executeDirectAt(past, convo, longAgo, conversation.Leave{})
+	for _, did := range []string{before, blocker, invitee} {
+		f.executeDirect(convo, did, conversation.Leave{})
+	}
+	f.block(blocker, alice)
+	f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: convo, Caller: alice, Seqs: []int64{seq}, Retract: true}), "delete")
+	f.executeDirect(convo, after, conversation.Leave{})
+
+	dids, err := f.Store.TakeRetractions(f.ctx, convo, 0)
+	f.ok(err, "take retractions")
+	equal(f, fmt.Sprint(slices.Sorted(slices.Values(dids))), fmt.Sprint(slices.Sorted(slices.Values([]string{before, after}))), "retractions")
 }
