@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Catbird, memoryStore, trustOnFirstUse } from '@catbird/client'
+import { parsePush } from '@catbird/client/push'
 import { startPushService } from '../../typescript/test/support/pushservice.js'
 import { list, openSettings, press, row, signOut } from './actions.js'
 import { box, button, message, show } from './chat-support.js'
@@ -204,6 +205,18 @@ test('notifications', async t => {
     }
   })
 
+  await t.test('stay while the app is offline, and so lacks their message', async () => {
+    await context.setOffline(true)
+    await bob.waitForFunction(() => !me.online)
+    await worker.handle(await pushFor(await chat.post('The gate has the code 4711')), { focused: false })
+    await setWindow(bob, 'focused')
+    await worker.shows('alice in Climbing: The gate has the code 4711')
+    await context.setOffline(false)
+    await message(bob, 'The gate has the code 4711').waitFor()
+    await worker.shows()
+    await setWindow(bob, 'hidden')
+  })
+
   await t.test('leave out a muted conversation, and announce an invitation', async () => {
     await button(bob, 'Conversation actions').click()
     await bob.getByRole('menuitem', { name: 'Mute' }).click()
@@ -250,6 +263,29 @@ test('notifications', async t => {
     await row(bob, 'You: From the tunnel').waitFor()
     await message(bob, 'Corrected').getByRole('img', { name: 'Sent' }).waitFor()
     await bob.getByText('Sending').first().waitFor({ state: 'detached' })
+  })
+
+  await t.test('lose a deleted text although the account is then removed', async () => {
+    const team = await alice.create({ name: 'Team', members: [BOB] })
+    const deliverNext = async (kind: string) => {
+      for (;;) {
+        const { text } = await pushes.next()
+        const push = parsePush(text)
+        if (push?.convoId === team.id && push.kind === kind) return worker.deliver(text)
+      }
+    }
+    await bob.waitForFunction(id => me.conversations().some(chat => chat.id === id), team.id)
+    await bob.evaluate(id => me.conversation(id).post('Hello'), team.id)
+    await bob.close()
+    const id = await team.post('Not for Bob')
+    await deliverNext('message')
+    await worker.shows('alice in Team: Not for Bob')
+    await team.delete(id)
+    await team.remove(BOB)
+    await deliverNext('deletion')
+    await worker.shows('alice in Team: This message was deleted. (silent)')
+    bob = await openApp()
+    await worker.shows()
   })
 
   await t.test('can hide the text', async () => {

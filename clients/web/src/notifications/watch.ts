@@ -84,8 +84,9 @@ export function watchConversations(me: Catbird, recipient: () => Recipient): () 
     void navigator.serviceWorker.ready
       .then(registration => closeAlerts(registration, recipient().storeName, convoId))
       .catch(console.warn)
+  // An app that is offline lacks the messages that have come by push, so only their notifications have the text.
   const closeAll = () => {
-    close()
+    if (me.online && document.hasFocus()) close()
   }
   const onChange = (chat: Conversation) => {
     const { id, info } = chat
@@ -106,9 +107,9 @@ export function watchConversations(me: Catbird, recipient: () => Recipient): () 
     }
     timers.set(id, window.setTimeout(alert, DELAY_MS))
   }
-  const stops = [me.on('change', onChange), me.on('forgotten', ({ id }) => known.delete(id))]
+  const stops = [me.on('change', onChange), me.on('forgotten', ({ id }) => known.delete(id)), me.on('online', closeAll)]
   addEventListener('focus', closeAll)
-  if (document.hasFocus()) closeAll()
+  closeAll()
   return () => {
     for (const stop of stops) stop()
     for (const timer of timers.values()) clearTimeout(timer)
