@@ -61,12 +61,16 @@ func (c *container) expectAlert(want string) {
 	harness.Await(c.t, "the alert "+want, func() bool { return len(c.alerts) > 0 && strings.Contains(<-c.alerts, want) })
 }
 
-// crash kills the node when it has recorded its start, and waits until the container has ended.
-func (c *container) crash(starts int) {
+func (c *container) awaitStarts(starts int) {
 	harness.Await(c.t, "the start", func() bool {
 		text, _ := os.ReadFile(c.root + "/data/catbird.starts")
 		return len(strings.Fields(string(text))) == starts
 	})
+}
+
+// crash kills the node when it has recorded its start, and waits until the container has ended.
+func (c *container) crash(starts int) {
+	c.awaitStarts(starts)
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", c.node.Process.Pid))
 	if lists == nil {
 		c.t.Skip("this system does not list the children of a process")
@@ -109,6 +113,8 @@ func TestContainerLooksAfterItself(t *testing.T) {
 	c.start()
 	c.awaitReady()
 	c.systemctl("stop")
+	c.start()
+	c.awaitStarts(1)
 	c.exec("catbirdctl status", "has not crashed")
 }
 
