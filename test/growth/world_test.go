@@ -149,7 +149,7 @@ func start(t *testing.T, s size, options ...harness.Option) *world {
 	w.store = must(server.OpenStore(t.Context(), &cfg, log))
 	t.Cleanup(func() { check(t, w.store.Close()) })
 	w.node = harness.StartWithOptions(t, server.Options{
-		Config: cfg, Logger: log, Store: withoutFileCleanup{w.store},
+		Config: cfg, Logger: log, Store: withoutLateWork{w.store},
 		UnreadInterval: time.Hour, ModerationInterval: time.Hour, CleanupDelay: time.Hour, FilesInterval: time.Hour,
 	})
 	w.api = w.client("phone")
@@ -157,10 +157,23 @@ func start(t *testing.T, s size, options ...harness.Option) *world {
 	return w
 }
 
-// withoutFileCleanup keeps the job that requests wake from running during other steps.
-type withoutFileCleanup struct{ server.Store }
+// withoutLateWork keeps the cleanup of files and the notifications, which a request causes later, from running during
+// other steps. They have steps of their own.
+type withoutLateWork struct{ server.Store }
 
-func (withoutFileCleanup) TakeExpiredUploads(context.Context, time.Duration, int) ([]persistence.ExpiredUpload, error) {
+func (withoutLateWork) TakeExpiredUploads(context.Context, time.Duration, int) ([]persistence.ExpiredUpload, error) {
+	return nil, nil
+}
+
+func (withoutLateWork) TakeRetractions(context.Context, string, time.Duration) ([]string, error) {
+	return nil, nil
+}
+
+func (withoutLateWork) Unread(context.Context, []string, []int64) ([]persistence.UnreadCount, error) {
+	return nil, nil
+}
+
+func (withoutLateWork) Invitees(context.Context, []persistence.Window) ([]persistence.Invitee, error) {
 	return nil, nil
 }
 
