@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { newPoll } from '@catbird/client'
 import { backUp } from './support/backups.js'
-import { joined, open, pair, storedTexts, until } from './support/clients.js'
+import { copyableStore, joined, open, pair, storedTexts, until } from './support/clients.js'
 import { Liar } from './support/liar.js'
 import { messagesIn, showsMessages, when } from './support/timeline.js'
 
@@ -90,6 +90,25 @@ test('a copy never reaches a new reader', async t => {
   await aliceChat.post('end')
   await showsMessages(guestChat, 'end')
   assert.deepEqual(await storedTexts(guestChat), ['end'])
+})
+
+test('a member without a device is no newcomer for a device that has lost its keys', async t => {
+  const store = copyableStore()
+  const { alice, bob, aliceChat, id } = await pair(t, { store })
+  await bob.signOut()
+  await until(alice, 'change', () => aliceChat.info.unreachable)
+  const code = await aliceChat.post('door code')
+  await aliceChat.updateKeys()
+  await alice.close()
+  const copy = store.copy()
+  const [before, guest] = await Promise.all([open(t, alice.options), open(t)])
+  await before.conversation(id).updateKeys()
+  await before.conversation(id).add(guest.did)
+  await before.close()
+
+  const chat = (await open(t, { ...alice.options, store: copy })).conversation(id)
+  await chat.post('back')
+  assert.deepEqual(await chat.newcomers(code), [guest.did])
 })
 
 test('a message has at most ten copies, and the last one has its file and its edit', async t => {

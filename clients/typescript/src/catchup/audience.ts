@@ -99,8 +99,8 @@ function withLack(all: Lack[], { did, positions, at }: Lack): Lack[] {
 
 /** Returns the other members before and after a commit. In a plain group, members without a device are missing. */
 function membersAround(current: Snapshot, next: Group, self: string): [before: string[], after: string[]] {
-  const { group, info } = current
-  const seen = group ? accountsIn(group, self) : readersOf(current).map(([did]) => did)
+  const { group, info, deviceless = [] } = current
+  const seen = group ? accountsIn(group, self) : [...readersOf(current).map(([did]) => did), ...deviceless]
   if (info.directWith === undefined) return [seen, minus(accountsIn(next, self), [self])]
   return [group?.extension ? seen : listedIn(current), [info.directWith]]
 }

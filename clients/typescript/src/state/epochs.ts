@@ -30,7 +30,7 @@ export function enterEpoch(before: Snapshot, group: Group, start?: Mark): Patch 
   const entered = group.peers === before.group?.peers ? before.entered : enteredIn(group, before)
   return [
     patchKeys({ group, epochStart: start, skipped: 0, repair: undefined, observed: undefined, entered }),
-    patchKeys({ lastProfileHash: lastProfileHash(before), departed: stillIn(group, before) }),
+    patchKeys({ lastProfileHash: lastProfileHash(before), departed: stillIn(group, before), deviceless: undefined }),
     leavesChanged(before, group),
     !before.group && patchKeys({ arrival: { ...before.arrival, at: start?.createdAt } }),
   ]
@@ -100,5 +100,6 @@ export const dropGroup = (before: Snapshot): Patch =>
     repair: undefined,
     observed: before.observed ?? before.group?.observe?.(),
     lastProfileHash: lastProfileHash(before),
+    deviceless: readCharter({ extension: before.group?.extension, leaves: [] })?.deviceless ?? before.deviceless,
     readers: before.redo.length > 0 ? before.readers : readersOf(before),
   })

@@ -203,6 +203,8 @@ export interface Keys {
   entered: readonly Reader[]
   /** All accounts and keys that were in the group when this device lost it or detected a restore. Release 0.4 kept no keys. */
   readers: readonly Reader[]
+  /** While the device has no keys, the members who had no leaf when it lost them. */
+  deviceless?: string[]
 }
 
 /** The data with which the device detects withheld messages. `messages/` owns it: see trail and heard. */
