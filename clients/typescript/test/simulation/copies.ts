@@ -14,6 +14,9 @@ export interface Copied {
   to: Device[]
 }
 
+/** The ledger learns `id` only when a user reads the message, which can be after a device has offered it. */
+const idOf = ({ id, postedAs }: Sent) => id ?? postedAs ?? ''
+
 /** The user takes the device's offer, or chooses a message. A careless app also passes what the offer rules out. */
 const sendAgain: Action = (world, random) => {
   const offering = world.remaining.flatMap(device =>
@@ -39,12 +42,12 @@ const sendAgain: Action = (world, random) => {
   return world.call(device, `sends again in ${chat.id}${isCareless ? ', carelessly' : ''}`, mayFail, async () => {
     const offer = await chat.offerAgain(message && [message.id])
     const ids = isCareless ? [...offer.ids, ...offer.anew] : offer.ids
-    all = [...world.ledger.sent.values()].filter(({ id = '' }) => ids.includes(id))
+    all = [...world.ledger.sent.values()].filter(sent => ids.includes(idOf(sent)))
     for (const sent of all) sent.sentAgain = true
     world.trace(`${device.name} copies ${all.map(({ text }) => text).join() || 'nothing'}`)
     const to = world.remaining.filter(other => other.chat(chat.id)?.info.accepted && hasWritten(world, other, chat.id))
     await chat.sendAgain({ ids, newcomers: [] })
-    for (const sent of all.filter(({ id = '' }) => offer.ids.includes(id))) {
+    for (const sent of all.filter(sent => offer.ids.includes(idOf(sent)))) {
       world.copied.push({ sent, by: device, to })
       world.tally.judged.push('copies')
     }

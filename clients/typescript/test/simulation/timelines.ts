@@ -15,8 +15,10 @@ export async function timelineProblems(world: World): Promise<string[]> {
   for (const sent of world.ledger.sent.values()) {
     if (sent.outcome !== 'resolved') continue
     const shown = await entriesOf(world, sent)
-    const complete = shown.filter(({ device }) => hasMissedNothing(world, device, sent))
     const amendments = world.amendments.filter(a => a.target === sent)
+    // A message that is sent again comes with its latest edit, but without its reactions.
+    const lacksReactions = ({ entry }: Shown) => entry.firstSentAt && amendments.some(a => a.kind === 'react')
+    const complete = shown.filter(view => hasMissedNothing(world, view.device, sent) && !lacksReactions(view))
     const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
     for (const [i, a] of amendments.entries())
       world.ledger.excuses.any(`${sent.text} ${String(i)}`, { changeLost: a.resolved && !lasting.includes(a) })
