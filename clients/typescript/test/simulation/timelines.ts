@@ -9,16 +9,17 @@ import type { World } from './world.js'
 
 type Shown = { device: Device; chat: Conversation; entry: MessageEntry }
 
+/** A copy is a message that was sent again. It comes with its latest edit, but without its reactions. */
+const isCopy = ({ entry }: Shown) => entry.firstSentAt !== undefined
+
 /** Returns the problems that remain once everything has settled. */
 export async function timelineProblems(world: World): Promise<string[]> {
   const problems: string[] = []
   for (const sent of world.ledger.sent.values()) {
     if (sent.outcome !== 'resolved') continue
     const shown = await entriesOf(world, sent)
+    const complete = shown.filter(({ device }) => hasMissedNothing(world, device, sent))
     const amendments = world.amendments.filter(a => a.target === sent)
-    // A message that is sent again comes with its latest edit, but without its reactions.
-    const lacksReactions = ({ entry }: Shown) => entry.firstSentAt && amendments.some(a => a.kind === 'react')
-    const complete = shown.filter(view => hasMissedNothing(world, view.device, sent) && !lacksReactions(view))
     const lasting = amendments.filter(a => a.resolved && isLasting(world, a))
     for (const [i, a] of amendments.entries())
       world.ledger.excuses.any(`${sent.text} ${String(i)}`, { changeLost: a.resolved && !lasting.includes(a) })
@@ -84,33 +85,32 @@ function mayDifferInOrder(world: World, amendments: Amendment[]): boolean {
 }
 
 function* compare(world: World, sent: Sent, views: Shown[], amendments: Amendment[]): Generator<string> {
-  const describe = ({ entry: { text, edited, deleted, reactions, replyTo, files } }: Shown) =>
+  const describe = ({ entry: { text, edited, deleted, reactions, replyTo, files } }: Shown, withReactions: boolean) =>
     JSON.stringify([
       mayDifferInOrder(world, amendments) || text,
       { edited, deleted, replyTo: replyTo?.id, files: files.map(file => file.name) },
-      reactions.map(({ emoji, senders }) => [emoji, ...[...senders].sort()]),
+      withReactions && reactions.map(({ emoji, senders }) => [emoji, ...[...senders].sort()]),
     ])
-  const [first, ...others] = views
+  const [first, ...others] = views.toSorted((a, b) => Number(isCopy(a)) - Number(isCopy(b)))
   for (const other of others) {
     const editOrder = other.entry.text !== first?.entry.text && mayDifferInOrder(world, amendments)
     world.ledger.excuses.any(`${sent.text} ${other.device.name}`, { editOrder })
-    if (first && describe(other) !== describe(first))
-      yield `${sent.text} is ${describe(first)} on ${first.device.name}, but ${describe(other)} on ${other.device.name}`
+    if (!first) continue
+    const [expected, found] = [describe(first, !isCopy(other)), describe(other, !isCopy(other))]
+    if (found !== expected)
+      yield `${sent.text} is ${expected} on ${first.device.name}, but ${found} on ${other.device.name}`
   }
 }
 
-function* checkEffects(
-  sent: Sent,
-  { device, entry }: Shown,
-  lasting: Amendment[],
-  all: Amendment[],
-): Generator<string> {
+function* checkEffects(sent: Sent, view: Shown, lasting: Amendment[], all: Amendment[]): Generator<string> {
+  const { device, entry } = view
   const lacks = (what: string) => `${device.name} shows ${sent.text} without ${what}`
   if (entry.deleted && !sent.withdrawn) yield lacks('its content')
   if (entry.deleted) return
   if (entry.replyTo?.id !== sent.draft?.replyTo) yield lacks('the message that it answers')
   if (entry.files.length !== (sent.draft?.files?.length ?? 0)) yield lacks('its file')
   for (const { kind, by } of lasting) {
+    if (kind === 'react' && isCopy(view)) continue
     const undone = all.some(a => a.kind === 'unreact' && a.by.account === by.account)
     const hasReaction = entry.reactions.some(({ senders }) => senders.includes(by.account.did))
     if (kind === 'delete' || (kind === 'edit' && !entry.edited) || (kind === 'react' && !undone && !hasReaction))
