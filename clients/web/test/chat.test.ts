@@ -49,9 +49,20 @@ test('a conversation', async t => {
     await bob.getByRole('region', { name: 'Invitation', exact: true }).getByText('alice invited you').waitFor()
     assert.equal(await box(bob).count(), 0)
     await screenshots(bob, 'chat-invitation')
-    await button(bob, 'Accept').click()
+    // Bob goes on to the search before the server has answered.
+    await button(bob, 'Accept').evaluate((accept: HTMLElement) => {
+      accept.click()
+      document.querySelector<HTMLElement>('nav [type=search]')!.focus()
+    })
     await message(bob, 'Climbing on Tuesday?').waitFor()
     await unread(bob, 0)
+  })
+
+  await t.test('a field that appears late does not catch what is typed elsewhere', async () => {
+    await box(bob).waitFor()
+    assert.equal(await bob.locator('[type=search]:focus').count(), 1)
+    await bob.reload()
+    await box(bob).and(bob.locator(':focus')).waitFor()
   })
 
   await t.test('an admin edits the profile, adds a member, and changes roles and the policy', async () => {

@@ -30,6 +30,16 @@ const SECOND_TAP_MS = 1000
 
 const loadTools = () => import('./tools.js')
 
+/**
+ * The field can appear late, such as after an invitation is accepted, and must not catch what is being typed elsewhere.
+ * The check comes after the render, in which the pane of a conversation that has just been opened takes the focus.
+ */
+function focusIfFree(field: HTMLElement | null): void {
+  queueMicrotask(() => {
+    if (document.activeElement?.contains(field)) field?.focus()
+  })
+}
+
 export function Composer({ chat, viewport }: { chat: Conversation; viewport: Viewport }) {
   const session = useSession()
   const { show, hide } = useShell()
@@ -39,6 +49,7 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   const refresh = useRefresh()
   const input = useRef<HTMLTextAreaElement>(null)
   const chooser = useRef<HTMLInputElement>(null)
+  const isMounted = useRef(false)
   const sentAt = useRef(-Infinity)
   const isSecondTap = ({ detail, timeStamp }: MouseEvent) => detail > 0 && timeStamp - sentAt.current < SECOND_TAP_MS
   const { text, editing, replyTo, shownFiles: attached } = draft
@@ -55,7 +66,11 @@ export function Composer({ chat, viewport }: { chat: Conversation; viewport: Vie
   useLayoutEffect(() => draft.subscribe(refresh), [draft])
   useQuoteUpdates(draft)
   useLayoutEffect(() => {
-    if (editing ?? replyTo ?? !isTouch()) input.current?.focus()
+    const field = input.current
+    const isChosen = isMounted.current && (editing ?? replyTo)
+    isMounted.current = true
+    if (isChosen) field?.focus()
+    else if (editing ?? replyTo ?? !isTouch()) focusIfFree(field)
   }, [editing, replyTo?.id, isRecording])
 
   const submit = () => {
