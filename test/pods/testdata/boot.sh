@@ -66,8 +66,10 @@ localStorageCapacityIsolation: false
 END
 
 containerd --log-level=warn &
+# ctr waits for a missing socket, but gives up on one that exists and does not listen yet.
+until ctr version >/dev/null; do sleep 1; done
 for image in /dev/vd[c-z]; do
-	ctr --connect-timeout=2m --namespace=k8s.io images import "$image"
+	ctr --namespace=k8s.io images import "$image"
 done
 kube-proxy --kubeconfig=/kubeconfig --cluster-cidr=10.244.0.0/16 &
 kubelet --kubeconfig=/kubeconfig --config=/etc/kubelet.yaml --node-ip="$address" &
