@@ -6,14 +6,17 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-require() {
-  command -v "$1" >/dev/null && return
+install_package() {
   if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
     echo "$1 is missing: $2" >&2
     exit 1
   fi
   apt-get update -qq
   DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends "$1"
+}
+
+require() {
+  command -v "$1" >/dev/null || install_package "$@"
 }
 
 has_node() {
@@ -26,6 +29,8 @@ if ! has_node; then
   else
     require curl "install it, or Node 26 or later"
     node=$(sh tools/node.sh)
+    # A minimal Debian or Ubuntu has every library that Node needs, except this one.
+    "$node/bin/node" --version >/dev/null || install_package libatomic1 "Node needs this package, so install it"
   fi
   PATH=$node/bin:$PATH
 fi

@@ -40,3 +40,24 @@ func TestNodeIsDownloadedAndVerified(t *testing.T) {
 		server.Close()
 	}
 }
+
+func TestTheLibraryOfNodeIsInstalled(t *testing.T) {
+	root := t.TempDir()
+	shell(t, root, `mkdir -p tools clients/typescript path nodejs/bin && cp "$SCRIPT" tools/
+		touch clients/typescript/package-lock.json && mkdir clients/typescript/node_modules && touch clients/typescript/node_modules/.installed
+		for name in sh dirname cmp; do ln -s "$(command -v $name)" path/; done
+		program() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
+		program tools/node.sh "echo $PWD/nodejs"
+		program nodejs/bin/node "test -e $PWD/libatomic1"
+		program nodejs/bin/npm 'node && echo "ran $1"'
+		program path/curl false
+		program path/id 'echo $ID'
+		program path/apt-get 'for last; do :; done; : >"./$last"'`, "SCRIPT="+repoPath(t, "tools/npm.sh"))
+	const run = "PATH=$PWD/path sh tools/npm.sh build"
+	if out, err := tryShell(t, root, run, "ID=1000"); err == nil || !strings.Contains(out, "libatomic1 is missing") {
+		t.Fatalf("without root: %q, %v", out, err)
+	}
+	if out := shell(t, root, run, "ID=0"); !strings.Contains(out, "ran build") {
+		t.Fatalf("as root: %q", out)
+	}
+}

@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/.tools/systemd
-packages=systemd,systemd-sysv,dbus,ca-certificates,curl,iproute2,nginx-light,caddy,procps,make
+packages=systemd,systemd-sysv,dbus,ca-certificates,curl,iproute2,nginx-light,caddy,procps,make,libatomic1
 
 [ "$(id -u)" = 0 ] || {
 	echo "prepare.sh: systemd-nspawn needs root" >&2
