@@ -107,6 +107,8 @@ func (k Kind) stopsNodes() bool {
 	return k == Restart || k == RestartAll || k == Crash || k == Scale
 }
 
+func (k Kind) isFailover() bool { return k == RedisFailover || k == PostgresFailover }
+
 // targets returns what the fault affects. Concurrent faults have different targets.
 func (f Fault) targets() []string {
 	switch f.Kind {
