@@ -12,8 +12,9 @@ import { Room } from './room.js'
 import type { BackupList } from './types.js'
 import { storeManifest, Writer } from './writer.js'
 
-export async function listBackups(me: Catbird): Promise<BackupList> {
-  const { backups, quota } = await me.link.call('getBackups', {})
+/** With `cached`, a call in the first ten seconds after a connect needs no request, but can miss the latest change. */
+export async function listBackups(me: Catbird, { cached = false }: { cached?: boolean } = {}): Promise<BackupList> {
+  const { backups, quota } = await (cached ? me.link.call('getBackups', {}) : fetchBackups(me))
   const own = await readOwn(me)
   return {
     backups: backups.map(({ backupId: id, deviceId, updatedAt, expiresAt, size }) => {
@@ -34,7 +35,7 @@ export async function startBackup(me: Catbird, code: string, { shown = code }: {
     const earlier = await readOwn(me)
     const own = await create(me, code)
     if (earlier) {
-      const { backups } = await me.link.call('getBackups', {})
+      const { backups } = await fetchBackups(me)
       const isOwn = (id: string) => backups.some(view => view.backupId === id && view.deviceId === me.deviceId)
       own.replaces = (earlier.replaces ?? []).filter(({ id }) => opens(code, earlier) || isOwn(id))
       if (!hasConflict(earlier)) own.replaces.push({ id: earlier.id, revision: earlier.revision })

@@ -21,7 +21,8 @@ import { ReceiveHistory } from './Transfer.js'
 function useUndecided(status?: BackupStatus | 'off') {
   const { me } = useSession()
   const isOpen = usePreference(useShell().account, 'backupOffered') !== 'done' && status === 'off'
-  const { value } = useLoaded(async () => (isOpen && me.online ? listBackups(me) : undefined), [me, me.online, isOpen])
+  const load = async () => (isOpen && me.online ? listBackups(me, { cached: true }) : undefined)
+  const { value } = useLoaded(load, [me, me.online, isOpen])
   return isOpen ? value : undefined
 }
 
