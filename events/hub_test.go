@@ -270,6 +270,7 @@ type brokenChannels struct{}
 func (brokenChannels) Publish(context.Context, []string, [][]byte) (bool, error) {
 	return false, errors.New("no connection")
 }
+func (brokenChannels) Up() bool                                          { return true }
 func (brokenChannels) NoReceivers(context.Context, []string) bool        { return false }
 func (brokenChannels) Join(context.Context, []string) error              { return nil }
 func (brokenChannels) Leave(context.Context, []string)                   {}

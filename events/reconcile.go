@@ -17,6 +17,10 @@ const (
 	compareInterval = 5 * time.Minute
 	// minCompareInterval limits comparisons after losses.
 	minCompareInterval = time.Second
+	// pollInterval is the time between two comparisons while the channels are unreachable.
+	pollInterval = 5 * time.Second
+	// pollRest lengthens that time to a multiple of what a comparison takes, to spare the database.
+	pollRest = 20
 	// readTimeout limits one query.
 	readTimeout = 5 * time.Second
 )
@@ -55,6 +59,8 @@ func (t *tasks) compare(c *convo) {
 func (h *Hub) reconcileLoop(ctx context.Context) {
 	periodic := time.NewTicker(compareInterval)
 	defer periodic.Stop()
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
 	var compared time.Time // when all subscriptions were last compared
 	for {
 		t, wait := h.takeTasks(time.Since(compared) >= minCompareInterval)
@@ -65,6 +71,7 @@ func (h *Hub) reconcileLoop(ctx context.Context) {
 		if t.compareAll {
 			compared = time.Now()
 			h.compareAccounts(ctx)
+			poll.Reset(min(max(pollInterval, pollRest*time.Since(compared)), compareInterval))
 		}
 		if len(t.behind) > 0 {
 			convos := make([]string, len(t.behind))
@@ -82,6 +89,10 @@ func (h *Hub) reconcileLoop(ctx context.Context) {
 		case <-timer.C:
 		case <-periodic.C:
 			h.compareAll()
+		case <-poll.C:
+			if h.cfg.Channels != nil && !h.cfg.Channels.Up() {
+				h.compareAll()
+			}
 		}
 		timer.Stop()
 	}

@@ -70,3 +70,24 @@ func TestWriteWithAnUnknownOutcomeIsAnnounced(t *testing.T) {
 		wantEvents(t, a, "convo changed:7")
 	})
 }
+
+type unreachableChannels struct{ brokenChannels }
+
+func (unreachableChannels) Up() bool { return false }
+
+func TestWritesOfOtherNodesArriveWithoutChannels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, a := newEnvWith(t, unreachableChannels{}), &fakeConn{}
+		defer e.stop()
+		defer e.subscribe(alice, a).Close()
+		e.db.write()
+		time.Sleep(6 * time.Second)
+		wantEvents(t, a, "ready convo changed:6")
+		reads := e.db.reads
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if n := e.db.reads - reads; n > 12 {
+			t.Errorf("%d comparisons with the database in a minute, want at most 12", n)
+		}
+	})
+}

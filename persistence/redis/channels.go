@@ -50,6 +50,9 @@ func NewChannels(client *Client, label string) *Channels {
 
 func channelPrefix(label string) string { return label + ":events:" }
 
+// Up reports whether Redis is considered reachable.
+func (c *Channels) Up() bool { return c.client.Up() }
+
 // Publish sends one message to each channel, in order. received reports whether any channel had a
 // receiver.
 func (c *Channels) Publish(ctx context.Context, channels []string, messages [][]byte) (received bool, err error) {
