@@ -234,6 +234,7 @@ func TestFindings(t *testing.T) {
 		"note access: The service is public, although":     checkAccess(false, 5, nil),
 		"problem access: The settings make the service":    checkAccess(false, 5, private),
 		"problem health: The database does not respond":    checkHealth(admin.Checks{Database: "unhealthy"})[0],
+		"note health: The database works, but there is no": checkHealth(admin.Checks{Files: "not configured"})[0],
 		"problem health: The server reports: b: fix it.":   checkHealth(admin.Checks{Problems: "a\nb: fix it"})[1],
 	} {
 		if !strings.HasPrefix(line(got), want) {

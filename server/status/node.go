@@ -32,10 +32,14 @@ func checkHealth(c admin.Checks) (found []Finding) {
 		f.topic = strings.Join(strings.FieldsFunc(subject, func(r rune) bool { return !unicode.IsLetter(r) }), " ")
 		found = append(found, f)
 	}
-	if found == nil {
-		return []Finding{ok("health", "The database and the store for files work.")}
+	switch {
+	case found != nil:
+		return found
+	case c.Files == "not configured":
+		return []Finding{note("health", "The database works, but there is no store for files, so nobody can send one or back up messages.").
+			advise("To change that, see docs/attachments.md.")}
 	}
-	return found
+	return []Finding{ok("health", "The database and the store for files work.")}
 }
 
 func checkDisk(d *admin.Disk) []Finding {
