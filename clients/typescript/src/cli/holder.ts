@@ -80,8 +80,9 @@ export class Holder {
     for (const socket of this.#watchers) socket.destroy()
     await Promise.race([closed.then(() => this.#clearing), sleep(LINGER_MS, undefined, { ref: false })])
     for (const socket of this.#sockets) socket.destroy()
+    // `info.unsent` lags while a conversation imports shared history. A client that has closed itself cannot count.
+    const unsent = await this.me.countUnsent().catch(() => 0)
     await this.me.close()
-    const unsent = this.me.conversations().reduce((sum, { info }) => sum + (info.unsent ?? 0), 0)
     if (unsent > 0 && !this.me.deviceRemoved)
       warn(`unsent messages in the outbox: ${String(unsent)}. To send them, run catbird serve`)
   }
