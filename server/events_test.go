@@ -158,8 +158,7 @@ func expectMessages(t *testing.T, s *harness.Subscriber, log []catbird.Message) 
 	}
 }
 
-// Messages stored during a Redis outage are announced when Redis recovers. Until then, only
-// subscribers on the node that stored them receive them.
+// Messages stored during a Redis outage are announced on all nodes, during the outage or when it ends.
 func TestEventsAfterRedisOutage(t *testing.T) {
 	redis, err := url.Parse(servers.Redis(t))
 	if err != nil {
@@ -175,20 +174,25 @@ func TestEventsAfterRedisOutage(t *testing.T) {
 	for _, s := range subscribers {
 		s.Await(catbird.EventMessage)
 	}
-	proxy.Cut()
-	missed := send(t, writer, g, "missed")
-	proxy.Restore()
-	for _, s := range subscribers {
-		for {
-			e, ok := s.Next()
-			if !ok {
-				t.Fatal("the connection has ended")
-			}
-			if e.LastSeq == missed.Seq || e.Kind == catbird.EventMessage && e.Message.Seq == missed.Seq {
-				break
+	announced := func(seq int64) {
+		t.Helper()
+		for _, s := range subscribers {
+			for {
+				e, ok := s.Next()
+				if !ok {
+					t.Fatal("the connection has ended")
+				}
+				if e.LastSeq == seq || e.Kind == catbird.EventMessage && e.Message.Seq == seq {
+					break
+				}
 			}
 		}
 	}
+	proxy.Cut()
+	announced(send(t, writer, g, "during").Seq)
+	missed := send(t, writer, g, "missed")
+	proxy.Restore()
+	announced(missed.Seq)
 	after := send(t, writer, g, "after")
 	for _, s := range subscribers {
 		if e := s.Await(catbird.EventMessage); e.Message.Seq != after.Seq {
