@@ -1,6 +1,7 @@
 import type { Events } from '../api/methods.gen.js'
 import { RESPONSE_TIMEOUT_MS } from '../api/probe.js'
 import { backoff, Deferred } from '../base/async.js'
+import { hasCode } from '../base/errors.js'
 import type { WorkerContext } from './context.js'
 
 type Payload<K extends keyof Events> = Events[K] extends Record<string, never> ? unknown : Events[K]
@@ -60,7 +61,10 @@ export class Subscription {
   async #token(isOpening: boolean): Promise<string> {
     const { api, registration } = this.context
     const isDirect = isOpening && !registration.hasRemovals
-    const token = isDirect && (await api.session.subscriptionToken().catch(() => undefined))
+    const onFailure = (error: unknown) => {
+      if (hasCode(error, 'TokenUnavailable')) throw error // The request would only call token() again.
+    }
+    const token = isDirect && (await api.session.subscriptionToken().catch(onFailure))
     if (token) return token
     api.session.noteSubscription()
     await registration.check(isDirect ? 1 : 2)
