@@ -121,7 +121,10 @@ func (s *chatServer) controlNode(ctx context.Context, node, action string) (err 
 	defer s.control.Unlock()
 	switch action {
 	case "stop":
-		_, err = s.cluster.Stop(ctx, node)
+		var n *harness.Node
+		if n, err = s.cluster.Stop(ctx, node); err != nil && n != nil {
+			err = fmt.Errorf("%w. The end of its log:\n%s", err, n.LastLines())
+		}
 	case "kill":
 		_, err = s.cluster.Kill(node)
 	case "start":
