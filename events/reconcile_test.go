@@ -83,10 +83,14 @@ func TestWritesOfOtherNodesArriveWithoutChannels(t *testing.T) {
 		e.db.write()
 		time.Sleep(6 * time.Second)
 		wantEvents(t, a, "ready convo changed:6")
-		reads := e.db.reads
+		reads := func() int {
+			e.db.mu.Lock()
+			defer e.db.mu.Unlock()
+			return e.db.reads
+		}
+		before := reads()
 		time.Sleep(time.Minute)
-		synctest.Wait()
-		if n := e.db.reads - reads; n > 12 {
+		if n := reads() - before; n > 12 {
 			t.Errorf("%d comparisons with the database in a minute, want at most 12", n)
 		}
 	})
