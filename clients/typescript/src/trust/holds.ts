@@ -242,9 +242,10 @@ export class Holds {
     for (let next; (next = decided.sort((a, b) => b.seq - a.seq).pop());) {
       const { hold, verdict } = next
       const { proofSince, ...message } = await this.#first(hold)
-      // Without a roster, the device could not check the role when it read the message.
+      // Without a roster, the device could not check the role when it read the message. It may have ended since.
       const isUnchecked = hold.dormant !== undefined || proofSince !== undefined
-      if (isUnchecked && !this.guard.upholdsAdmin(message.sender)) delete message.byAdmin
+      const wasAdmin = state.current.formerAdmins?.some(([did]) => did === message.sender)
+      if (isUnchecked && !wasAdmin && !this.guard.upholdsAdmin(message.sender)) delete message.byAdmin
       const isGenuine = verdict === 'current' || verdict === 'retired'
       const isValid = isGenuine && this.writers.counts(message.sender, proofSince)
       const left = hold.dormant ? Infinity : hold.since + MAX_HOLD_MS - Date.now()
