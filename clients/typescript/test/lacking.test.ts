@@ -60,6 +60,7 @@ test('an outdated backup shows its name, but is no basis for a change', async t 
   await restore(phone)
   assert.deepEqual([chat.info.name, chat.info.profileMissing], ['Climbing', true])
   await assert.rejects(chat.setProfile({ description: 'Tuesdays' }), { code: 'ProfileMissing' })
+  await assert.rejects(chat.shareHistory([bob.did]), { code: 'ProfileMissing', temporary: true })
   await chat.setProfile({ name: 'Running', description: '', picture: PICTURE })
   await showsProfile(await open(t, bob.options), id, 'Running', '')
 })

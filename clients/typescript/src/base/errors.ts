@@ -20,7 +20,7 @@ export type ClientErrorCode =
   | 'PdsTooOld' // OAuth needs version 0.5.1 or later of the account's PDS. Signing in again does not help.
   | 'PictureUnreadable' // A picture cannot be decoded here, so its metadata cannot be removed. Let the user send it as a file.
   | 'PlatformUnsupported' // The JavaScript runtime lacks an API. The message says what to install.
-  | 'ProfileMissing' // The device lacks the fields that `setProfile()` would keep. Try later, or pass all three.
+  | 'ProfileMissing' // The device lacks the group's profile. Try later, or pass all three fields to `setProfile()`.
   | 'PushEnded' // The push service has ended the subscription, and `subscribeInBrowser` got no other. Get a new endpoint.
   | 'PushNotRenewed' // `renewPush` has failed. The earlier subscription stays.
   | 'QueueFull' // Too many changes or calls wait. Let earlier ones finish.

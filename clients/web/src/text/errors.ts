@@ -54,6 +54,7 @@ const generalTexts = (): Partial<Record<string, string>> => ({
   NotAccepted: t('Accept the invitation first.'),
   NotAuthorized: t('You are not allowed to do that.'),
   NotMember: t('You are no longer a member of this conversation.'),
+  ProfileMissing: t('That did not work. Try again later.'),
   QuotaExceeded: t('There is no room for this on the server.'),
   TargetNotMember: t('This account is not a member.'),
   TimedOut: t('That did not work. Try again later.'),
