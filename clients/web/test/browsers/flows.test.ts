@@ -112,7 +112,7 @@ async function runFlows(t: TestContext, engine: string, driver: Driver): Promise
 
   await flow('create a group', async () => {
     await user.clicks('^New group$')
-    await user.types('dialog input:not([placeholder])', 'Climbing')
+    await user.types('dialog .field input:not([placeholder])', 'Climbing')
     await user.types('dialog [placeholder]', bobAccount.handle)
     await user.clicks('^Create group$')
     await user.sees('.chat-header', 'Climbing')
