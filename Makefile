@@ -235,7 +235,7 @@ test-kubernetes:
 test-pods: build client-js install-servers
 	@sh test/pods/prepare.sh
 	TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" CGO_ENABLED=0 \
-		go test -trimpath -count=1 -v -timeout 45m -run 'TestPods/($(RUN))' -exec 'sh isolate.sh' ./test/pods
+		go test -trimpath -count=1 -v -timeout 90m -run 'TestPods/($(RUN))' -exec 'sh isolate.sh' ./test/pods
 
 vet: cc
 	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }

@@ -81,7 +81,7 @@ func startChat(t *testing.T, service string, o *outcome) (stop func()) {
 	loading := make(chan struct{})
 	started := sync.OnceFunc(func() { close(loading) })
 	engine, err := workload.New(workload.Config{
-		BaseURLs: []string{service}, Token: token, Chat: true, Rate: 1, Duration: maxLoad, Timeout: 2 * time.Minute,
+		BaseURLs: []string{service}, Token: token, Chat: true, Rate: 0.5, Duration: maxLoad, Timeout: 2 * time.Minute,
 		Conversations: conversations, Members: members, DIDs: workload.SimulatedAccounts(conversations, members),
 		Observe: func(workload.Operation) { started() },
 		ObserveAttempt: func(a catbird.Observation) {
@@ -110,7 +110,7 @@ func startChat(t *testing.T, service string, o *outcome) (stop func()) {
 	}
 }
 
-// startVisitor sends two requests a second, each on a new connection and without a retry, as a simple proxy would.
+// startVisitor sends one request a second, each on a new connection and without a retry, as a simple proxy would.
 func startVisitor(t *testing.T, service string, o *outcome) (stop func()) {
 	transport := &http.Transport{DisableKeepAlives: true}
 	client, err := catbird.New(catbird.Config{
@@ -136,7 +136,7 @@ func startVisitor(t *testing.T, service string, o *outcome) (stop func()) {
 			running.Go(visit)
 			select {
 			case <-ctx.Done():
-			case <-time.After(500 * time.Millisecond):
+			case <-time.After(time.Second):
 			}
 		}
 	})

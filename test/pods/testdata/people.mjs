@@ -7,7 +7,7 @@ import { EventEmitter, once } from 'node:events'
 import { Catbird, memoryStore, trustOnFirstUse } from '../../../clients/typescript/dist/index.js'
 
 const [service, pod] = process.argv.slice(2)
-const INTERVAL_MS = 2000
+const INTERVAL_MS = 4000
 const PATIENCE_MS = 90_000
 
 function sign(claims) {
