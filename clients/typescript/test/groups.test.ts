@@ -281,7 +281,7 @@ test('the others go on after a commit that nobody can process, and an admin remo
 })
 
 test('messages that nobody can decrypt do not keep the others from sending', long, async t => {
-  const { bob, aliceChat, bobChat, id } = await pair(t)
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
   await bobChat.send('one')
   type Page = { messages: { ciphertext: { $bytes: string } }[] }
   const junk = fromBase64(
@@ -298,10 +298,13 @@ test('messages that nobody can decrypt do not keep the others from sending', lon
         .catch(String)
     }
   })()
-  for (const text of ['two', 'three', 'four']) await aliceChat.send(text)
-  done = true
-  await attack
-  assert(aliceChat.info.gaps.some(gap => gap.reason === 'undecryptable'))
+  try {
+    await until(alice, 'change', () => aliceChat.info.gaps.some(gap => gap.reason === 'undecryptable'))
+    for (const text of ['two', 'three', 'four']) await aliceChat.send(text)
+  } finally {
+    done = true
+    await attack
+  }
 })
 
 test('in a broken plain conversation, removal works and a replacement can leave accounts out', async t => {
