@@ -2,6 +2,7 @@
 // Each engine records a voice note from its made-up microphone, and plays those of all three.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -53,8 +54,10 @@ async function startLoudspeaker(t: TestContext): Promise<void> {
     env,
     stdio: 'ignore',
   })
-  t.after(() => {
+  const exited = once(server, 'exit')
+  t.after(async () => {
     server.kill()
+    await exited
     rmSync(home, { recursive: true, force: true })
   })
   await eventually('the sound server', () => existsSync(socket))
