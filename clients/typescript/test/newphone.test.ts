@@ -13,6 +13,7 @@ import {
   open,
   pair,
   reaches,
+  texts,
   unreachable,
   until,
   withoutPastStates,
@@ -93,6 +94,26 @@ test('a new phone takes the members and admins that its account has never seen, 
   const named = timeline.entries.flatMap(entry => (entry.kind === 'joined' && entry.beforeDevice ? [entry.did] : []))
   timeline.close()
   assert.deepEqual(named.toSorted(), [carol.did, dave.did].sort())
+})
+
+test('a device with an old welcome asks nothing on its way to the state of the bookmark', async t => {
+  const { aliceChat, bobChat, bob, id } = await pair(t)
+  const [carol, dave] = await Promise.all([open(t), open(t)])
+  await carol.close()
+  await aliceChat.add(carol.did)
+  await aliceChat.send('welcome') // Reading it starts the roster, before the commits that follow.
+  await aliceChat.appoint(bob.did)
+  await aliceChat.leave()
+  await bobChat.add(dave.did)
+  const phone = await open(t, { did: carol.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, id)
+  await phoneChat.send('from the phone')
+  await phone.signOut() // The bookmark is stored by now.
+
+  const { chat, questions } = await newPhone(t, carol, id, carol.options)
+  await texts(chat, 'from the phone')
+  await chat.send('from the laptop')
+  assert.deepEqual([questions, chat.info.admins], [[], [bob.did]])
 })
 
 test('a signer who cannot be looked up grants nothing, until the lookup answers', async t => {

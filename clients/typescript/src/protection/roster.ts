@@ -70,6 +70,12 @@ export const hasStarted = ({ granted }: Roster) => granted.length > 0
 /** Returns what the state grants without proof. */
 export const unconfirmedIn = ({ state, granted }: Roster) => minus(state, granted)
 
+/** Returns the unconfirmed grants that a bookmark can prove. */
+export function provableIn(roster: Roster): Grant[] {
+  const removed = roster.removed.map(old => old.grant)
+  return minus(unconfirmedIn(roster), removed)
+}
+
 /** Returns the accounts to which the device must encrypt nothing. */
 export function unprovenAmong({ granted }: Roster, accounts: string[]): string[] {
   const proven = new Set(granted)

@@ -9,7 +9,7 @@ import { accepted, isVacant, startFrom, type Seed } from '../protection/seed.js'
 import { DIRECT_POLICY } from '../protection/pair.js'
 import { matchProfile, type EncodedProfile } from '../protection/profile.js'
 import { retrace, type Path } from '../protection/retrace.js'
-import { hasStarted, unconfirmedIn, type Happening } from '../protection/roster.js'
+import { hasStarted, provableIn, type Happening } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
 import { inheritsFrom, linkState, noteInheritance } from '../state/chain.js'
 import { listedIn } from '../state/info.js'
@@ -20,7 +20,7 @@ import { hasBasis, isNeverPlain, isUndecided, rosterIn } from '../state/standing
 import type { State } from '../state/state.js'
 import { noteTurnover } from '../state/turnover.js'
 import type { TaskContext } from '../messages/taskcontext.js'
-import { NOTHING_VOUCHED, recorded } from './events.js'
+import { fromBookmark, NOTHING_VOUCHED, recorded } from './events.js'
 import { Paths } from './paths.js'
 import type { Predecessor } from './predecessor.js'
 import type { Trust } from './trust.js'
@@ -256,10 +256,9 @@ export class Starts {
     const roster = this.#roster
     const event = { kind: 'bookmark', grants: vouched, former: vouchedIn?.former } as const
     // The first event starts the roster in the state where the device joined. The second adds the later grants.
-    const events: Happening[] = hasStarted(roster) ? [] : [event, event]
-    if (hasStarted(roster) && both(vouched, this.#provable).length > 0) events.push(event)
+    const events: Happening[] = hasStarted(roster) ? fromBookmark(current, roster) : [event, event]
     // The path's grants apply only once. In `vouched`, they would count again after their signer's removal.
-    const gained = path ? minus(both(retrace(vouched, path, roster, this.#self), this.#provable), vouched) : []
+    const gained = path ? minus(both(retrace(vouched, path, roster, this.#self), provableIn(roster)), vouched) : []
     if (gained.length > 0) events.push({ kind: 'bookmark', grants: gained })
     const added = membersIn(gained)
     const named = added.length > 0 && noteTurnover({ added, left: [], isRetraced: true })
@@ -268,17 +267,8 @@ export class Starts {
 
   async #fetchPath(): Promise<Path | undefined> {
     const { group, rosterLog, vouched = [], vouchedIn } = this.state.current
-    if (!group || !vouchedIn || minus(this.#provable, vouched).length === 0) return undefined
+    if (!group || !vouchedIn || minus(provableIn(this.#roster), vouched).length === 0) return undefined
     return this.#paths.fetch(vouchedIn, group.epoch, rosterLog?.rejoinedAt)
-  }
-
-  /** The unconfirmed grants that a bookmark can prove. */
-  get #provable(): Grant[] {
-    const roster = this.#roster
-    return minus(
-      unconfirmedIn(roster),
-      roster.removed.map(old => old.grant),
-    )
   }
 
   /** Reports whether the inviter's key is rejected. Returns undefined while the lookup may still answer. */

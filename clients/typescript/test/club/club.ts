@@ -27,7 +27,9 @@ export class Club {
 
   /** Returns somebody who has signed in once, and is in no group. */
   async signUp(): Promise<Person> {
-    const person = { name: `p${this.people.length}`, did: newDid(), devices: [], groups: new Map(), awayUntil: 0 }
+    // The server chooses among founders by their DIDs, so their order must be the same in every run.
+    const did = newDid().replace(/:\w{3}(?=\w+$)/, `:${String(this.people.length).padStart(3, '0')}`)
+    const person = { name: `p${this.people.length}`, did, devices: [], groups: new Map(), awayUntil: 0 }
     this.people.push(person)
     await this.visit(person, undefined, this.install(person))
     return person
