@@ -26,7 +26,7 @@ func expectReadiness(t *testing.T, n *harness.Node, want int) {
 func TestDrainSparesTheLastNodeAndCanBeUndone(t *testing.T) {
 	nodes := harness.StartCluster(t, servers.Redis(t), harness.Postgres(servers.Postgres(t)), "a", "b")
 	a, b := nodes[0], nodes[1]
-	load := harness.StartLoad(t, workload.Config{BaseURLs: []string{a.URL, b.URL}, Conversations: 24, Members: 2, Rate: 50})
+	load := harness.StartLoad(t, workload.Config{BaseURLs: []string{a.URL, b.URL}, Conversations: 24, Members: 2, Clients: 2, ThinkTime: 20 * time.Millisecond})
 	load.AwaitMore(t, 50)
 
 	runAt(t, a, "drain b", exitOK, "b is leaving")
