@@ -88,7 +88,7 @@ func (c *devCmd) config() config.Config {
 		cfg.Auth.JWTSecret = config.NewSecret()
 	}
 	cfg.Limits.RateRPS = 0
-	cfg.Drain.Timeout = 5 * time.Second
+	cfg.Drain.Timeout = 10 * time.Second
 	cfg.Log = config.Log{Level: c.Level, Format: "text"}
 	return cfg
 }

@@ -121,10 +121,7 @@ func (s *chatServer) controlNode(ctx context.Context, node, action string) (err 
 	defer s.control.Unlock()
 	switch action {
 	case "stop":
-		var n *harness.Node
-		if n, err = s.cluster.Stop(ctx, node); err != nil && n != nil {
-			err = fmt.Errorf("%w. The end of its log:\n%s", err, n.LastLines())
-		}
+		_, err = s.cluster.Stop(ctx, node)
 	case "kill":
 		_, err = s.cluster.Kill(node)
 	case "start":

@@ -38,7 +38,7 @@ func startCluster(ctx context.Context, f *flags, out io.Writer) (*cluster, error
 	c := &cluster{ports: map[string][]string{}, addresses: map[string]addresses{}, tokenKey: rand.Text() + rand.Text(), adminKey: config.NewSecret().Reveal()}
 	env := []string{
 		"DATA_DIR=" + filepath.Join(f.Data, "data"), "SERVER_HOST=" + f.Host, "INTERNAL_HOST=127.0.0.1", "CLUSTER_SECRET=" + c.adminKey,
-		"ENABLE_ACTOR_SYSTEM=true", "LEASE_TTL=" + f.Lease.String(), "DRAIN_TIMEOUT=5s", "REMOVE_POLICY=member", "RATE_LIMIT_RPS=0",
+		"ENABLE_ACTOR_SYSTEM=true", "LEASE_TTL=" + f.Lease.String(), "DRAIN_TIMEOUT=10s", "REMOVE_POLICY=member", "RATE_LIMIT_RPS=0",
 		// Tokens can be used again, so that the printed requests can be pasted more than once.
 		"DEV_TOKENS=true", "JWT_SECRET=" + c.tokenKey, "ENFORCE_LXM=false", "ENFORCE_JTI=false",
 		"LOG_LEVEL=warn,app=info,cluster=info",

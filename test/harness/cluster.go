@@ -236,7 +236,7 @@ func (c *Cluster) Stop(ctx context.Context, name string) (*Node, error) {
 	}
 	c.remove(name)
 	if err == nil && n.exitCode != 0 {
-		err = &ExitError{Name: name, Code: n.exitCode}
+		err = fmt.Errorf("%w. The end of its log:\n%s", &ExitError{Name: name, Code: n.exitCode}, n.LastLines())
 	}
 	return n, err
 }
