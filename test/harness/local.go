@@ -79,7 +79,8 @@ func (l *localRunner) signal(sig syscall.Signal) error {
 	case syscall.SIGTERM:
 		go l.stop.Do(func() {
 			code := 0
-			if l.node.Server.Stop(context.Background()) != nil {
+			if err := l.node.Server.Stop(context.Background()); err != nil {
+				l.node.log([]byte(err.Error() + "\n")) // as the program does
 				code = 1
 			}
 			l.node.end(code)
