@@ -1,5 +1,5 @@
-# `make lint` runs golangci-lint with this file, through tools/lint/run.sh. The script reports
-# findings only in files that commit 21f0b9e does not have, including tests.
+# `make lint` runs golangci-lint with this file, through tools/lint/run.sh. In the files that commit
+# 21f0b9e already has, the script reports only the findings of the basic linters.
 version: "2"
 run:
   timeout: 30m

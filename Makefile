@@ -25,7 +25,7 @@ GOTESTFLAGS := -race -tags=nomsgpack "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(
 TOOLFLAGS   := "-gcflags=all=-dwarf=false -l" -gcflags=std=
 PACKAGES     = $(patsubst catbird/%,./%,$(shell go list ./...))
 
-.PHONY: help run build test test-long test-chart vet lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
+.PHONY: help run build test test-long test-chart lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
 help:
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -54,7 +54,7 @@ install: ## Build the server with the chat app, and install or upgrade it on thi
 		$(foreach v,$(sort $(SETTINGS)),'$(v)=$(subst ','\'',$(value $(v)))')
 
 # Each test states its own tier: see test/tier and clients/typescript/tiers.js.
-test test-more test-web test-chart lint-go lint-typescript: export GOGC = 400
+test test-more-code test-web test-chart lint-go lint-typescript: export GOGC = 400
 test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
 	@$(SERVERS) $(MAKE) -sj2 test-client-core test-packages
 
@@ -222,9 +222,8 @@ test-bench: cc web demo
 	@BRIEF=1 NEED_CHROMIUM=1 $(NPM) run --silent bench
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
-test-chart: cc $(TOOLS)/staticcheck
-	cd charts/test && export GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' && \
-		go vet ./... && ../../$(TOOLS)/staticcheck ./... && go test -vet=off -short -count=1 ./...
+test-chart: cc
+	cd charts/test && GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' go test -vet=off -short -count=1 ./...
 
 .PHONY: test-kubernetes
 # TEST_KUBERNETES can name a directory with the programs of the control plane.
@@ -237,16 +236,11 @@ test-pods: build client-js install-servers
 	TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" CGO_ENABLED=0 \
 		go test -trimpath -count=1 -v -timeout 90m -run 'TestPods/($(RUN))' -exec 'sh isolate.sh' ./test/pods
 
-vet: cc
-	@out="$$(gofmt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
-	go vet $(GOTESTFLAGS) ./...
-
-lint: lint-go lint-typescript ## Run gofmt, go vet, staticcheck, gofumpt, golangci-lint, the TypeScript compiler, Prettier and ESLint
+lint: lint-go lint-typescript ## Run golangci-lint, the TypeScript compiler, Prettier and ESLint
 
 .PHONY: lint-go lint-typescript
-lint-go: vet tools
-	GOFLAGS='$(GOTESTFLAGS)' $(TOOLS)/staticcheck ./...
-	@out="$$($(TOOLS)/gofumpt -l $$(git ls-files '*.go'))"; test -z "$$out" || { echo "not formatted (make fmt):"; echo "$$out"; exit 1; }
+lint-go: cc tools
+	$(TOOLS)/golangci-lint fmt --diff $$(git ls-files '*.go')
 	GOFLAGS='$(TOOLFLAGS)' LINT_GOFLAGS='$(GOTESTFLAGS)' sh tools/lint/run.sh golangci
 
 lint-typescript: client
@@ -254,8 +248,8 @@ lint-typescript: client
 	@$(WEB) run --silent lint
 	sh tools/lint/run.sh eslint
 
-fmt: $(TOOLS)/gofumpt ## Format the code
-	$(TOOLS)/gofumpt -w $$(git ls-files '*.go')
+fmt: tools ## Format the code
+	$(TOOLS)/golangci-lint fmt $$(git ls-files '*.go')
 
 bench: ## Run the benchmarks of docs/performance.md (FIGURES="send-many ring": only those; BASE=commit: compare with that commit)
 	go run ./test/bench $(if $(BASE),--base=$(BASE)) $(FIGURES)
@@ -329,9 +323,6 @@ version:
 clean: ## Remove build artifacts
 	rm -rf $(BIN) $(TOOLS) dist coverage.out tools/lint/node_modules tools/site/dist tools/site/node_modules $(foreach p,typescript web,$(addprefix clients/$(p)/,build dist node_modules))
 
-# The tools have a separate module, so that the service does not depend on them.
-tools: $(TOOLS)/staticcheck $(TOOLS)/gofumpt
-
-$(TOOLS)/staticcheck $(TOOLS)/gofumpt: tools/lint/go.mod tools/lint/go.sum
-	go -C tools/lint build $(TOOLFLAGS) -o $(CURDIR)/$(TOOLS)/ tool
-	@touch $(TOOLS)/staticcheck $(TOOLS)/gofumpt
+# The linter has a separate module, so that the service does not depend on it.
+tools:
+	go -C tools/lint build $(TOOLFLAGS) -ldflags='-s -w' -o $(CURDIR)/$(TOOLS)/ tool

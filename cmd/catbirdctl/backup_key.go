@@ -14,8 +14,8 @@ type backupKeyCmd struct {
 
 // Run writes a new secret key in the format of age-keygen, and prints its public key.
 func (c *backupKeyCmd) Run(t *tool) error {
-	//lint:ignore SA1019 A post-quantum public key has about 2,000 characters, too many for a setting that people copy.
-	key, err := age.GenerateX25519Identity() //nolint:staticcheck // see above
+	//nolint:staticcheck // A post-quantum public key has about 2,000 characters, too many for a setting that people copy.
+	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
 	}

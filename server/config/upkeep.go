@@ -83,8 +83,8 @@ func (b *Backups) Recipient() (age.Recipient, error) {
 	if strings.Contains(strings.ToUpper(b.PublicKey), "AGE-SECRET-KEY") {
 		return nil, errors.New("BACKUP_PUBLIC_KEY: is the secret key, which must not stay on this machine; use the public key, age1…")
 	}
-	//lint:ignore SA1019 Both X25519 and post-quantum keys are valid.
-	found, err := age.ParseRecipients(strings.NewReader(b.PublicKey)) //nolint:staticcheck // see above
+	//nolint:staticcheck // Both X25519 and post-quantum keys are valid.
+	found, err := age.ParseRecipients(strings.NewReader(b.PublicKey))
 	if err != nil || len(found) != 1 {
 		return nil, errors.New("BACKUP_PUBLIC_KEY: is not a public key of the form age1…; catbirdctl backup-key creates one")
 	}

@@ -21,8 +21,8 @@ import (
 
 // makeNightly has a release make a nightly backup in dir, and copy it into a bucket.
 func makeNightly(t *testing.T, program, dataDir, dir string, shareFiles bool) (*fakes3.Bucket, *age.X25519Identity) {
-	//lint:ignore SA1019 This is the kind of key that catbirdctl backup-key creates.
-	bucket, key := fakes3.Start(t), must(age.GenerateX25519Identity()) //nolint:staticcheck // see above
+	//nolint:staticcheck // This is the kind of key that catbirdctl backup-key creates.
+	bucket, key := fakes3.Start(t), must(age.GenerateX25519Identity())
 	for name, value := range map[string]string{
 		"BACKUP_DIR": dir, "SERVICE_DOMAIN": "chat.test", "BACKUP_PUBLIC_KEY": key.Recipient().String(), "BACKUP_SHARE_FILES": strconv.FormatBool(shareFiles),
 		"BACKUP_S3_BUCKET": fakes3.Name, "BACKUP_S3_ENDPOINT": bucket.URL, "BACKUP_S3_ACCESS_KEY_ID": "id", "BACKUP_S3_SECRET_ACCESS_KEY": "secret",

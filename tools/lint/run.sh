@@ -1,8 +1,8 @@
 #!/bin/sh
-# Runs golangci-lint and ESLint on the files that the baseline commit does not have, including files
-# that are not yet added to git. It installs the pinned linters first.
+# Runs a linter for make lint. All its rules apply to the files that the baseline commit does not have,
+# including files that are not yet added to git.
 #
-# Usage: run.sh [golangci] [eslint]   (default: both)
+# Usage: run.sh golangci|eslint
 #
 # LINT_GOFLAGS holds the flags with which golangci-lint compiles the main module. make passes those
 # of the tests, so that nothing is compiled twice.
@@ -32,30 +32,21 @@ files() {
   git -c core.quotePath=false log --reverse --format= --name-status --find-renames --diff-filter=R "$baseline..HEAD"
 } | awk -F '\t' 'NF == 1 { old[$1]; print } NF == 3 && $2 in old { old[$3]; print $3 }' >"$work/baseline"
 
-# new_files is like files, but leaves out the files of the baseline.
-new_files() {
-  sed -n "s|^$(git rev-parse --show-prefix)||p" "$work/baseline" >"$work/old"
-  files "$@" | grep -vxFf "$work/old" || [ $? = 1 ]
-}
-
-# lint_module lints the Go module in the current directory. golangci-lint analyzes whole packages,
-# and reports findings only in the files that a patch names.
+# lint_module lints the Go module in the current directory. In the files of the baseline, only the
+# findings of the compiler, go vet, staticcheck and unused count, without their optional rules.
 lint_module() {
-  set -- '*.go' ':(exclude,glob)**/testdata/**'
-  for nested in $(files '*/go.mod'); do set -- "$@" ":(exclude)${nested%go.mod}"; done
-  new_files "$@" >"$work/go"
-  [ -s "$work/go" ] || return 0
-  awk '{ print "--- /dev/null\n+++ b/" $0 "\n@@ -0,0 +1 @@\n+" }' "$work/go" >"$work/patch"
-  sed 's|^|./|; s|/[^/]*$||' "$work/go" | sort -u |
-    xargs "$root/.tools/golangci-lint" run --config "$root/.golangci.yaml" --new-from-patch "$work/patch" --whole-files
+  "$root/.tools/golangci-lint" run --config "$root/.golangci.yaml" --issues-exit-code=0 --uniq-by-line=false --show-stats=false \
+    --output.text.path="$work/found" --output.text.print-issued-lines=false ./... || return
+  awk -F : 'NR == FNR { old[$0]; next }
+    $1 in old && (!/\((typecheck|govet|staticcheck|unused)\)$/ || $4 ~ /^ (shadow|nilness|QF[0-9]+)$/) { next }
+    { print; found = 1 }
+    END { exit found }' "$work/baseline" "$work/found"
 }
 
 golangci() {
-  # Without inlining and debug information, the linter compiles much faster.
-  go -C tools/lint/golangci build '-gcflags=all=-dwarf=false -l' -gcflags=std= -ldflags='-s -w' -o "$root/.tools/" tool || return
   failed=0
   (GOFLAGS=${LINT_GOFLAGS:-${GOFLAGS:-}} && export GOFLAGS && lint_module) || failed=1
-  for module in $(files '*/go.mod'); do
+  for module in $(files '*/go.mod' ':!tools/lint'); do
     (cd "${module%go.mod}" && lint_module) || failed=1
   done
   return $failed
@@ -70,20 +61,15 @@ eslint() {
     cp tools/lint/package-lock.json tools/lint/node_modules/.installed
   fi
   set --
-  new_files '*.ts' '*.tsx' '*.mts' '*.cts' '*.js' '*.mjs' '*.cjs' >"$work/scripts"
+  files '*.ts' '*.tsx' '*.mts' '*.cts' '*.js' '*.mjs' '*.cjs' | grep -vxFf "$work/baseline" >"$work/scripts"
   while IFS= read -r file; do set -- "$@" "$file"; done <"$work/scripts"
-  [ $# = 0 ] || npm run --silent lint -- "$@"
+  npm run --silent lint -- "$@"
 }
 
-[ $# != 0 ] || set -- golangci eslint
-status=0
-for linter; do
-  case $linter in
-  golangci | eslint) "$linter" || status=1 ;;
-  *)
-    echo "unknown linter $linter: use golangci or eslint" >&2
-    exit 2
-    ;;
-  esac
-done
-exit $status
+case ${1:-} in
+golangci | eslint) "$1" ;;
+*)
+  echo "usage: run.sh golangci|eslint" >&2
+  exit 2
+  ;;
+esac
