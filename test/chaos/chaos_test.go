@@ -104,6 +104,7 @@ func TestNetworkFaultsWithoutNamespaces(t *testing.T) {
 }
 
 func TestPlannedChangesFailNoRequest(t *testing.T) {
+	tier.Long(t, "restarts and scales a cluster under load")
 	opt := shortRun(t)
 	opt.Planned = true
 	v, err := Run(t.Context(), opt)

@@ -125,7 +125,7 @@ test('the command sends to the chat that is meant, and accepts no invitation by 
   await catbird.ok('logout')
 })
 
-test('commands work side by side', async t => {
+test('commands work side by side', long, async t => {
   const { did, catbird, ann, chat } = await team(t)
   const sendAll = (all: string[]) => Promise.all(all.map(text => catbird.ok('send', 'Team', text)))
   const [alone, beside] = [numbered(20, 'alone'), numbered(20, 'beside')]
@@ -157,7 +157,7 @@ test('commands work side by side', async t => {
   assert.equal(await second.stop(), 0)
 })
 
-test('send fails while the server lacks the message, which then arrives once', async t => {
+test('send fails while the server lacks the message, which then arrives once', long, async t => {
   const { catbird, chat } = await team(t)
   const serve = catbird.start(t, 'serve', '--listen', '0')
   await serve.line()

@@ -330,7 +330,7 @@ test('with the setting off, nothing has a proof, nothing is shared, and an earli
   await assert.rejects((await alice.direct(bob.did)).setProfile({ history: true }), { code: 'NotAuthorized' })
 })
 
-test('letIn() does not wait for the share, and sixty who are let in together cause one', async t => {
+test('letIn() does not wait for the share, and sixty who are let in together cause one', long, async t => {
   const uploads = new Deferred()
   let created = 0
   const slow: typeof fetch = async (url, init) => {

@@ -1,3 +1,4 @@
+// tier: long, slow
 // The service worker shows what a push carries, and keeps its place in the log also when the browser stops it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // The whole way of a notification: the server pushes to a service on loopback, whose payload Chromium receives.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,3 +1,4 @@
+// tier: long, slow
 // Walks through the app on a phone, and checks each screen in two made-up languages, in Japanese, and in German, also at 360 px and 200%.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

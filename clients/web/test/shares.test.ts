@@ -1,3 +1,4 @@
+// tier: long, slow
 // Earlier messages for new members and new devices.
 import { newPoll } from '@catbird/client'
 import assert from 'node:assert/strict'

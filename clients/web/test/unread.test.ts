@@ -1,3 +1,4 @@
+// tier: long, slow
 // Where an open conversation stands after messages that the user has not watched arriving.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

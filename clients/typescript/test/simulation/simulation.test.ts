@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { cluster } from '../support/clients.js'
+import { LONG } from '../support/tier.js'
 import { reviewExcuses } from './excuses.js'
 import { simulate } from './run.js'
 import { countEach } from './tally.js'
@@ -10,7 +11,7 @@ import { countEach } from './tally.js'
 const SLOW = ['oversleeping', 'frozenTab', 'oldRelease', 'succession']
 
 describe('the simulation', () => {
-  for (const seed of [3, 6]) {
+  for (const seed of LONG ? [3, 6] : [3]) {
     test(`keeps the promise with seed ${seed}`, async t => {
       const { ledger, views, tally } = await simulate(cluster, seed, 10, SLOW)
       t.diagnostic(`judged: ${countEach(tally.judged)}; excuses: ${countEach(tally.excuses)}`)
