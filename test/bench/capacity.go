@@ -17,6 +17,9 @@ const (
 	rateStep   = 1.4
 	bisections = 3
 	maxSteps   = 16
+	// latencyWindow is the shortest round in a comparison of latencies. At 30 messages a second, a round of ten seconds
+	// would have only 15 sends above its P95.
+	latencyWindow = 4 * pointWindow
 	// databaseDelay is the round trip to a database in another zone.
 	databaseDelay = 2 * time.Millisecond
 )
@@ -129,13 +132,13 @@ func (s *suite) compareLatency(ctx context.Context, ours, other *curve, rate flo
 	order := []*curve{ours, other}
 	for range min(s.Rounds, maxClusterRounds) {
 		for _, c := range order {
-			p, err := c.measureAt(ctx, rate, s.window(pointWindow))
+			p, err := c.measureAt(ctx, rate, s.window(latencyWindow))
 			if err != nil {
 				return nil, err
 			}
 			c.samples = append(c.samples, p.chatSample)
 		}
-		// A round takes a minute. In a fixed order, jobs that run once a minute would always slow the same side.
+		// In a fixed order, jobs that run once a minute would always slow the same side.
 		slices.Reverse(order)
 	}
 	failed := slices.Max(ours.values(func(s chatSample) float64 { return float64(s.Failed) }))
