@@ -254,6 +254,7 @@ func losePower(t *testing.T, r *release) {
 		noticed("Go", time.Now())
 		r.run(t, "kubectl", "wait", "pod/"+pod, "--for=condition=Ready=false", "--timeout="+patience.String())
 		t.Logf("Kubernetes noticed after %.0f s", time.Since(cut).Seconds())
+		r.run(t, "kubectl", "cordon", "machine2") // the scheduler still picks it for a moment after its pods became unready
 		r.run(t, "kubectl", "delete", "pod/"+pod, "--grace-period=0", "--force")
 		r.awaitReplaced(t, pod, uid)
 		r.awaitNodes(t, 3)
