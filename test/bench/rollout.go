@@ -60,6 +60,7 @@ type rolloutStep struct {
 	name    string
 	percent int
 	restart bool
+	load    bool // bring every conversation into memory first, as some minutes of this load would
 }
 
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
@@ -67,11 +68,19 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 	if _, err := r.meter.take(ctx, r.bed.Nodes()); err != nil {
 		return nil, err
 	}
-	steps := []rolloutStep{{"actors off", 0, false}, {"10 %", 10, false}, {"50 %", 50, false}, {"100 %", 100, false}, {"rolling restart", 100, true}, {"rollback", 0, false}}
+	steps := []rolloutStep{
+		{name: "actors off"},
+		{name: "10 %", percent: 10},
+		{name: "50 %", percent: 50},
+		{name: "100 %", percent: 100},
+		{name: "rolling restart", percent: 100, restart: true},
+		{name: "rollback"},
+	}
 	// The first steps are not comparable, because the backlog of the absent accounts grows for some minutes.
 	firstTurn := len(steps)
-	steps = append(steps, slices.Repeat([]rolloutStep{{"100 % again", 100, false}, {"off again", 0, false}}, maxClusterRounds)...)
-	var p95, turns []float64
+	turn := []rolloutStep{{name: "100 % again", percent: 100}, {name: "100 %, all in memory", percent: 100, load: true}, {name: "off again"}}
+	steps = append(steps, slices.Repeat(turn, maxClusterRounds)...)
+	var p95, cold, warm []float64
 	for _, step := range steps {
 		if err := r.take(ctx, step); err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
@@ -83,15 +92,33 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 		}
 		results, p95 = append(results, row), append(p95, took)
 	}
-	for i := firstTurn; i < len(p95); i += 2 {
-		turns = append(turns, 2*p95[i]/(p95[i-1]+p95[i+1]))
+	for i := firstTurn; i < len(p95); i += len(turn) {
+		off := (p95[i-1] + p95[i+2]) / 2
+		cold, warm = append(cold, p95[i]/off), append(warm, p95[i+1]/off)
 	}
-	ratio := result{Name: "P95 at 100 % / actors off, before and after", Ratio: median(turns), Valid: true}
-	return append(results, ratio.require(atMost(1), ratio.Ratio)), nil
+	compare := func(when string, ratios []float64) result {
+		return result{Name: "P95 at 100 % / actors off, " + when, Ratio: median(ratios), Valid: true}.require(atMost(1), median(ratios))
+	}
+	return append(results, compare("while the conversations are loaded", cold), compare("with all in memory", warm)), nil
+}
+
+// loadAll brings every conversation into its owner's memory. The errors in that time count, but the latencies do not.
+func (r *rollout) loadAll(ctx context.Context) error {
+	for _, cohort := range r.engines {
+		for _, g := range cohort.Groups() {
+			if _, err := cohort.Client().As(g.Members[0]).GetEpoch(ctx, g.ID); err != nil {
+				return err
+			}
+		}
+	}
+	return r.meter.dropLatencies(ctx, r.bed.Nodes())
 }
 
 // take applies a step to one node after the other.
 func (r *rollout) take(ctx context.Context, step rolloutStep) (err error) {
+	if step.load {
+		return r.loadAll(ctx)
+	}
 	for _, n := range r.bed.Nodes() {
 		if step.restart {
 			err = r.restart(ctx, n)

@@ -53,6 +53,13 @@ func (m *meter) take(ctx context.Context, nodes []*harness.Node) (increase serve
 	return increase, nil
 }
 
+// dropLatencies leaves the latencies up to now out of the next increase.
+func (m *meter) dropLatencies(ctx context.Context, nodes []*harness.Node) (err error) {
+	m.increase, err = m.take(ctx, nodes)
+	clear(m.increase.within)
+	return err
+}
+
 func (m *meter) read(ctx context.Context, n *harness.Node) error {
 	now, err := readServed(ctx, n.URL)
 	if err != nil {
