@@ -60,7 +60,7 @@ type rolloutStep struct {
 	name    string
 	percent int
 	restart bool
-	load    bool // bring every conversation into memory first, as some minutes of this load would
+	load    bool // bring every conversation into memory first, as a few minutes of traffic would
 }
 
 func (r *rollout) run(ctx context.Context, window time.Duration) (results []result, err error) {
@@ -99,7 +99,7 @@ func (r *rollout) run(ctx context.Context, window time.Duration) (results []resu
 	compare := func(when string, ratios []float64) result {
 		return result{Name: "P95 at 100 % / actors off, " + when, Ratio: median(ratios), Valid: true}.require(atMost(1), median(ratios))
 	}
-	return append(results, compare("while the conversations are loaded", cold), compare("with all in memory", warm)), nil
+	return append(results, compare("while conversations are being loaded", cold), compare("with all in memory", warm)), nil
 }
 
 // loadAll brings every conversation into its owner's memory. The errors in that time count, but the latencies do not.

@@ -53,7 +53,7 @@ func (m *meter) take(ctx context.Context, nodes []*harness.Node) (increase serve
 	return increase, nil
 }
 
-// dropLatencies leaves the latencies up to now out of the next increase.
+// dropLatencies discards the latencies measured so far, and keeps the counts of requests and errors.
 func (m *meter) dropLatencies(ctx context.Context, nodes []*harness.Node) (err error) {
 	m.increase, err = m.take(ctx, nodes)
 	clear(m.increase.within)
