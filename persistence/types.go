@@ -16,6 +16,8 @@ type Session struct {
 	TTL     time.Duration
 	// Counter increases with each renewal, so that nodes do not need to compare clocks.
 	Counter int64
+	// ReleaseRequested reports whether [Sessions.ReleaseRequests] has something to return.
+	ReleaseRequested bool
 }
 
 // Owner is the session that owns a conversation, and its node. The zero value means that

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,8 +44,6 @@ const (
 	pollInterval     = 250 * time.Millisecond
 	slowPollInterval = time.Second
 	manySessions     = 100
-	// releaseRequestInterval is how often release requests are read.
-	releaseRequestInterval = 500 * time.Millisecond
 	// trustShare is the fraction of the TTL for which a session is trusted after a renewal was
 	// sent. Other nodes may end it only after the whole TTL.
 	trustShare = 0.8
@@ -65,6 +64,7 @@ type Manager struct {
 
 	established chan struct{} // closed with the first session
 	wake        chan struct{} // wakes renewLoop; has a buffer of 1
+	requested   chan struct{} // wakes releaseRequestLoop; has a buffer of 1
 	once        sync.Once
 	cancel      context.CancelCauseFunc
 	wg          sync.WaitGroup
@@ -74,7 +74,10 @@ type Manager struct {
 
 // NewManager returns a manager that has not started.
 func NewManager(cfg Config) *Manager {
-	m := &Manager{cfg: cfg, log: cfg.Logger.With("component", "cluster"), established: make(chan struct{}), wake: make(chan struct{}, 1)}
+	m := &Manager{
+		cfg: cfg, log: cfg.Logger.With("component", "cluster"),
+		established: make(chan struct{}), wake: make(chan struct{}, 1), requested: make(chan struct{}, 1),
+	}
 	m.metrics = newMetrics(cfg.Registerer, m)
 	return m
 }
@@ -121,8 +124,13 @@ func (m *Manager) Replace() {
 	if s := m.current.Load(); s != nil {
 		s.abandoned.Store(true)
 	}
+	signal(m.wake)
+}
+
+// signal wakes the loop that waits for c, unless it is already due to wake.
+func signal(c chan<- struct{}) {
 	select {
-	case m.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -290,13 +298,13 @@ func (m *Manager) trustPeriod() time.Duration {
 
 func (m *Manager) detectLoop(ctx context.Context) {
 	for pause := pollInterval; ctxwait.Sleep(ctx, pause); {
-		pause = m.endStalled(ctx)
+		pause = m.poll(ctx)
 	}
 }
 
-// endStalled ends the sessions of other nodes that are no longer renewed, and returns the
-// time until the next call.
-func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
+// poll reads the sessions. It ends those of other nodes that are no longer renewed, and wakes
+// releaseRequestLoop if this node has requests. It returns the time until the next call.
+func (m *Manager) poll(ctx context.Context) (pause time.Duration) {
 	callCtx, cancel := m.withTimeout(ctx)
 	defer cancel()
 	sent := time.Now()
@@ -308,6 +316,9 @@ func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
 	own := ""
 	if s := m.current.Load(); s != nil {
 		own = s.id
+	}
+	if slices.ContainsFunc(live, func(s persistence.Session) bool { return s.ID == own && s.ReleaseRequested }) {
+		signal(m.requested)
 	}
 	stalled, overdue := m.detector.observe(sent, time.Now(), live, own)
 	for _, s := range stalled {
@@ -329,9 +340,14 @@ func (m *Manager) endStalled(ctx context.Context) (pause time.Duration) {
 }
 
 func (m *Manager) releaseRequestLoop(ctx context.Context) {
-	for ctxwait.Sleep(ctx, releaseRequestInterval) {
-		if s := m.current.Load(); s != nil {
-			m.handleReleaseRequests(ctx, s)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.requested:
+			if s := m.current.Load(); s != nil {
+				m.handleReleaseRequests(ctx, s)
+			}
 		}
 	}
 }

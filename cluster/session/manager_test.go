@@ -267,7 +267,7 @@ func TestReleaseRequests(t *testing.T) {
 		if err := store.RequestRelease(t.Context(), "another session", "z"); err != nil {
 			t.Fatal(err)
 		}
-		advance(releaseRequestInterval)
+		advance(pollInterval)
 		if len(got) != 1 || !slices.Equal(got[0], []string{"x", "y"}) {
 			t.Fatalf("release requests for %v, want x and y", got)
 		}
@@ -277,9 +277,12 @@ func TestReleaseRequests(t *testing.T) {
 			t.Errorf("%d reads of the sessions during the callback, want 4", n)
 		}
 		close(stuck)
-		advance(2 * releaseRequestInterval)
+		advance(4 * pollInterval)
 		if len(got) != 1 {
 			t.Errorf("release requests were repeated: %v", got)
+		}
+		if n := store.Calls(fakestore.ReleaseRequests); n != 1 {
+			t.Errorf("%d reads of the release requests, want only the one that found some", n)
 		}
 	})
 }

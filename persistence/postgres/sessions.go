@@ -41,11 +41,12 @@ func expiredIfNoRows(err error) error {
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
 	var out []persistence.Session
 	err := s.queryRows(ctx, s.session, "list the sessions",
-		`SELECT id, node, address, ttl_ms, counter FROM catbird_sessions WHERE NOT ended ORDER BY id`, nil,
+		`SELECT id, node, address, ttl_ms, counter, EXISTS (SELECT FROM catbird_wants WHERE session = id)
+		FROM catbird_sessions WHERE NOT ended ORDER BY id`, nil,
 		func() { out = nil }, func(rows pgx.Rows) error {
 			var ses persistence.Session
 			var ttl int64
-			if err := rows.Scan(&ses.ID, &ses.Node, &ses.Address, &ttl, &ses.Counter); err != nil {
+			if err := rows.Scan(&ses.ID, &ses.Node, &ses.Address, &ttl, &ses.Counter, &ses.ReleaseRequested); err != nil {
 				return err
 			}
 			ses.TTL = time.Duration(ttl) * time.Millisecond

@@ -31,8 +31,9 @@ func (s *Store) RenewSession(ctx context.Context, id string) error {
 // LiveSessions returns all sessions that have not ended.
 func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error) {
 	return queryAll(ctx, s, "list sessions", func(n *persistence.Session) []any {
-		return []any{&n.ID, &n.Node, &n.Address, &n.TTL, &n.Counter}
-	}, `SELECT id, node, address, ttl_ms * 1000000, counter FROM catbird_sessions WHERE ended = 0 ORDER BY id`)
+		return []any{&n.ID, &n.Node, &n.Address, &n.TTL, &n.Counter, &n.ReleaseRequested}
+	}, `SELECT id, node, address, ttl_ms * 1000000, counter, EXISTS (SELECT 1 FROM catbird_wants WHERE session = id)
+		FROM catbird_sessions WHERE ended = 0 ORDER BY id`)
 }
 
 // EndStalledSession ends a session if its counter still equals seen.
@@ -63,23 +64,11 @@ func (s *Store) RequestRelease(ctx context.Context, ownerSession, convo string) 
 	})
 }
 
-// ReleaseRequests returns and deletes the release requests addressed to a session. It writes only
-// if there are any.
+// ReleaseRequests returns and deletes the release requests addressed to a session.
 func (s *Store) ReleaseRequests(ctx context.Context, session string) ([]string, error) {
 	var out []string
-	list := func(c *conn) (err error) {
-		out, err = selectAll(c, oneField[string],
-			`SELECT convo_id FROM catbird_wants WHERE session = ?1 ORDER BY convo_id`, session)
-		return err
-	}
-	if err := s.query(ctx, "read release requests", list); err != nil || len(out) == 0 {
-		return nil, err
-	}
-	err := s.write(ctx, "delete release requests", func(c *conn) error {
-		if err := list(c); err != nil {
-			return err
-		}
-		_, err := c.exec(`DELETE FROM catbird_wants WHERE session = ?1`, session)
+	err := s.write(ctx, "read release requests", func(c *conn) (err error) {
+		out, err = selectAll(c, oneField[string], `DELETE FROM catbird_wants WHERE session = ?1 RETURNING convo_id`, session)
 		return err
 	})
 	if err != nil {

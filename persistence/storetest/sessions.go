@@ -92,6 +92,8 @@ func releaseRequests(t *testing.T, f *fixture) {
 	mine, other := f.session().ID, f.session().ID
 	expect := func(session string, want ...string) {
 		t.Helper()
+		live, _ := f.liveSession(session)
+		equal(f, live.ReleaseRequested, len(want) > 0, "the session has release requests")
 		got, err := f.Store.ReleaseRequests(f.ctx, session)
 		f.ok(err, "read release requests")
 		slices.Sort(got)

@@ -115,7 +115,9 @@ func (s *Store) LiveSessions(ctx context.Context) ([]persistence.Session, error)
 		var out []persistence.Session
 		for _, ses := range s.sessions {
 			if !ses.ended {
-				out = append(out, ses.Session)
+				live := ses.Session
+				live.ReleaseRequested = len(s.releaseRequests[live.ID]) > 0
+				out = append(out, live)
 			}
 		}
 		slices.SortFunc(out, func(a, b persistence.Session) int { return cmp.Compare(a.ID, b.ID) })
