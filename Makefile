@@ -108,7 +108,7 @@ test-release: cc
 test-chaos: cc
 	$(SERVERS) $(LONG_TEST) ./test/chaos
 	go run ./test/chaos --seconds=900
-	go run ./test/chaos --seconds=0 --beside=eee38e57
+	go run ./test/chaos --seconds=0 --beside=81a34f25
 
 test-chaos-planned:
 	go run ./test/chaos --planned
@@ -211,7 +211,7 @@ test-simulation: client demo
 test-dishonest: client-js
 	@MANY_SEEDS=1 $(NPM) run --silent test:dishonest
 
-# Measure the client beside release 0.6, and the chat app (FIGURES="list scan": only those).
+# Measure the client beside release 0.7, and the chat app (FIGURES="list scan": only those).
 bench-client: web demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 

@@ -15,11 +15,30 @@ import (
 	"catbird/charts/test/chart"
 )
 
-const lastRelease = "eee38e57"
+const lastRelease = "81a34f25"
 
 // laterValues are the chart values that the last release has and earlier releases lack, the newest first. An
 // installation that has always been upgraded with --reuse-values still has the defaults of its first chart.
-var laterValues = []string{"domain", "s3Secret"}
+var laterValues = [][]string{
+	{
+		"autoscaling.subscriptions", "database.embedded.backupSize", "migration.job.databaseSecret",
+		"migration.job.databaseSecretKey", "prometheusRule.disabledAlerts",
+	},
+	{"domain"},
+	{"s3Secret"},
+}
+
+// without returns a copy of values that lacks the value at a path such as a.b.
+func without(values chart.Values, path string) chart.Values {
+	values = maps.Clone(values)
+	if name, rest, nested := strings.Cut(path, "."); nested {
+		inner, _ := values[name].(chart.Values)
+		values[name] = without(inner, rest)
+	} else {
+		delete(values, name)
+	}
+	return values
+}
 
 func parseDefaults(t *testing.T, text string) (v chart.Values) {
 	t.Helper()
@@ -38,9 +57,10 @@ func releasedDefaults(t *testing.T) []chart.Values {
 	}
 	defaults := parseDefaults(t, string(text))
 	all := []chart.Values{defaults}
-	for _, name := range laterValues {
-		defaults = maps.Clone(defaults)
-		delete(defaults, name)
+	for _, paths := range laterValues {
+		for _, path := range paths {
+			defaults = without(defaults, path)
+		}
 		all = slices.Insert(all, 0, defaults)
 	}
 	return all

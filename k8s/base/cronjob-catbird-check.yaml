@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: catbird
     app.kubernetes.io/name: catbird
     app.kubernetes.io/part-of: catbird
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: catbird-check
 spec:
   concurrencyPolicy: Forbid
@@ -48,7 +48,7 @@ spec:
                 secretKeyRef:
                   key: CLUSTER_SECRET
                   name: catbird-cluster
-            image: catbird:0.7.0
+            image: catbird:0.8.0
             imagePullPolicy: IfNotPresent
             name: check
             resources:

@@ -19,7 +19,7 @@ configMapGenerator:
       app.kubernetes.io/instance: catbird
       app.kubernetes.io/name: catbird
       app.kubernetes.io/part-of: catbird
-      app.kubernetes.io/version: 0.7.0
+      app.kubernetes.io/version: 0.8.0
 kind: Kustomization
 resources:
 - cronjob-catbird-check.yaml

@@ -67,8 +67,8 @@ func (s *suite) close() error {
 }
 
 const (
-	// lastRelease is the commit of release 0.6.
-	lastRelease = "eee38e57"
+	// lastRelease is the commit of release 0.7.
+	lastRelease = "81a34f25"
 	// keptShare is how much of the baseline's speed a figure must keep.
 	keptShare = .85
 )

@@ -1,13 +1,13 @@
 #!/bin/sh
 # Usage, as root on Debian or Ubuntu for x86-64: prepare.sh
 #
-# Puts what the test needs into .tools/pods, once: the programs of Kubernetes, the disk of a machine, and release 0.6.
+# Puts what the test needs into .tools/pods, once: the programs of Kubernetes, the disk of a machine, and release 0.7.
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/.tools/pods
 programs='etcd=3.4 kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm=4 coredns seaweedfs'
 packages=linux-image-cloud-amd64,initramfs-tools,zstd,containerd,crun,containernetworking-plugins,iptables,conntrack,iproute2,kmod,busybox-static
-previous=eee38e57
+previous=81a34f25
 
 [ "$(id -u) $(uname -m)" = '0 x86_64' ] || {
 	echo "prepare.sh: the test needs root, on x86-64" >&2
@@ -55,7 +55,7 @@ if [ ! -e "$dir/previous" ]; then
 	git archive $previous | tar -x -C "$dir/source"
 	(
 		cd "$dir/source"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w -X catbird/server/telemetry.version=0.6.0' \
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w -X catbird/server/telemetry.version=0.7.0' \
 			-o release/bin/ ./cmd/catbird-server ./cmd/catbirdctl
 		mv charts release/
 	)

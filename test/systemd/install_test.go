@@ -4,7 +4,7 @@ import "testing"
 
 const (
 	install   = "sh /opt/release/deploy/install.sh "
-	install06 = "sh /opt/0.6/deploy/install.sh "
+	install07 = "sh /opt/0.7/deploy/install.sh "
 	local     = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
 	direct    = local + "ACME_CA=https://localhost:14000/dir "
 	private   = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
@@ -15,7 +15,7 @@ const (
 
 	running   = "Catbird is running"
 	untouched = "nothing was changed"
-	// withoutApp matches the only problem that status reports for release 0.6, which prepare.sh builds without the app.
+	// withoutApp matches the only problem that status reports for release 0.7, which prepare.sh builds without the app.
 	withoutApp = "built without the chat app.*Found 1 problem"
 	settings   = " /etc/catbird/catbird.env "
 
@@ -130,7 +130,7 @@ func TestNginxKeepsPort80(t *testing.T) {
 
 	// An installed server has lost the port to nginx, and waits for it.
 	m.run("systemctl stop nginx")
-	m.fails(install06+direct, withoutApp)
+	m.fails(install07+direct, withoutApp)
 	m.run("systemctl stop catbird-server; systemctl start nginx; systemctl start --no-block catbird-server")
 	m.await(`[ "$(systemctl is-active catbird-server)" = activating ]`)
 	m.fails(install, "port 80 is in use by nginx", "now disabled")
@@ -139,16 +139,16 @@ func TestNginxKeepsPort80(t *testing.T) {
 	m.run("systemctl restart nginx; curl -fsS http://chat.example.org", "Welcome to nginx")
 }
 
-func TestUpgradeFromRelease06(t *testing.T) {
+func TestUpgradeFromRelease07(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.fails(install06+direct+private, withoutApp)
+	m.fails(install07+direct+private, withoutApp)
 	m.run("catbirdctl allow " + alice)
 	m.run(breakRelease)
 
 	m.unchanged(installedFiles, func() {
 		m.fails(installBroken+"MESSAGE_RETENTION=90d", "cannot start", "previous programs and settings again")
 	})
-	m.run(serving+"; catbird-server version", `0\.6\.0`)
+	m.run(serving+"; catbird-server version", `0\.7\.0`)
 
 	m.run("mv /var/backups/catbird /var/backups/aside; touch /var/backups/catbird")
 	m.unchanged(installedFiles+";"+serverProcess, func() { m.fails(install, "Upgrade without one", untouched) })
@@ -160,15 +160,15 @@ func TestUpgradeFromRelease06(t *testing.T) {
 	m.run(restoreAll, "Restored")
 	m.run("systemctl start catbird-check.service; catbirdctl status")
 
-	m.unchanged(installedFiles, func() { m.fails(install06, `older 0\.6\.0`, untouched) })
-	m.fails("echo y | "+install06, withoutApp)
+	m.unchanged(installedFiles, func() { m.fails(install07, `older 0\.7\.0`, untouched) })
+	m.fails("echo y | "+install07, withoutApp)
 	m.run("catbirdctl allowed", "private", alice)
 }
 
 // An early installation lacks the units for backups and alerts, and the setting that shares files between backups.
 func TestUpgradeAddsUnits(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.fails(install06+direct+private, withoutApp)
+	m.fails(install07+direct+private, withoutApp)
 	m.run("catbirdctl allow " + alice)
 	m.run(`for job in backup status watch; do systemctl disable --now catbird-$job.timer; rm /etc/systemd/system/catbird-$job.*; done
 		systemctl daemon-reload; rm -rf /var/backups/catbird; sed -i /^BACKUP_SHARE_FILES=/d` + settings)

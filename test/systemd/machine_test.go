@@ -31,7 +31,7 @@ const (
 	usualLifetime = 90 * 24 * time.Hour
 )
 
-// machine is a booted Debian. It has this release in /opt/release, and the previous one in /opt/0.6.
+// machine is a booted Debian. It has this release in /opt/release, and the previous one in /opt/0.7.
 type machine struct {
 	t      *testing.T
 	root   string
@@ -58,7 +58,7 @@ func boot(t *testing.T, lifetime time.Duration, mounts ...string) *machine {
 	m := &machine{t: t, mounts: mounts, root: filepath.Join(dir, "root")}
 	const script = `mount -t tmpfs tmpfs "$1" && mkdir "$1/root" "$1/upper" "$1/work"
 		mount -t overlay overlay -o "lowerdir=$2/debian,upperdir=$1/upper,workdir=$1/work" "$1/root"
-		cp -RL "$2/pebble" "$2/0.6" "$1/root/opt/"
+		cp -RL "$2/pebble" "$2/0.7" "$1/root/opt/"
 		mkdir "$1/root/opt/release" && tar -xzf "$3" -C "$1/root/opt/release" --strip-components=1
 		sh testdata/machine.sh "$1/root" "$4"`
 	out, err := exec.CommandContext(t.Context(), "sh", "-euc", script, "sh", dir, tools, archive, fmt.Sprint(int(lifetime.Seconds()))).CombinedOutput()

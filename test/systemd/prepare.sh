@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage, as root on Debian or Ubuntu: prepare.sh
 #
-# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of release 0.6.
+# Puts what the tests need into .tools/systemd, once: a Debian, Pebble, and the programs and scripts of release 0.7.
 set -eu
 cd "$(dirname "$0")/../.."
 dir=$PWD/.tools/systemd
@@ -28,16 +28,16 @@ fi
 
 ln -sfn "$(CGO_ENABLED=0 sh tools/pebble.sh)" "$dir/pebble"
 
-if [ ! -e "$dir/0.6" ]; then
+if [ ! -e "$dir/0.7" ]; then
 	rm -rf "$dir/source"
 	mkdir "$dir/source"
-	git archive eee38e57 | tar -x -C "$dir/source"
+	git archive 81a34f25 | tar -x -C "$dir/source"
 	(
 		cd "$dir/source"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X catbird/server/telemetry.version=0.6.0" \
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w -X catbird/server/telemetry.version=0.7.0" \
 			-o release/ ./cmd/catbird-server ./cmd/catbirdctl
 		mv deploy release/
 	)
-	mv "$dir/source/release" "$dir/0.6"
+	mv "$dir/source/release" "$dir/0.7"
 	rm -r "$dir/source"
 fi

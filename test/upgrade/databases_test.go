@@ -42,6 +42,9 @@ func TestReleasedDatabases(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%s/actors=%v", release, store, actors), func(t *testing.T) {
 					f := openFixture(t, release, store)
 					n := startWithoutCleanup(t, f.database, harness.Actors(actors), reusableTokens)
+					if actors && hasRollback(release) {
+						endRollback(t, n.Admin(t))
+					}
 					f.check(t, n)
 					if hasLinks(release) {
 						signInByKey(t, n.URL)

@@ -6,6 +6,7 @@
 // a recording also has stored files, a backup, and an erasure that the node must finish. From
 // release 0.4 on, the files are restored from that backup alone. Release 0.5 adds a nightly backup,
 // and release 0.6 one that shares its files, both on the disk and as it is downloaded from a bucket.
+// Release 0.7 adds a stored rollback of the actors.
 //
 // TestRollingUpgrade, which -short skips, builds the last release from git. It upgrades
 // a cluster of that release under load one node at a time, and rolls it back.

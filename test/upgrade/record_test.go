@@ -109,6 +109,9 @@ func hasLinks(release string) bool { return slices.Index(releases, release) >= 4
 // hasMentions reports whether a release has what [features.recordMentions] uses, and backups that share their files.
 func hasMentions(release string) bool { return slices.Index(releases, release) >= 5 }
 
+// hasRollback reports whether a release has what [features.recordRollback] uses.
+func hasRollback(release string) bool { return slices.Index(releases, release) >= 6 }
+
 func run(t *testing.T, program string, args ...string) []byte {
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "PGTZ=UTC"), t.Output()
@@ -153,6 +156,9 @@ func (c recorder) record(store string, save func()) {
 	}
 	if hasMentions(c.release) {
 		features{t, n.url, n.operator, &r}.recordMentions()
+	}
+	if hasRollback(c.release) {
+		features{t, n.url, n.operator, &r}.recordRollback()
 	}
 	for _, e := range r.Reads { // some mark messages as read
 		e.call(t, n.url)
@@ -252,7 +258,7 @@ func startRelease(t *testing.T, program string, env ...string) releaseNode {
 	cmd.Stderr = t.Output()
 	cmd.Env = append(env,
 		"SERVER_HOST="+host, "SERVER_PORT="+port, "INTERNAL_HOST="+host, "INTERNAL_PORT="+internalPort, "ENABLE_ACTOR_SYSTEM=true",
-		"NODE_NAME=recorder", "RATE_LIMIT_RPS=0",
+		"NODE_NAME=recorder", "RATE_LIMIT_RPS=0", "CLUSTER_SECRET="+harness.ClusterSecret,
 		"DEV_TOKENS=true", "JWT_SECRET="+harness.Secret, "ENFORCE_JTI=false", "ENFORCE_LXM=false", "LOG_LEVEL=error", "DRAIN_DELAY=0s",
 	)
 	if err := cmd.Start(); err != nil {
@@ -264,7 +270,7 @@ func startRelease(t *testing.T, program string, env ...string) releaseNode {
 		status, _, _ := harness.Get(t, url+"/health/ready")
 		return status == http.StatusOK
 	})
-	operator := must(admin.NewClient(must(config.AdminClient("", 0)), "", "https://"+host+":"+internalPort))
+	operator := must(admin.NewClient(must(config.AdminClient(harness.ClusterSecret, 0)), "", "https://"+host+":"+internalPort))
 	return releaseNode{url, operator, func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // Wait reports a node that has exited early
 		if err := cmd.Wait(); err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 // releases lists the released commits, oldest first.
-var releases = []string{"471b7d8", "21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57"}
+var releases = []string{"471b7d8", "21f0b9e", "7100726", "0905592b", "a819d140", "eee38e57", "81a34f25"}
 
 // lastRelease is the only release whose nodes can share a cluster with the current ones.
 var lastRelease = releases[len(releases)-1]

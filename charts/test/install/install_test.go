@@ -14,7 +14,7 @@ const (
 	repository  = "../../.."
 	current     = repository + "/charts/catbird"
 	serviceDID  = "--set=config.SERVICE_DID=did:web:chat.example.com"
-	lastRelease = "eee38e57"
+	lastRelease = "81a34f25"
 	embedded    = "--set=replicas=1,redis.enabled=false,database.embedded.enabled=true"
 	filesOff    = "Attachments are off"
 )

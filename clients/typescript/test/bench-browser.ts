@@ -1,5 +1,5 @@
-// Compares the CPU time of all of Chromium's processes with that of release 0.6, with IndexedDB on disk and without
-// storeKey. `list` and `scan` run offline, on stores that release 0.6 wrote and the current client has opened once. `live`
+// Compares the CPU time of all of Chromium's processes with that of release 0.7, with IndexedDB on disk and without
+// storeKey. `list` and `scan` run offline, on stores that release 0.7 wrote and the current client has opened once. `live`
 // averages 128 messages. CONVERSATIONS, MESSAGES and ROUNDS set other numbers, and FIXTURES names a directory that
 // keeps the stores.
 import assert from 'node:assert/strict'

@@ -1,4 +1,4 @@
-// Measures the CPU time for a backlog of messages: release 0.6 beside the current client, in the same conversation.
+// Measures the CPU time for a backlog of messages: release 0.7 beside the current client, in the same conversation.
 // Each opens its fileStore in a new process, and runs until all 5,000 (MESSAGES) count as unread.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'

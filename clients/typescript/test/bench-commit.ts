@@ -34,11 +34,11 @@ async function readerWith(engine: Engine) {
 export async function commit(): Promise<void> {
   // Importing core-crypto adds globals, which the other figures must not see.
   const [{ createOpenMlsMember }, { GROUP_ID }] = [await import('./mls/openmls.js'), await import('./mls/support.js')]
-  const [engine, released] = [await tsMls(), await (await importClient(moduleOf('release 0.6'))).tsMls()]
+  const [engine, released] = [await tsMls(), await (await importClient(moduleOf('release 0.7'))).tsMls()]
   for (const size of BRIEF ? [16] : [16, 200, 512]) {
     const wire = await createOpenMlsMember()
     const readers = {
-      'release 0.6': await readerWith(released),
+      'release 0.7': await readerWith(released),
       current: await readerWith(engine),
       'core-crypto': wire,
     }

@@ -10,7 +10,7 @@ export const BRIEF = Boolean(process.env.BRIEF)
 export const setting = (name: string, full: number, brief: number) =>
   Number(process.env[name] ?? (BRIEF ? brief : full))
 
-export const VERSIONS = ['release 0.6', 'current'] as const
+export const VERSIONS = ['release 0.7', 'current'] as const
 export type Version = (typeof VERSIONS)[number]
 
 /** Returns the URL of a client's dist/index.js. */

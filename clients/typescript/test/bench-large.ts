@@ -1,4 +1,4 @@
-// Compares the CPU time of Chromium in a group of 200 with that of release 0.6, as bench-browser.ts does. Each version
+// Compares the CPU time of Chromium in a group of 200 with that of release 0.7, as bench-browser.ts does. Each version
 // has its own group. Every round starts in a new page, from a copy of the same store.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'

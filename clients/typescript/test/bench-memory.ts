@@ -1,4 +1,4 @@
-// Measures the peak memory of a process that sends and receives a large message, with release 0.6 and the current client.
+// Measures the peak memory of a process that sends and receives a large message, with release 0.7 and the current client.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { inTurns, moduleOf, reportVersions, setting, VERSIONS } from './bench-figures.js'

@@ -1,4 +1,4 @@
-// Measures how long a device takes to show one new message in each of 2,000 (CHATS) conversations: release 0.6 beside
+// Measures how long a device takes to show one new message in each of 2,000 (CHATS) conversations: release 0.7 beside
 // the current client. Each opens a copy of the same fileStore in a new process, on one node with the default rate limit.
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -26,7 +26,7 @@ async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
     const { fileStore } = (await import(new URL('node.js', moduleOf(version)).href)) as typeof node
     return (await importClient(moduleOf(version))).Catbird.open({ ...options, store: fileStore(directoryOf(version)) })
   }
-  const [reader, sender] = [await open('release 0.6'), await Catbird.open(optionsFor(cluster, memoryStore()))]
+  const [reader, sender] = [await open('release 0.7'), await Catbird.open(optionsFor(cluster, memoryStore()))]
   try {
     for (let i = 0; i < CHATS; i++) {
       const chat = await reader.create({ members: [sender.did] })
@@ -37,7 +37,7 @@ async function prepare(cluster: Cluster, root: string): Promise<Job[]> {
     }
     await reader.close()
     await cluster.configure({ RATE_LIMIT_RPS: '50' })
-    cpSync(directoryOf('release 0.6'), directoryOf('current'), { recursive: true })
+    cpSync(directoryOf('release 0.7'), directoryOf('current'), { recursive: true })
     // A restart changes the tags of all members, as a restore does. This opening takes the new ones.
     const upgraded = await open('current')
     await upgraded.catchUp()

@@ -1,4 +1,4 @@
-// The stores that bench-browser.ts measures. Release 0.6 writes them, and the current client takes over a copy.
+// The stores that bench-browser.ts measures. Release 0.7 writes them, and the current client takes over a copy.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { decode, encode } from '@msgpack/msgpack'
@@ -35,7 +35,7 @@ async function settle(client: Client, did: string, values: Values): Promise<Valu
   return values
 }
 
-/** Returns the store of each client. With FIXTURES, that of release 0.6 is kept in this directory for the next run. */
+/** Returns the store of each client. With FIXTURES, that of release 0.7 is kept in this directory for the next run. */
 async function both(name: string, fill: (client: Client, did: string, values: Values) => Promise<void>) {
   const did = `did:plc:${name}`
   const directory = process.env.FIXTURES
@@ -43,14 +43,14 @@ async function both(name: string, fill: (client: Client, did: string, values: Va
   const isKept = file !== undefined && existsSync(file)
   const values: Values = new Map(isKept ? (decode(readFileSync(file)) as [string, Uint8Array][]) : [])
   if (!isKept) {
-    const client = await importClient(moduleOf('release 0.6'))
+    const client = await importClient(moduleOf('release 0.7'))
     await fill(client, did, values)
     await settle(client, did, values)
     if (directory) mkdirSync(directory, { recursive: true })
     if (file) writeFileSync(file, encode([...values]))
   }
   const copy = new Map(Array.from(values, ([key, bytes]) => [key, new Uint8Array(bytes)]))
-  return { did, 'release 0.6': values, current: await settle(current, did, copy) }
+  return { did, 'release 0.7': values, current: await settle(current, did, copy) }
 }
 
 /** Each conversation is a group of three accounts with two messages. */

@@ -6,11 +6,8 @@ import type { Conversation } from '@catbird/client'
 import { backUp } from './support/backups.js'
 import {
   cluster,
-  copyableStore,
   gapsOf,
-  identity,
   joined,
-  newDid,
   methodOf,
   open,
   pair,
@@ -20,8 +17,6 @@ import {
   until,
   type Client,
 } from './support/clients.js'
-import { Network } from './support/network.js'
-import { importClient, releasedUrl } from './support/released.js'
 import { replayScene } from './support/scenes.js'
 import { messagesIn, shows, showsMessages, when } from './support/timeline.js'
 import { isListing } from './support/updates.js'
@@ -251,42 +246,16 @@ test('neither imported messages nor those of a predecessor are offered', async t
 
 for (const isQueued of [false, true])
   test(`what release 0.6 has ${isQueued ? 'queued' : 'offered'} to send again is sent after the upgrade`, async t => {
-    const [{ Catbird }, bob, network] = [await importClient(releasedUrl()), await open(t), new Network()]
-    const device = { did: newDid(), deviceId: 'laptop', store: copyableStore() }
-    const token = () => cluster.token(device.did)
-    const old = await Catbird.open({ ...device, service: cluster.url, token, identity, fetch: network.fetch })
-    t.after(() => old.close())
-    const oldChat = await old.direct(bob.did)
-    const { id } = oldChat
-    await oldChat.post('first membership')
-    await (await joined(bob, id)).leave()
-    await until(old, 'change', () => !oldChat.info.members.includes(bob.did))
-    await old.direct(bob.did)
-    await until(
-      bob,
-      'change',
-      () => !bob.conversation(id).info.accepted && bob.conversation(id).info.status === 'active',
-    )
-    await bob.conversation(id).accept()
-    await oldChat.edit(await oldChat.post('noe'), 'one')
-    await oldChat.send('two')
-    const { chat } = await signIn(t, bob, id)
-    await until(old, 'change', () => oldChat.info.toSendAgain === 2)
-    network.cut()
-    if (isQueued) {
-      oldChat.sendAgain().catch(() => undefined)
-      await until(old, 'change', () => !oldChat.info.toSendAgain)
-    }
-    await old.close()
-
-    const alice = await open(t, device)
+    const { id, device, phoneOf } = await replayScene(t, isQueued ? '0.6-queued-again' : '0.6-offered-again')
+    const alice = await open(t, device('alice'))
+    const chat = (await open(t, device('phone'))).conversation(id)
     if (!isQueued) {
       await offers(alice, alice.conversation(id), 2)
       await alice.conversation(id).sendAgain()
     }
     await showsMessages(chat, 'one (edited)', 'two')
-    const tablet = await signIn(t, bob, id, 'tablet')
+    const tablet = await joined(await open(t, { ...phoneOf('bob'), deviceId: 'tablet' }), id)
     await offers(alice, alice.conversation(id), 2)
     await alice.conversation(id).sendAgain()
-    await showsMessages(tablet.chat, 'one (edited)', 'two')
+    await showsMessages(tablet, 'one (edited)', 'two')
   })

@@ -4,10 +4,11 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { newPoll, readPoll, totalsOf, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
+import { randomId } from '../src/base/bytes.js'
+import { composeMessage } from '../src/content/compose.js'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
 import { identity, joined, methodOf, next, open, pair, texts, until, type Client } from './support/clients.js'
-import { importClient, releasedUrl } from './support/released.js'
 import { LONG } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
 
@@ -171,20 +172,18 @@ test('a held message keeps a device from counting only the polls before it', asy
   assert.deepEqual([chat.info.held, await chat.hasAllVotes(earlier), await chat.hasAllVotes(later)], [1, false, true])
 })
 
-test('release 0.6 shows a closing as text, and its edits of a closed poll change nothing', async t => {
-  const { Catbird, memoryStore } = await importClient(releasedUrl())
+test('a closing is also text, and a changed client’s edit of a closed poll changes nothing', async t => {
   const { alice, aliceChat, bobChat, id } = await pair(t)
-  const old = await Catbird.open({ ...alice.options, deviceId: 'old', store: memoryStore() })
-  t.after(() => old.close())
-  const oldChat = await joined(old, id)
   const poll = await aliceChat.post(DAYS)
   await settle(aliceChat, bobChat)
   await bobChat.vote(poll, 0)
   await aliceChat.closePoll(poll, 'Result:')
-  await settle(aliceChat, oldChat)
-  assert.equal((await oldChat.entry(poll))?.text, `${DAYS.text}\n\nResult:\n1 × Saturday\n0 × Sunday`)
-  await oldChat.edit(poll, 'Which day?\n1️⃣ Sunday\n2️⃣ Saturday\n\n1 × Sunday\n0 × Saturday')
-  await settle(oldChat, aliceChat, bobChat)
+  await settle(aliceChat, bobChat)
+  assert.equal((await bobChat.entry(poll))?.text, `${DAYS.text}\n\nResult:\n1 × Saturday\n0 × Sunday`)
+  const text = 'Which day?\n1️⃣ Sunday\n2️⃣ Saturday\n\n1 × Sunday\n0 × Saturday'
+  const edit = composeMessage({ did: alice.did, convoId: id }, { text }, { replaces: poll, order: 2 * Date.now() })
+  await alice.link.call('post', id, randomId(), edit, false)
+  await settle(aliceChat, bobChat)
   const entry = (await bobChat.entry(poll))!
   assert.deepEqual([entry.poll?.options[0]?.text, entry.poll?.closed?.totals], ['Saturday', [1, 0]])
   assert.deepEqual([await shown(bobChat, poll), readPoll(entry)], [own(1, 0), undefined])

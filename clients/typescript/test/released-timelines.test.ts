@@ -1,5 +1,5 @@
 // tier: more
-// Opens what releases 0.3 to 0.6 have stored. test/stores/record-timelines.js shows what the recordings contain.
+// Opens what releases 0.3 to 0.7 have stored. test/stores/record-timelines.js shows what the recordings contain.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
@@ -7,7 +7,7 @@ import { memoryStore, readPoll, type Conversation } from '@catbird/client'
 import { importHistory } from '@catbird/client/archive'
 import { backUp, listBackups, restoreBackups } from '@catbird/client/backup'
 import { readNotification } from '@catbird/client/push'
-import { cluster, methodOf, open, shiftClock, until } from './support/clients.js'
+import { cluster, joined, methodOf, open, shiftClock, until } from './support/clients.js'
 import { recorded, RECORDINGS, replay, type Recording } from './support/recording.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
 
@@ -117,7 +117,7 @@ function testRecording(recording: Recording) {
 for (const [release, recording] of Object.entries(RECORDINGS))
   describe(`what release ${release} has stored`, () => testRecording(recording))
 
-for (const release of ['0.4', '0.5', '0.6'] as const)
+for (const release of ['0.4', '0.5', '0.6', '0.7'] as const)
   test(`a store of release ${release} keeps its files, custom content, timer and settings without a network`, async t => {
     shiftClock(t, 3 * YEAR_MS)
     const { convos } = RECORDINGS[release]
@@ -133,7 +133,7 @@ for (const release of ['0.4', '0.5', '0.6'] as const)
     assert.deepEqual([name, timer, muted, archived], ['Climbing club', 86_400, true, true])
   })
 
-for (const release of ['0.5', '0.6'] as const)
+for (const release of ['0.5', '0.6', '0.7'] as const)
   test(`an automatic backup of release ${release} is restored, and its device continues it`, async t => {
     const recording = RECORDINGS[release]
     const { archive, convos } = recording
@@ -153,7 +153,7 @@ for (const release of ['0.5', '0.6'] as const)
     await restore('third')
   })
 
-for (const release of ['0.5', '0.6'] as const)
+for (const release of ['0.5', '0.6', '0.7'] as const)
   test(`an invitation link of release ${release} keeps its request, and takes new ones`, async t => {
     const recording = RECORDINGS[release]
     const { convos, link, prefix } = recording
@@ -170,8 +170,7 @@ for (const release of ['0.5', '0.6'] as const)
     )
   })
 
-describe('the polls, pins and copies of release 0.6', () => {
-  const recording = RECORDINGS['0.6']
+function testChoir(recording: Recording, newcomers: string[]) {
   const { archive, choir, convos, prefix } = recording
   const [ALICE, BOB] = [`${prefix}alice`, `${prefix}bob`]
   const offline = { fetch: () => Promise.reject(new Error('offline')) }
@@ -199,7 +198,7 @@ describe('the polls, pins and copies of release 0.6', () => {
       const chat = me.conversation(convos.choir)
       await assertChoir(chat)
       assert.deepEqual(chat.info.pins, [choir.poll, choir.anew])
-      assert.deepEqual([await chat.newcomers(choir.poll), await chat.newcomers(choir.anew)], [[`${prefix}heidi`], []])
+      assert.deepEqual([await chat.newcomers(choir.poll), await chat.newcomers(choir.anew)], [newcomers, []])
       if (name === 'bob')
         assert.deepEqual([chat.info.exceptMentions, chat.info.unreadMentions], [true, [choir.mention]])
     })
@@ -233,5 +232,52 @@ describe('the polls, pins and copies of release 0.6', () => {
     }
     const notified = await readNotification(closedApp, { convoId: convos.choir, seq: choir.pushed[2] })
     assert.deepEqual([notified?.text, Math.min(...since)], ['push 3', choir.pushed[1] - 2])
+  })
+}
+
+describe('the polls, pins and copies of release 0.6', () => {
+  testChoir(RECORDINGS['0.6'], [`${RECORDINGS['0.6'].prefix}heidi`])
+})
+describe('the polls, pins and copies of release 0.7', () => {
+  testChoir(RECORDINGS['0.7'], [])
+})
+
+describe('the shares and votes of release 0.7', () => {
+  const recording = RECORDINGS['0.7']
+  const { convos, hike, prefix } = recording
+  const [ALICE, BOB, IVY] = [`${prefix}alice`, `${prefix}bob`, `${prefix}ivy`]
+  const SHARED = ['Meet at the hut (edited)', 'map']
+
+  /** Waits for the shared messages, and for these voters of the second option. Returns the message with the file. */
+  async function assertHike(chat: Conversation, valley: string[]) {
+    const timeline = await chat.timeline()
+    const voters = () => messagesIn(timeline)[2]?.poll?.options.map(option => option.voters)
+    await when(timeline, () => isDeepStrictEqual(voters(), [[ALICE], valley]))
+    const messages = messagesIn(timeline)
+    timeline.close()
+    assert.deepEqual(messages.slice(0, 2).map(describeEntry), SHARED)
+    assert.deepEqual(
+      messages.map(({ sender, sharedBy }) => [sender, sharedBy]),
+      [BOB, BOB, ALICE].map(sender => [sender, ALICE]),
+    )
+    assert.deepEqual([chat.info.history, chat.info.pins], [true, [hike.meeting]])
+    return messages[1]!
+  }
+
+  test('are in the store of a newcomer, years later', async t => {
+    shiftClock(t, 3 * YEAR_MS)
+    const offline = () => Promise.reject(new Error('offline'))
+    const ivy = await open(t, { ...(await recorded(t, recording, 'ivy')), fetch: offline })
+    await assertHike(ivy.conversation(convos.hike), [BOB, IVY])
+  })
+
+  test('reach a newcomer who opens after the upgrade, and so does a vote that has waited', async t => {
+    const fetch = await replay(recording)
+    const judy = await open(t, { ...(await recorded(t, recording, 'judy')), fetch })
+    const chat = await joined(judy, convos.hike)
+    const { files } = await assertHike(chat, [BOB])
+    assert.equal(await (await chat.download(files[0]!)).text(), 'the way')
+    await open(t, { ...(await recorded(t, recording, 'ivy')), fetch })
+    await assertHike(chat, [BOB, IVY])
   })
 })

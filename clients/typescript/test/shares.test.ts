@@ -20,7 +20,6 @@ import type { Client } from './support/clients.js'
 import { assertContent, entryWhere, photo } from './support/files.js'
 import { engine } from './support/mls.js'
 import { eventually } from './support/pushservice.js'
-import { importClient, releasedUrl } from './support/released.js'
 import { long } from './support/tier.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
 
@@ -548,28 +547,6 @@ describe('the checks of an entry', async () => {
     const large = await sealShare({ seq: 7, threads: Array.from({ length: MAX_ENTRIES + 1 }, () => thread(message)) })
     await assert.rejects(openShare(large.bytes, large.key), { code: 'FileDamaged' })
   })
-})
-
-test('release 0.6 shows nothing of the setting, the proofs or a share, and keeps the setting', async t => {
-  const released = await importClient(releasedUrl())
-  const did = newDid()
-  const options = { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), identity }
-  const olga = await released.Catbird.open({ ...options, store: released.memoryStore() })
-  t.after(() => olga.close())
-  const [alice, carol] = await Promise.all([open(t), open(t)])
-  const chat = await alice.create({ name: 'Club', members: [did], policy: { profile: 'members' } })
-  const olgaChat = await joined(olga, chat.id)
-  await chat.setProfile({ history: true })
-  await chat.post('hello')
-  await has(olgaChat, 'hello')
-  await olgaChat.pin(await olgaChat.post('from 0.6'))
-  await chat.add(carol.did)
-  await pointers(olgaChat, 1)
-  await chat.post('end')
-  const timeline = await showsMessages(olgaChat, 'hello', 'from 0.6', 'end')
-  assert.deepEqual(timeline.entries.map(describeEntry), ['hello', 'from 0.6', '[joined]', 'end'])
-  assert.deepEqual([olgaChat.info.gaps, chat.info.history, await chat.unsharedPins()], [[], true, chat.info.pins])
-  await showsMessages(await joined(carol, chat.id), 'hello', 'end')
 })
 
 test('a newcomer verifies the leaves of its welcome only once', async t => {

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { maySetTimer, tsMls, type Conversation } from '@catbird/client'
-import { toBase64 } from '../src/base/bytes.js'
+import { randomId, toBase64 } from '../src/base/bytes.js'
+import { composeTimer } from '../src/content/compose.js'
 import { signNotice } from '../src/protection/notice.js'
 import {
   ALL_MAY_EDIT,
@@ -13,7 +14,6 @@ import {
   gapsOf,
   joined,
   methodOf,
-  newDid,
   open,
   pair,
   reaches,
@@ -22,7 +22,6 @@ import {
   type Client,
 } from './support/clients.js'
 import { Network, withServerClock } from './support/network.js'
-import { importClient, releasedUrl } from './support/released.js'
 import { recordsWith, showsTimed } from './support/timeline.js'
 import { isListing } from './support/updates.js'
 
@@ -79,25 +78,15 @@ test('only who may edit a protected group sets its timer, which then outlasts th
   await learns(alice, direct, HOUR)
 })
 
-test('devices ignore the timer that a program of release 0.6 sends without the right', async t => {
+test('devices ignore the timer that a changed client sends without the right', async t => {
   const { alice, bob, aliceChat, id } = await pair(t)
   await bob.close()
-  const released = await importClient(releasedUrl())
-  const did = newDid()
-  const program = await released.Catbird.open({
-    ...alice.options,
-    did,
-    token: () => cluster.token(did),
-    store: released.memoryStore(),
-    // The server would refuse the notice.
-    fetch: (url, init) =>
-      methodOf(url) === 'putNotice' ? Promise.resolve(Response.json({ stamp: '' })) : fetch(url, init),
-  })
-  t.after(() => program.close())
+  const program = await open(t)
+  const { did } = program
   await aliceChat.add(did)
-  const chat = await joined(program, id)
-  await chat.post('first')
-  await chat.setTimer(30)
+  await (await joined(program, id)).post('first')
+  const { data } = composeTimer({ did, convoId: id }, { order: Date.now(), seconds: 30 })
+  await program.link.call('post', id, randomId(), { data, typed: { silent: true } }, false)
   await until(alice, 'change', () => aliceChat.info.messageCount === 2)
   await aliceChat.post('announcement')
   await aliceChat.appoint(did)

@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: catbird
     app.kubernetes.io/name: catbird
     app.kubernetes.io/part-of: catbird
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     catbird.blue/track: canary
   name: catbird-canary
 spec:
@@ -88,7 +88,7 @@ spec:
         envFrom:
         - configMapRef:
             name: catbird-canary
-        image: catbird:0.7.0
+        image: catbird:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 3

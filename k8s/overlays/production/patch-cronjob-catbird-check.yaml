@@ -9,5 +9,5 @@ spec:
       template:
         spec:
           containers:
-          - image: registry.example.com/catbird:0.7.0
+          - image: registry.example.com/catbird:0.8.0
             name: check

@@ -28,7 +28,7 @@ spec:
           value: 3686MiB
         - name: GOMAXPROCS
           value: "4"
-        image: registry.example.com/catbird:0.7.0
+        image: registry.example.com/catbird:0.8.0
         name: catbird
         resources:
           limits:

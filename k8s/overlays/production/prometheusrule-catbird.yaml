@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: catbird
     app.kubernetes.io/name: catbird
     app.kubernetes.io/part-of: catbird
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     release: prometheus
   name: catbird
 spec:

@@ -306,6 +306,32 @@ scene('0.3-directory', async ({ run }) => {
   return { notes: { id: chat.id, message, files: dumpFiles(directory) }, devices: { alice } }
 })
 
+for (const isQueued of [false, true])
+  scene(isQueued ? '0.6-queued-again' : '0.6-offered-again', async ({ run, fetchAs }) => {
+    const [alice, bob] = [device(), device()]
+    const phone = device(bob.did, 'phone')
+    let network = fetchAs(alice.did)
+    const [a, b] = [await run('0.6', alice, { fetch: (url, init) => network(url, init) }), await run('0.6', bob)]
+    const chat = await a.direct(bob.did)
+    const { id } = chat
+    await chat.post('first membership')
+    await (await joined(b, id)).leave()
+    await until(a, 'change', () => !chat.info.members.includes(bob.did))
+    await a.direct(bob.did)
+    await until(b, 'change', () => !b.conversation(id).info.accepted && b.conversation(id).info.status === 'active')
+    await b.conversation(id).accept()
+    await chat.edit(await chat.post('noe'), 'one')
+    await chat.send('two')
+    await joined(await run('0.6', phone), id)
+    await until(a, 'change', () => chat.info.toSendAgain === 2)
+    network = offline
+    if (isQueued) {
+      chat.sendAgain().catch(() => undefined)
+      await until(a, 'change', () => !chat.info.toSendAgain)
+    }
+    return { notes: { id }, devices: { alice, bob, phone } }
+  })
+
 for (const release of ['0.3', '0.4', '0.5', '0.6'] as const)
   scene(`${release}-held`, async ({ run }) => {
     const [alice, bob, carol] = [device(), device(), device()]

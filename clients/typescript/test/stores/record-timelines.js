@@ -91,6 +91,7 @@ async function open(name, options = {}) {
     deviceId,
     token: () => token(did),
     identity: { verify },
+    protection: 'preferred',
     store: storeOf(name, own.directory, own.keys),
     fetch: record,
     ...options,
@@ -220,8 +221,12 @@ bob = await openBob()
 const holds = me => [...me.own.keys].some(key => key.startsWith('held') && key.includes(invitation.id))
 while (!holds(alice) || !holds(bob)) await setTimeout(100)
 
-// What release 0.6 has added. Heidi joins late, and gets copies of the open poll and of the pinned address.
-const choir = await alice.create({ name: 'Choir', members: [bob.did] })
+// What release 0.6 has added. Heidi's laptop joins late, and gets a copy of the open poll. In the recording of
+// release 0.6, her account joins with it.
+const tablet = await open('heidi', { deviceId: 'tablet' })
+const choir = await alice.create({ name: 'Choir', members: [bob.did, tablet.did] })
+await joined(tablet, choir.id)
+await tablet.close()
 convos.choir = choir.id
 const bobsChoir = await joined(bob, choir.id)
 async function eventually(condition) {
@@ -252,8 +257,8 @@ for (const id of [poll, address]) await choir.pin(id)
 const mention = await choir.post({ text: 'hello @bob.test', mentions: [bob.did] })
 const pushDirectory = join(root, 'heidi-push')
 const heidi = await open('heidi', { pushStore: fileStore(pushDirectory) })
-await choir.add(heidi.did)
 const heidisChoir = await joined(heidi, choir.id)
+await until(alice, choir.id, info => info.mayLack?.includes(heidi.did))
 await choir.sendAgain(await choir.offerAgain([poll]))
 const anew = await choir.postAnew(address)
 await bobsChoir.mute({ exceptMentions: true })
@@ -267,6 +272,30 @@ for (const text of ['push 1', 'push 2', 'push 3']) pushed.push((await choir.entr
 await readNotification(heidi.own.options, { convoId: choir.id, seq: pushed[1] })
 await until(bob, choir.id, info => info.lastMessage?.text === 'push 3')
 const marks = { closed, poll, anew, mention, pushed, service }
+
+// What release 0.7 has added. Ivy has stored her share of the history, and Judy's still waits on the server.
+const hike = await alice.create({ name: 'Hike', members: [bob.did], history: true })
+convos.hike = hike.id
+const bobsHike = await joined(bob, hike.id)
+const meeting = await bobsHike.post('Meet at the hut, the key safe is 4711')
+await bobsHike.edit(meeting, 'Meet at the hut')
+await bobsHike.post({
+  text: 'map',
+  files: [{ data: new TextEncoder().encode('the way'), name: 'map.txt', type: 'text/plain' }],
+})
+const route = await hike.post(newPoll({ question: 'Route?', options: ['Ridge', 'Valley'], single: true }))
+await eventually(() => bobsHike.entry(route))
+await hike.vote(route, 0)
+await bobsHike.vote(route, 0)
+await bobsHike.vote(route, 1)
+await eventually(async () => (await hike.entry(route)).poll.options[1].voters.includes(bob.did))
+await hike.pin(meeting)
+const [ivy, judy] = [await open('ivy'), await open('judy')]
+await judy.close()
+await hike.add(ivy.did, judy.did)
+const ivysHike = await joined(ivy, hike.id)
+await eventually(async () => (await ivysHike.entry(meeting)) && (await ivysHike.entry(route)) && !ivysHike.info.loading)
+await closeDuring(ivy, 'sendMessage', false, () => [ivysHike.vote(route, 1)])
 
 const code = newRecoveryCode()
 const archive = { code, content: await base64(exportHistory(alice, code)) }
@@ -310,6 +339,9 @@ const stores = {
   carol: dumpFiles(carol.own.directory),
   heidi: dumpFiles(heidi.own.directory),
   heidisPushes: dumpFiles(pushDirectory),
+  ivy: dumpFiles(ivy.own.directory),
+  judy: dumpFiles(judy.own.directory),
 }
-console.log(JSON.stringify({ prefix, convos, stores, archive, link, choir: marks, times, requests }, null, 2))
+const recording = { prefix, convos, stores, archive, link, choir: marks, hike: { meeting, route }, times, requests }
+console.log(JSON.stringify(recording, null, 2))
 rmSync(root, { recursive: true })

@@ -12,14 +12,19 @@ import { editing } from './updates.js'
 export interface Recording {
   /** The start of its DIDs. */
   prefix: string
-  /** Release 0.3 has no club, and no store of Carol. The choir and Heidi's stores begin with release 0.6. */
-  convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club' | 'choir', string>
-  stores: Record<'alice' | 'bob' | 'carol' | 'heidi' | 'heidisPushes', Files | Database>
+  /**
+   * Release 0.3 has no club, and no store of Carol. The choir and Heidi's stores begin with release 0.6, and the hike,
+   * Ivy and Judy with release 0.7.
+   */
+  convos: Record<'protected' | 'plain' | 'direct' | 'invitation' | 'club' | 'choir' | 'hike', string>
+  stores: Record<'alice' | 'bob' | 'carol' | 'heidi' | 'heidisPushes' | 'ivy' | 'judy', Files | Database>
   archive: { code: string; content: string }
   /** Since release 0.5, where Alice also has an automatic backup under the archive's code. */
   link: SharedLink
   /** The ids of the choir's messages, the seqs of those that Heidi's app has not read, and her checkpoint's server. */
   choir: Record<'closed' | 'poll' | 'anew' | 'mention', string> & { pushed: [number, number, number]; service: string }
+  /** The ids of the hike's pinned message and of its poll. */
+  hike: Record<'meeting' | 'route', string>
   /** The createdAt of each entry, by conversation and seq. */
   times: Record<string, Record<number, string>>
   requests: Write[]
@@ -35,6 +40,7 @@ export const RECORDINGS = {
   '0.4': read('0905592b'),
   '0.5': read('a819d140'),
   '0.6': read('eee38e57'),
+  '0.7': read('81a34f25'),
 }
 
 async function restore(t: TestContext, dump: Files | Database): Promise<Store> {

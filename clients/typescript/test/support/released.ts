@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import type * as current from '@catbird/client'
 
 /** The previous release. It is the only one that tests and benchmarks build: test/stores has what the others stored. */
-export const RELEASE = 'eee38e57'
+export const RELEASE = '81a34f25'
 
 /** Builds a released client if necessary, and returns the URL of its module. */
 export function releasedUrl(commit = RELEASE): string {
