@@ -402,7 +402,7 @@ export class Actor {
     const { api, signer } = this.context
     const found = await api.call('getMembers', { convoId: this.id }).catch(ignore('NotMember', 'ConvoNotFound'))
     const own = found?.members.find(member => member.did === signer.did)
-    return (own ? own.addedBy : this.#parts.roster.addedBy(signer.did))?.split('#')[0]
+    return (own ? own.addedBy : this.#parts.serverList.addedBy(signer.did))?.split('#')[0]
   }
 
   drained(): Promise<void> {

@@ -27,7 +27,7 @@ import type { State } from '../state/state.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
 import { Predecessor } from '../trust/predecessor.js'
-import { Roster } from '../trust/roster.js'
+import { ServerList } from '../trust/serverlist.js'
 import { Starts } from '../trust/starts.js'
 import { Trust } from '../trust/trust.js'
 import { Writers } from '../trust/writers.js'
@@ -47,7 +47,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const outbox = new Outbox(state, device.lifetime, wake, change => guard.noteChange(change))
   const writers = new Writers(state.self, state, host.snapshotOf)
   const holds: Holds = new Holds(device, state, messages, trust, guard, writers, task, () => notices.readTimers(true))
-  const roster = new Roster(context, state, trust, guard, task)
+  const serverList = new ServerList(context, state, trust, guard, task)
 
   const erasures = new Erasures(context, state)
   // The deletion may have missed an edit or a repetition.
@@ -59,9 +59,9 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const log = new Log(context, state, entries, holds, trust)
   const joiner = new Joiner(context, state, log, entries, guard)
 
-  const amendments = new Amendments(context, state, roster, guard)
+  const amendments = new Amendments(context, state, serverList, guard)
   const parts = {
-    addBack: new AddBack(context, roster, guard),
+    addBack: new AddBack(context, serverList, guard),
     amendments,
     erasures,
     guard,
@@ -71,7 +71,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
     notices,
     outbox,
     rejoins,
-    roster,
+    serverList,
     stamps,
   }
   const requests = requestsOf({ ...parts, context, state }, task)

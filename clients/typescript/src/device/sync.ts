@@ -24,18 +24,18 @@ export class Sync {
 
   /** Makes the next step fetch the members. */
   checkMembers(): void {
-    const { rejoins, roster, task } = this.parts
+    const { rejoins, serverList, task } = this.parts
     this.#checkMembers = true
     rejoins.reset()
-    roster.invalidate()
+    serverList.invalidate()
     task.wake()
   }
 
   /** Fetches the members unless they are up to date, so that the app can warn before the user writes. */
   reviewDevices(): void {
-    const { context, roster, state, task } = this.parts
+    const { context, serverList, state, task } = this.parts
     const { group, info } = state.current
-    if (!context.online || !group || info.status !== 'active' || !roster.isStale) return
+    if (!context.online || !group || info.status !== 'active' || !serverList.isStale) return
     this.#checkMembers = true
     task.wake()
   }
@@ -69,7 +69,7 @@ export class Sync {
 
   /** Fetches what is due, and joins the group if necessary. It may leave an external commit pending. */
   async run(): Promise<void> {
-    const { departure, guard, invitation, joiner, log, notices, outbox, roster, state, trust } = this.parts
+    const { departure, guard, invitation, joiner, log, notices, outbox, serverList, state, trust } = this.parts
     await this.#undoLostReplacement()
     if (this.#checkMembers) await this.#refreshMembers()
     if (state.current.info.status === 'removed') return
@@ -78,7 +78,7 @@ export class Sync {
     if (outbox.first?.kind === 'create') return
     if (hasSuccessor(state.current)) return departure.readToEnd().then(() => departure.end('replaced'))
     await joiner.readWithWelcomes()
-    await roster.noteDepartures()
+    await serverList.noteDepartures()
     const { group } = state.current
     if (group && log.isCurrent) await trust.dropRevoked(group.peers)
     if (group) trust.prefetch(group.peers)
@@ -129,10 +129,10 @@ export class Sync {
 
   /** Fetches the members of a locked invitation if that is due, and reports whether it did. */
   async refreshLocked(): Promise<boolean> {
-    const { departure, roster } = this.parts
+    const { departure, serverList } = this.parts
     if (!this.#checkMembers) return false
     this.#checkMembers = false
-    const epoch = await roster
+    const epoch = await serverList
       .refresh()
       .catch(ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced'))
       .catch((error: unknown) => {
@@ -145,13 +145,13 @@ export class Sync {
 
   /** Prepares an external commit. A device that still has keys reads the log with them until its commit appears. */
   async rejoin(): Promise<void> {
-    const { context, joiner, outbox, rejoins, requests, roster, state, task } = this.parts
+    const { context, joiner, outbox, rejoins, requests, serverList, state, task } = this.parts
     const { wait } = rejoins
     if (wait > 0 && !outbox.first) {
       task.wakeWithin(wait)
       return
     }
-    await roster.refresh()
+    await serverList.refresh()
     if (state.current.seq > 0) await context.wait(({ registration }) => registration.recheckRecord())
     try {
       await requests.joining.join(joiner)
@@ -162,14 +162,14 @@ export class Sync {
   }
 
   async #refreshMembers(): Promise<void> {
-    const { host, log, roster, state } = this.parts
+    const { host, log, serverList, state } = this.parts
     this.#checkMembers = false
     let mustList = this.#checkListing
     this.#checkListing = false
     try {
       // A restore must be detected before the members are replaced: the old list shows which lost additions to repeat.
       if (!state.current.group || !log.isCurrent) await log.confirm()
-      if (await roster.update()) mustList = false
+      if (await serverList.update()) mustList = false
     } catch (error) {
       this.#checkMembers ||= toError(error).temporary
       throw error
@@ -179,7 +179,7 @@ export class Sync {
     const { left, redo } = state.current
     if (!left || redo.some(change => change.kind === 'leave')) return
     // If the server still lists the membership that this device has ended, a restore has lost the departure.
-    const lost = (roster.joinedAt(state.self) ?? '') <= left
+    const lost = (serverList.joinedAt(state.self) ?? '') <= left
     const leave: Queued = { kind: 'leave', id: randomId(), key: randomId(), lostAt: left }
     await state.update(lost ? queue.repeat(state.current, [leave], 'last') : membership.left(undefined))
   }

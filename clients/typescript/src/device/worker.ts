@@ -53,13 +53,13 @@ export class Worker {
   }
 
   async #run(): Promise<void> {
-    const { context, departure, guard, holds, log, notices, outbox, requests, roster, state, task, uploads } =
+    const { context, departure, guard, holds, log, notices, outbox, requests, serverList, state, task, uploads } =
       this.parts
     await holds.review()
     const { group, repair, info, outbox: queued } = state.current
     const obstructed =
       this.#refusals.keepsLosing || !group || repair === 'rejoin' || queued.some(c => c.eviction === 'started')
-    if (obstructed && info.accepted && !hasSuccessor(state.current)) await evict(context, state, outbox, roster)
+    if (obstructed && info.accepted && !hasSuccessor(state.current)) await evict(context, state, outbox, serverList)
     const { pending } = state.current
     // A removal can overtake the change that is being sent.
     const change = outbox.find(pending?.completes) ?? outbox.first
@@ -81,7 +81,7 @@ export class Worker {
       if (pending && uploads.mayHaveExpired(error, change)) return task.wake()
       const refused = pending?.next && hasCode(error, 'InvalidCommit', 'NotAuthorized')
       const mayBeStale = group ? guard.charter() : pending?.request.method === 'commit'
-      if (refused && mayBeStale && (await roster.mayExplainRefusal())) return task.wake()
+      if (refused && mayBeStale && (await serverList.mayExplainRefusal())) return task.wake()
       await this.#refusals.fail(error, change)
     } finally {
       if (!context.lifetime.reason) await holds.review()
@@ -170,8 +170,8 @@ export class Worker {
   }
 
   async #replace(change: Extract<Queued, { kind: 'replace' }>): Promise<void> {
-    const { context, departure, host, log, outbox, roster, state } = this.parts
-    await roster.refresh()
+    const { context, departure, host, log, outbox, serverList, state } = this.parts
+    await serverList.refresh()
     try {
       await replace(context, state, host, change)
     } catch (error) {

@@ -10,7 +10,7 @@ import { accountsOf, both } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import type { Pending, Queued } from '../state/snapshot.js'
 import type { Guard } from '../trust/guard.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 
 const PATIENCE_MS = 3000
 /** The lookups end this long before the deadline, so that one slow PDS does not keep the other devices out. */
@@ -32,7 +32,7 @@ export class AddBack {
 
   constructor(
     private readonly context: TaskContext,
-    private readonly roster: Roster,
+    private readonly serverList: ServerList,
     private readonly guard: Guard,
   ) {}
 
@@ -46,14 +46,14 @@ export class AddBack {
 
   /** Returns verified key packages, if there are any. */
   async find(group: Group) {
-    const { context, guard, roster } = this
+    const { context, guard, serverList } = this
     const { deadline } = this.#message
-    roster.invalidate() // No event says that an invitee has accepted.
-    if ((await roster.unlisted(group)).length + roster.departed(group).length > 0) return undefined
+    serverList.invalidate() // No event says that an invitee has accepted.
+    if ((await serverList.unlisted(group)).length + serverList.departed(group).length > 0) return undefined
     const absent = this.#absent(group).slice(0, MAX_DEVICES)
     const names = absent.map(nameOf)
     this.#backOff(names)
-    const dids = both(both(accountsOf(absent), membersIn(guard.roster.granted)), roster.present)
+    const dids = both(both(accountsOf(absent), membersIn(guard.roster.granted)), serverList.present)
     if (dids.length === 0) return undefined
     const only = { names, deadline: deadline - CHECKS_MS }
     const invitees = { dids, only, required: [], group, remove: [], protect: true, skipUnverified: true }
@@ -74,7 +74,7 @@ export class AddBack {
   }
 
   #absent(group: Group) {
-    return this.roster
+    return this.serverList
       .absent(group)
       .filter(device => (this.#tried.get(nameOf(device))?.dueAt ?? 0) <= performance.now())
   }

@@ -24,7 +24,7 @@ import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { notProtected, type Guard } from '../trust/guard.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 
 /** The first byte is unused, and readers skip it. */
 const welcomeData = (profile?: EncodedProfile) => concat([[0], profile?.bytes ?? []])
@@ -56,7 +56,7 @@ export class Amendments {
   constructor(
     private readonly context: TaskContext,
     private readonly state: State,
-    private readonly roster: Roster,
+    private readonly serverList: ServerList,
     private readonly guard: Guard,
   ) {}
 
@@ -93,15 +93,15 @@ export class Amendments {
     const wasProtected = isNeverPlain(this.state.current)
     const wanted = creator === signer.did && (this.context.protection !== 'off' || wasProtected)
     if (!wanted || group.extension || !group.canProtect) return Infinity
-    const unlisted = await this.roster.unlisted(group)
+    const unlisted = await this.serverList.unlisted(group)
     const listed = listedIn(this.state.current)
-    if (this.roster.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
+    if (this.serverList.admins[0] !== signer.did || listed.some(did => did.includes('#'))) return Infinity
     if (!(await this.#absentCanJoin(group))) return Infinity
     // After a restore, only accounts of the roster become members of the protected group again.
     if (wasProtected && unprovenAmong(this.guard.roster, listed).length > 0) return Infinity
     if (unlisted.length > 0 || wasProtected || (listed.length > 1 && predecessorOf(this.state.current) === undefined))
       return 0
-    return Date.parse(this.roster.joinedAt(signer.did) ?? '') + FILLING_MS - api.session.now()
+    return Date.parse(this.serverList.joinedAt(signer.did) ?? '') + FILLING_MS - api.session.now()
   }
 
   /** Returns the options of a commit in a protected group that removes the leaves `remove`. */
@@ -109,9 +109,10 @@ export class Amendments {
     const charter = this.guard.charter(group)
     if (!charter) return {}
     const { added = [], withLeaf = [], removed = '', profile } = amendment
-    const members = union(minus(charter.members, [removed, ...this.roster.departed(group)]), added)
+    const members = union(minus(charter.members, [removed, ...this.serverList.departed(group)]), added)
     const kept = both(amendment.admins ?? charter.admins, members)
-    const admins = kept.length > 0 ? kept : both([...this.roster.admins, this.context.signer.did], members).slice(0, 1)
+    const admins =
+      kept.length > 0 ? kept : both([...this.serverList.admins, this.context.signer.did], members).slice(0, 1)
     const staying = group.peers.filter(leaf => !remove.includes(leaf))
     const next = {
       members,
@@ -179,7 +180,7 @@ export class Amendments {
   /** Reports whether the devices without a leaf could still join once the group is protected. */
   async #absentCanJoin(group: Group): Promise<boolean> {
     const { api, engine } = this.context
-    const absent = this.roster.absent(group)
+    const absent = this.serverList.absent(group)
     const dids = accountsOf(absent)
     if (dids.length === 0 || dids.length > MAX_DIDS) return dids.length === 0
     if (this.#absent?.devices !== absent) {

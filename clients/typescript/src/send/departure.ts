@@ -12,7 +12,7 @@ import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
 import type { Holds } from '../trust/holds.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 import type { Starts } from '../trust/starts.js'
 import type { Trust } from '../trust/trust.js'
 import * as membership from '../state/membership.js'
@@ -26,7 +26,7 @@ interface Parts {
   joiner: Joiner
   log: Log
   outbox: Outbox
-  roster: Roster
+  serverList: ServerList
   starts: Starts
   task: Task
   trust: Trust
@@ -56,7 +56,7 @@ export class Departure {
     await this.#learnConsent()
     await this.readToEnd().catch(ignore('NotAccepted'))
     if (this.parts.outbox.first?.kind === 'create' && this.parts.outbox.first.lostAt) return false
-    if ((await this.parts.roster.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
+    if ((await this.parts.serverList.refresh().catch(ignore('NotMember', 'ConvoNotFound'))) !== undefined) {
       this.parts.task.wake()
       return false
     }
@@ -110,8 +110,8 @@ export class Departure {
   async leave(change: Queued): Promise<void> {
     const { context, state } = this
     const notMember = ignore('NotMember', 'ConvoNotFound')
-    const joinedAt = () => this.parts.roster.joinedAt(context.signer.did)
-    if ((await this.parts.roster.refresh().catch(notMember)) !== undefined) {
+    const joinedAt = () => this.parts.serverList.joinedAt(context.signer.did)
+    if ((await this.parts.serverList.refresh().catch(notMember)) !== undefined) {
       const left = membership.left(joinedAt())
       await context.api.call('leaveConvo', { convoId: state.id, idempotencyKey: change.id }).catch(notMember)
       await state.update(left)

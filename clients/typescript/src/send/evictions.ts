@@ -6,13 +6,13 @@ import * as queue from '../state/queue.js'
 import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 
 /**
  * Ends the membership of the accounts that the outbox is about to remove, at once and without a commit. A member
  * who breaks the group, or keeps winning the race for the next epoch, can then no longer delay its own removal.
  */
-export async function evict({ api }: TaskContext, state: State, outbox: Outbox, roster: Roster): Promise<void> {
+export async function evict({ api }: TaskContext, state: State, outbox: Outbox, serverList: ServerList): Promise<void> {
   const mark = (change: Queued, eviction: Queued['eviction']) =>
     state.update(queue.evicting(state.current, change, eviction))
   for (const change of state.current.outbox) {
@@ -21,7 +21,7 @@ export async function evict({ api }: TaskContext, state: State, outbox: Outbox, 
     if (state.current.pending?.completes === change.key) continue
     if (!change.eviction && !listedIn(state.current).includes(change.did)) continue
     try {
-      const joinedAt = change.eviction ? undefined : await roster.fetchJoinedAt(change.did)
+      const joinedAt = change.eviction ? undefined : await serverList.fetchJoinedAt(change.did)
       if (joinedAt) await state.update(membership.evicted(state.current, change.did, joinedAt))
       await mark(change, 'started')
       await api.call('leaveConvo', { convoId: state.id, targetDid: change.did, idempotencyKey: change.key })
@@ -32,7 +32,7 @@ export async function evict({ api }: TaskContext, state: State, outbox: Outbox, 
       if (error.temporary || error.code === 'NotAccepted') throw error
       await outbox.finish(change, membership.evicted(state.current, change.did, undefined), error)
     }
-    roster.invalidate()
+    serverList.invalidate()
   }
 }
 

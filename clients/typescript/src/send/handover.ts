@@ -4,7 +4,7 @@ import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { hasSuccessor } from '../state/chain.js'
 import type { Guard } from '../trust/guard.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 import type { Requests } from './requests.js'
 
 /** The attempts are limited, so that other members' commits cannot keep the user from leaving. */
@@ -21,22 +21,22 @@ export class Handover {
   constructor(
     private readonly self: string,
     private readonly messages: MessagesView,
-    private readonly parts: { roster: Roster; guard: Guard; requests: Requests },
+    private readonly parts: { serverList: ServerList; guard: Guard; requests: Requests },
   ) {}
 
   /** Prepares the commit that must precede the `leave` change with this key, if any. Reports whether it did. */
   async prepare(key: string): Promise<boolean> {
-    const { guard, requests, roster } = this.parts
+    const { guard, requests, serverList } = this.parts
     const { current } = this.messages.state
     const { group, info, repair } = current
     const admins = guard.charter()?.admins ?? []
     if (!group || repair === 'rejoin' || hasSuccessor(current) || info.directWith !== undefined) return false
     if (!admins.includes(this.self) || admins.length === 1) return false
-    await roster.refresh()
+    await serverList.refresh()
     this.#attempts = { key, count: this.#attempts.key === key ? this.#attempts.count + 1 : 1 }
     if (this.#attempts.count > MAX_ATTEMPTS) return false
-    const present = minus(roster.present, [this.self])
-    if (minus(roster.admins, [this.self]).length === 0 || both(admins, present).length > 0) return false
+    const present = minus(serverList.present, [this.self])
+    if (minus(serverList.admins, [this.self]).length === 0 || both(admins, present).length > 0) return false
     const appoint = await this.#mostActive(both(present, membersIn(guard.roster.granted)))
     return (
       appoint !== undefined &&

@@ -9,7 +9,7 @@ import type { Queued } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 import type { Departure } from './departure.js'
 import { evict } from './evictions.js'
 import type { Host } from './host.js'
@@ -35,7 +35,7 @@ interface Parts {
   log: Log
   notices: Notices
   outbox: Outbox
-  roster: Roster
+  serverList: ServerList
   task: Task
   checkMembers(): void
   sync(): Promise<void>
@@ -84,7 +84,7 @@ export class Refusals {
 
   /** Ends the change with the error, unless there is another way to make it. */
   async fail(error: CatbirdError, change?: Queued): Promise<void> {
-    const { departure, guard, host, notices, outbox, roster } = this.parts
+    const { departure, guard, host, notices, outbox, serverList } = this.parts
     if (hasCode(error, 'NotMember', 'ConvoNotFound')) {
       if (!(await departure.endMembership()) || change?.lostAt || change?.kind === 'leave') return
       if (change && (await notices.deleteLate(change))) {
@@ -94,7 +94,7 @@ export class Refusals {
     } else if (hasCode(error, 'GroupBroken')) {
       await this.state.ensure(membership.broken())
       if (change?.kind === 'remove' && !change.lostAt) {
-        await evict(this.context, this.state, outbox, roster)
+        await evict(this.context, this.state, outbox, serverList)
         if (outbox.find(change.key)?.eviction) {
           await outbox.finish(change, guard.noteRemovalOnce(change.did))
           return

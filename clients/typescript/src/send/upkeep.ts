@@ -5,7 +5,7 @@ import { listedIn } from '../state/info.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
-import type { Roster } from '../trust/roster.js'
+import type { ServerList } from '../trust/serverlist.js'
 import type { Amendments } from './amendments.js'
 import type { Requests } from './requests.js'
 
@@ -16,13 +16,13 @@ export class Upkeep {
   constructor(
     private readonly context: TaskContext,
     private readonly state: State,
-    private readonly parts: { roster: Roster; guard: Guard; amendments: Amendments; requests: Requests },
+    private readonly parts: { serverList: ServerList; guard: Guard; amendments: Amendments; requests: Requests },
     private readonly task: Task,
   ) {}
 
   /** Reports whether it has prepared a commit. Otherwise it wakes the task when one is due. */
   async run(group: Group): Promise<boolean> {
-    const { roster, guard, amendments, requests } = this.parts
+    const { serverList, guard, amendments, requests } = this.parts
     const charter = guard.charter(group)
     if (!charter) {
       const wait = await requests.protection.upgrade(group)
@@ -30,7 +30,7 @@ export class Upkeep {
       return wait === 0
     }
     const orphaned = both(charter.admins, listedIn(this.state.current)).length === 0
-    const succeeds = orphaned && roster.admins[0] === this.context.signer.did
+    const succeeds = orphaned && serverList.admins[0] === this.context.signer.did
     const { answer } = amendments
     if (!succeeds && !answer && !requests.commits.mustAskForProfile) {
       this.#dueAt = undefined

@@ -44,15 +44,15 @@ export class Commits {
 
   /** Prepares a commit that replaces this device's leaf key. */
   async updateKeys(group: Group, change?: Queued): Promise<void> {
-    await this.commit(group, await this.parts.roster.unwantedInCommit(group), change)
+    await this.commit(group, await this.parts.serverList.unwantedInCommit(group), change)
   }
 
   /** Reports whether all leaves may read the next message. If not, it prepares their removal or schedules a retry. */
   async clearReaders(group: Group): Promise<boolean> {
-    const { roster } = this.parts
-    const unwanted = await roster.unwantedInMessage(group)
+    const { serverList } = this.parts
+    const unwanted = await serverList.unwantedInMessage(group)
     if (!unwanted) return false
-    if (unwanted.length + roster.departed(group).length === 0) return true
+    if (unwanted.length + serverList.departed(group).length === 0) return true
     await this.commit(group, unwanted)
     return false
   }

@@ -33,7 +33,7 @@ export class Encryption {
     expiresIn?: number,
     again?: { position: number; header: Uint8Array },
   ): Promise<void> {
-    const { context, guard, outbox, roster, stamps, state } = this.parts
+    const { context, guard, outbox, serverList, stamps, state } = this.parts
     const { key, lostAt, mayRepeatSince } = change
     const proof = expiresIn === undefined ? await proofFor(context, change, again) : undefined
     const first = change.kind === 'resend' && sending?.deletes ? await stamps.repeat(change.position) : undefined
@@ -56,8 +56,8 @@ export class Encryption {
     )
     const timed = expiresIn === undefined ? sending : { ...sending, expiresIn }
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending: timed } as const
-    const missed = roster.leafless(group)
-    const partly = minus(accountsOf(roster.absent(group)), [context.signer.did, ...missed])
+    const missed = serverList.leafless(group)
+    const partly = minus(accountsOf(serverList.absent(group)), [context.signer.did, ...missed])
     const pending: Pending = {
       ...{ request, message, completes: key, position: again?.position },
       ...(missed.length > 0 && { missedBy: missed }),

@@ -58,10 +58,10 @@ export class Joining {
 
   /** Prepares the commit that adds accounts. Returns false if the change has to wait. */
   async add(group: Group, change: Of<'add'>): Promise<boolean> {
-    const { amendments, clearance, commits, guard, outbox, protection, roster, state } = this.parts
-    roster.invalidate() // A cached member may have just left.
-    const remove = await roster.unwantedInCommit(group)
-    if (roster.departed(group).length > 0) return commits.commit(group, remove).then(() => true)
+    const { amendments, clearance, commits, guard, outbox, protection, serverList, state } = this.parts
+    serverList.invalidate() // A cached member may have just left.
+    const remove = await serverList.unwantedInCommit(group)
+    if (serverList.departed(group).length > 0) return commits.commit(group, remove).then(() => true)
     const didList = clearance.stillWanted(change).filter(did => !state.current.info.members.includes(did))
     if (didList.length === 0) return outbox.finish(change).then(() => true)
     if (!(await protection.isProven(group, 'invitation'))) return state.current.pending !== undefined

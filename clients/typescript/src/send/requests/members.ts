@@ -15,11 +15,11 @@ export class MemberRequests {
 
   // A removal reveals nothing, and must work while several accounts cannot be verified.
   async remove(group: Group, change: Of<'remove'>): Promise<void> {
-    const { commits, guard, outbox, roster, state } = this.parts
-    if (change.lostAt) roster.invalidate()
-    const unlisted = await roster.unlisted(group)
+    const { commits, guard, outbox, serverList, state } = this.parts
+    if (change.lostAt) serverList.invalidate()
+    const unlisted = await serverList.unlisted(group)
     // Since the restore, somebody may have removed the account or added it again.
-    const joinedAt = roster.joinedAt(change.did)
+    const joinedAt = serverList.joinedAt(change.did)
     const isAbsent = !joinedAt && guard.charter()?.members.includes(change.did) === false
     const cancelsAddition = isAbsent && state.current.outbox.some(c => c.kind === 'add' && c.dids.includes(change.did))
     if (change.lostAt ? !joinedAt || joinedAt > change.lostAt : cancelsAddition) {
@@ -28,35 +28,35 @@ export class MemberRequests {
     }
     const remove = group.peers.filter(leaf => leaf.did === change.did || unlisted.includes(leaf))
     const amendment = { removed: change.did }
-    const hasLeft = change.eviction !== undefined || roster.departed(group).includes(change.did)
+    const hasLeft = change.eviction !== undefined || serverList.departed(group).includes(change.did)
     if (!hasLeft && group.extension && !guard.mayRemove(change.did)) return this.#evictAbsentAdmin(change)
     if (!change.lostAt) await state.ensure(guard.noteRemovalOnce(change.did))
     if (hasLeft) return commits.commit(group, remove, change, amendment)
     // The target may be a new admin whom the server has chosen, and whom the group does not list as one yet. No commit
     // of this device could name the next admin.
-    const isOnlyAdmin = group.extension && roster.admins.join() === change.did
-    if (isOnlyAdmin && !roster.present.includes(change.did)) return this.#evictAbsentAdmin(change)
+    const isOnlyAdmin = group.extension && serverList.admins.join() === change.did
+    if (isOnlyAdmin && !serverList.present.includes(change.did)) return this.#evictAbsentAdmin(change)
     const commit = await group.commit([], remove, await commits.optionsToRemove(group, remove, amendment))
     const input = { convoId: state.id, targetDid: change.did, ...commitInput(commit) }
-    roster.invalidate()
+    serverList.invalidate()
     await commits.stage(commit, { method: 'leaveConvo', input }, { completes: change.key, rotates: true })
   }
 
   /** The server lets any member remove an admin once all admins have been absent for a year. */
   async #evictAbsentAdmin(change: Of<'remove'>): Promise<void> {
-    const { roster, state } = this.parts
-    await roster.refresh()
-    if (!roster.admins.includes(change.did) || both(roster.admins, roster.present).length > 0)
+    const { serverList, state } = this.parts
+    await serverList.refresh()
+    if (!serverList.admins.includes(change.did) || both(serverList.admins, serverList.present).length > 0)
       throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
     await state.update(queue.evicting(state.current, change, 'started'))
   }
 
   /** Prepares a change of the roles or the profile. Returns false if it has to wait. */
   async configure(group: Group, change: Of<'configure'>): Promise<boolean> {
-    const { commits, profile, protection, roster, state } = this.parts
-    roster.invalidate()
-    const remove = await roster.unwantedInCommit(group)
-    if (roster.departed(group).length > 0) await commits.commit(group, remove)
+    const { commits, profile, protection, serverList, state } = this.parts
+    serverList.invalidate()
+    const remove = await serverList.unwantedInCommit(group)
+    if (serverList.departed(group).length > 0) await commits.commit(group, remove)
     else if (!group.extension && (await protection.upgrade(group)) === 0) return true
     else if (!change.profile) await this.#changeRoles(group, remove, change)
     else await profile.change(group, change, change.profile)

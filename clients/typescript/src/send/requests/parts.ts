@@ -5,7 +5,7 @@ import type { Queued } from '../../state/snapshot.js'
 import type { State } from '../../state/state.js'
 import type { TaskContext } from '../../messages/taskcontext.js'
 import type { Guard } from '../../trust/guard.js'
-import type { Roster } from '../../trust/roster.js'
+import type { ServerList } from '../../trust/serverlist.js'
 import type { AddBack } from '../addback.js'
 import type { Amendments } from '../amendments.js'
 import type { Clearance } from '../clearance.js'
@@ -21,7 +21,7 @@ export interface Parts {
   guard: Guard
   notices: Notices
   outbox: Outbox
-  roster: Roster
+  serverList: ServerList
   stamps: Stamps
   state: State
 }

@@ -19,12 +19,12 @@ export class Protector {
 
   /** Returns 0 if it has prepared a commit towards protecting a plain group, or else the milliseconds until it can. */
   async upgrade(group: Group): Promise<number> {
-    const { amendments, commits, context, roster, state } = this.parts
+    const { amendments, commits, context, serverList, state } = this.parts
     const hasTried = this.#upgraded?.peers === group.peers && this.#upgraded.epoch === group.epoch
     const wait = hasTried ? Infinity : await amendments.timeToUpgrade(group)
     if (wait > 0) return wait
     this.#upgraded = { peers: group.peers, epoch: group.epoch }
-    const remove = await roster.unwantedInCommit(group)
+    const remove = await serverList.unwantedInCommit(group)
     if (remove.length > 0) return commits.commit(group, remove).then(() => 0)
     const { info } = state.current
     const profile = this.firstProfile(info, profileHashIn(state.current, context.signer.did))

@@ -28,12 +28,13 @@ const devicesOf = (members: Member[]): Device[] =>
   members.flatMap(({ did, devices }) => devices.map(({ deviceId }) => ({ did, deviceId })))
 
 /**
- * Decides which leaves belong in a group: those that the server lists and the Identity accepts.
+ * Decides which leaves belong in a group: those that the server lists and the Identity accepts. The list is only the
+ * server's claim. What the device has proof for is the roster, in protection/roster.ts.
  *
  * The device accepts a commit that adds any other leaf, but removes that leaf before it sends a message.
  * Refusing such a commit would let one forged or revoked key block the group forever.
  */
-export class Roster {
+export class ServerList {
   #members: Member[] = []
   #listed = new Set<string>()
   #fetchedVersion = 0
