@@ -1,6 +1,7 @@
 // What the frames of an archive contain. Readers ignore unknown fields and unknown kinds of records.
 import type { FileRef } from '../files/ref.js'
-import type { ArchivedConversation, Covered, Gap } from '../model/types.js'
+import type { ArchivedConversation, Covered } from '../model/internal.js'
+import type { Gap } from '../model/types.js'
 import { MAX_STAMPED_BYTES, type Stamped } from '../protection/notice.js'
 import { MAX_ENCODED_BYTES } from '../protection/profile.js'
 import type { Archived } from '../timeline/types.js'

@@ -12,7 +12,7 @@ import { toUtf8 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import type { Catbird } from '../client/catbird.js'
-import type { Covered } from '../model/types.js'
+import type { Covered } from '../model/internal.js'
 
 /** The name of the part that has a conversation's profile, gaps and `covers`, and no messages. */
 export const CLOSING = 'closing'

@@ -28,11 +28,11 @@ import {
 import type { JoinRequest, OwnJoinRequest, PrivateService } from '../model/joining.js'
 import type { Person } from '../model/person.js'
 import { checkSubscription, type PushOptions, type PushOutcome, type PushSubscriptionData } from '../model/push.js'
+import type { DeviceEvent } from '../model/internal.js'
 import type {
   AccountOptions,
   ConversationInfo,
   CreateOptions,
-  DeviceEvent,
   DeviceInfo,
   FileUsage,
   Gap,

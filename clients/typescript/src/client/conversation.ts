@@ -43,13 +43,12 @@ import {
 } from '../model/input.js'
 import type { JoinRequest, SharedLink } from '../model/joining.js'
 import type { InvitationPreview } from '../model/preview.js'
+import type { ExtrasChange, Intent } from '../model/changes.js'
 import type {
   Attachment,
   ConversationInfo,
   Custom,
-  ExtrasChange,
   FileUsage,
-  Intent,
   MemberDevice,
   Message,
   Policy,
@@ -464,7 +463,7 @@ export class Conversation {
     try {
       while (!signal?.aborted && !this.#closed) {
         if (from < this.#info.messageCount) {
-          const page = await this.#owner.call('history', this.id, from).catch(ignore('Closed', 'ConvoNotFound'))
+          const page = await this.#owner.call('stored', this.id, from).catch(ignore('Closed', 'ConvoNotFound'))
           for (const message of page ?? []) {
             if (signal?.aborted) return
             yield toMessage(message, this.id, from++)

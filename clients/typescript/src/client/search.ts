@@ -25,7 +25,7 @@ interface Cursor {
 
 const timeOf = ({ hits, rest }: Cursor) => hits[0]?.time ?? rest?.time ?? -Infinity
 
-/** Yields the matching messages of one timeline or of all, each with the conversation of that timeline. */
+/** Yields the matching messages of one timeline or of all, each with the conversation of that timeline. @internal */
 export async function* search(
   call: Backend['call'],
   query: string,

@@ -4,15 +4,21 @@ import { findReachable } from '../account/invitees.js'
 import type { Subscription } from '../account/subscription.js'
 import type { WebPush } from '../account/webpush.js'
 import { listBlocks } from '../api/blocks.js'
+import type { Input } from '../api/http.js'
 import { Serial } from '../base/serial.js'
 import { CatbirdError } from '../base/errors.js'
 import type { FileOperations } from '../files/files.js'
+import type { Block } from '../messages/blocks.js'
+import type { PushRegistration } from '../model/push.js'
+import type { Change } from '../model/changes.js'
+import type { ArchivedConversation } from '../model/internal.js'
+import type { Unconfirmed } from '../model/types.js'
 import { readPreview } from '../receive/preview.js'
 import { skipRecipients } from '../state/sharing.js'
 import { countUnsent } from '../state/unsent.js'
 import { scanStarts } from '../timeline/search.js'
 import type { Timelines } from '../timeline/timelines.js'
-import type { TimelineOperations } from '../timeline/types.js'
+import type { Action, Archived, Handled, Query } from '../timeline/types.js'
 import { sharedGroupOf } from '../trust/fellows.js'
 import { devicesIn, safetyNumberIn } from '../trust/safety.js'
 import type { Actors } from './actors.js'
@@ -21,7 +27,6 @@ import { importMessages } from './imports.js'
 import type { JoinLinks } from './joinlinks.js'
 import type { Keeper } from './keeper.js'
 import type { Listing } from './listing.js'
-import type { Operations } from './operations.js'
 import type { People } from './people.js'
 import type { Purges } from './purges.js'
 import type { Shares } from './shares.js'
@@ -42,12 +47,8 @@ export interface Components {
   timelines: Timelines
 }
 
-/** The caller awaits each result, so an operation may also return or throw at once. */
-type Handlers<T> = {
-  [M in keyof T]: T[M] extends (...args: infer A) => Promise<infer R> ? (...args: A) => R | Promise<R> : never
-}
-
-export const operationsOf = (components: Components): Handlers<Operations> => ({
+/** Returns the table of operations, from which their types derive. An operation may also return or throw at once. */
+export const operationsOf = (components: Components) => ({
   ...ofDevice(components),
   ...ofConversations(components),
   ...ofTimelines(components),
@@ -56,47 +57,50 @@ export const operationsOf = (components: Components): Handlers<Operations> => ({
   ...ofAccount(components),
 })
 
-const ofDevice = ({ context, actors, listing, push, subscription, timelines }: Components) =>
-  ({
-    announce() {
-      for (const actor of actors.all()) actor.state.announce()
-      for (const { id: convoId } of actors.all()) context.emit({ kind: 'timeline', convoId })
-      context.emit({ kind: 'online', online: context.online })
-      const { signedOut, removed } = context.api.session
-      context.emit({ kind: 'signedOut', signedOut, removed })
-    },
-    reconnect() {
-      subscription.restart()
-    },
-    async loadInbox() {
-      await context.connecting
-      await listing.loaded()
-    },
-    async catchUp() {
-      const behind = actors.all().filter(({ id, state: { stored } }) => {
-        const listed = timelines.follower.histories.get(id)?.counted
-        return listed && (listed.lastSeq > stored.seq || !stored.group)
-      })
-      await Promise.all(behind.map(actor => actor.catchUpAndJoin()))
-    },
-    async countUnsent() {
-      await context.lifetime.saved()
-      return actors.all().reduce((sum, { state }) => sum + countUnsent(state.current), 0)
-    },
-    windUp: () => actors.windUp(),
-    async sendDeletions() {
-      await context.lifetime.saved()
-      await Promise.all(actors.all().map(actor => actor.deletionsSent()))
-    },
-    pushKey: () => push.key(),
-    subscribePush: registration => push.subscribe(registration),
-    unsubscribePush: () => push.unsubscribe(),
-    pushSubscribed: () => push.isSubscribed(),
-    testPush: () => push.test(),
-    readNote: name => context.records.get(`notes/${name}`),
-    writeNote: (name, value) =>
-      value === undefined ? context.records.delete(`notes/${name}`) : context.records.set(`notes/${name}`, value),
-  }) satisfies Partial<Handlers<Operations>>
+const ofDevice = ({ context, actors, listing, push, subscription, timelines }: Components) => ({
+  /** Emits the state of the connection and of all conversations. */
+  announce() {
+    for (const actor of actors.all()) actor.state.announce()
+    for (const { id: convoId } of actors.all()) context.emit({ kind: 'timeline', convoId })
+    context.emit({ kind: 'online', online: context.online })
+    const { signedOut, removed } = context.api.session
+    context.emit({ kind: 'signedOut', signedOut, removed })
+  },
+  reconnect() {
+    subscription.restart()
+  },
+  /** Waits until all conversations that the server lists have been announced to the app. */
+  async loadInbox() {
+    await context.connecting
+    await listing.loaded()
+  },
+  /** Waits until the device has read what the server has listed, but not for long. */
+  async catchUp() {
+    const behind = actors.all().filter(({ id, state: { stored } }) => {
+      const listed = timelines.follower.histories.get(id)?.counted
+      return listed && (listed.lastSeq > stored.seq || !stored.group)
+    })
+    await Promise.all(behind.map(actor => actor.catchUpAndJoin()))
+  },
+  async countUnsent() {
+    await context.lifetime.saved()
+    return actors.all().reduce((sum, { state }) => sum + countUnsent(state.current), 0)
+  },
+  windUp: () => actors.windUp(),
+  async sendDeletions() {
+    await context.lifetime.saved()
+    await Promise.all(actors.all().map(actor => actor.deletionsSent()))
+  },
+  pushKey: () => push.key(),
+  subscribePush: (registration: PushRegistration) => push.subscribe(registration),
+  unsubscribePush: () => push.unsubscribe(),
+  pushSubscribed: () => push.isSubscribed(),
+  testPush: () => push.test(),
+  /** Notes hold the state of transfers, imports and the backup. Writing undefined deletes one. */
+  readNote: (name: string) => context.records.get(`notes/${name}`),
+  writeNote: (name: string, value: unknown) =>
+    value === undefined ? context.records.delete(`notes/${name}`) : context.records.set(`notes/${name}`, value),
+})
 
 function ofConversations({ context, actors, directs, listing, people, purges, shares, timelines }: Components) {
   // Concurrent requests could overtake each other.
@@ -110,93 +114,97 @@ function ofConversations({ context, actors, directs, listing, people, purges, sh
     await listing.fetch(convoId)
   }
   return {
-    change: (convoId, change) => actors.change(convoId, change),
-    remembers(convoId, changeId) {
+    change: (convoId: string, change: Change) => actors.change(convoId, change),
+    /** Reports whether a change is queued, or its outcome is still known. */
+    remembers(convoId: string, changeId: string) {
       const { outbox = [], finished = [] } = actors.snapshotOf(convoId) ?? {}
       return [...outbox, ...finished].some(change => change.id === changeId)
     },
-    history: (convoId, from) => timelines.stored(convoId, from),
-    async forget(convoId) {
+    stored: (convoId: string, from: number) => timelines.stored(convoId, from),
+    async forget(convoId: string) {
       await actors.forgetting.forget(convoId)
       await people.prune()
     },
-    accept: convoId => actors.get(convoId).accept(),
-    async preview(convoId, knownSeq) {
+    accept: (convoId: string) => actors.get(convoId).accept(),
+    /** Returns undefined if the log still ends at `knownSeq`. */
+    async preview(convoId: string, knownSeq?: number) {
       const actor = actors.get(convoId)
       // A plain invitation can read its log, but no event announces new messages.
       if (!actor.state.current.locked) await listing.fetch(convoId).then(() => actor.catchUp())
       return readPreview(context, actor.state.stored, knownSeq)
     },
-    approve: (convoId, shown) => actors.get(convoId).approve(shown),
-    skipSendAgain: (convoId, ids) => actors.get(convoId).skipSendAgain(ids),
-    purge: (convoId, did, removes) => purges.start(convoId, did, removes),
-    shareHistory: (convoId, dids) => shares.shareWith(convoId, dids),
-    skipShareHistory: convoId => actors.get(convoId).update(() => skipRecipients()),
-    unsharedPins: convoId => shares.unsharedPins(convoId),
-    inviter: convoId => actors.get(convoId).inviter(),
-    markRead: (convoId, seq, seen) => timelines.markRead(convoId, seq, seen),
-    typing(convoId) {
+    approve: (convoId: string, shown: Unconfirmed) => actors.get(convoId).approve(shown),
+    skipSendAgain: (convoId: string, ids?: string[]) => actors.get(convoId).skipSendAgain(ids),
+    purge: (convoId: string, did: string, removes: boolean) => purges.start(convoId, did, removes),
+    shareHistory: (convoId: string, dids: string[]) => shares.shareWith(convoId, dids),
+    skipShareHistory: (convoId: string) => actors.get(convoId).update(() => skipRecipients()),
+    unsharedPins: (convoId: string) => shares.unsharedPins(convoId),
+    inviter: (convoId: string) => actors.get(convoId).inviter(),
+    markRead: timelines.markRead.bind(timelines),
+    typing(convoId: string) {
       const { state, mayEncrypt } = actors.get(convoId)
       return sendTyping(context, state.current, mayEncrypt)
     },
-    mute: (convoId, muted, exceptMentions) =>
+    mute: (convoId: string, muted: boolean, exceptMentions?: boolean) =>
       setPreference(muted ? 'muteConvo' : 'unmuteConvo', convoId, exceptMentions),
-    archive: (convoId, archived) => setPreference(archived ? 'archiveConvo' : 'unarchiveConvo', convoId),
-    direct: did => directs.find(did),
-    async sharedGroup(convoId) {
+    archive: (convoId: string, archived: boolean) =>
+      setPreference(archived ? 'archiveConvo' : 'unarchiveConvo', convoId),
+    direct: (did: string) => directs.find(did),
+    /** Returns the id of a group that the sender of a direct invitation is in. */
+    async sharedGroup(convoId: string) {
       const all = actors.all().map(({ state }) => state.current)
       return (await sharedGroupOf(context, actors.get(convoId).state.current, all))?.info.id
     },
-    memberDevices: (convoId, did) => devicesIn(context, actors.get(convoId).state.current, did),
-    safetyNumber: (convoId, did) => safetyNumberIn(context, actors.get(convoId).state.current, did),
-  } satisfies Partial<Handlers<Operations>>
+    memberDevices: (convoId: string, did: string) => devicesIn(context, actors.get(convoId).state.current, did),
+    safetyNumber: (convoId: string, did: string) => safetyNumberIn(context, actors.get(convoId).state.current, did),
+  }
 }
 
-function ofTimelines(components: Components): Handlers<TimelineOperations> {
+function ofTimelines(components: Components) {
   const { actors, timelines } = components
   return {
-    post: (convoId, changeId, message, named) => timelines.post(convoId, changeId, message, named),
-    earlierPost: (convoId, changeId) => timelines.earlierPost(convoId, changeId),
-    async discardPost(convoId, changeId) {
+    ...timelines.queries(),
+    post: timelines.post.bind(timelines),
+    earlierPost: timelines.earlierPost.bind(timelines),
+    async discardPost(convoId: string, changeId: string) {
       const { state, outbox } = actors.get(convoId)
       const failed = state.current.failed.find(change => change.id === changeId)
       if (failed) await outbox.discard(failed)
     },
-    async act(convoId, changeId, action) {
+    async act(convoId: string, changeId: string, action: Action) {
       if (action.kind === 'close') action = { ...action, hasReadAll: await actors.get(convoId).readToEnd(true) }
       return timelines.act(convoId, changeId, action)
     },
-    setTimer: (convoId, changeId, seconds) => timelines.setTimer(convoId, changeId, seconds),
-    offerAgain: (convoId, ids) => timelines.offerAgain(convoId, ids),
-    invitees: convoId => timelines.invitees(convoId),
-    hasAllVotes: async (convoId, id) => timelines.hasAllVotes(convoId, id, await actors.get(convoId).readToEnd()),
-    needsBackup: convoId => timelines.needsBackup(convoId),
-    messagesOf: (convoId, did) => timelines.messagesOf(convoId, did),
-    departures: convoId => timelines.departures(convoId),
-    erasedPins: convoId => timelines.erasedPins(convoId),
-    newcomers: (convoId, id) => timelines.newcomers(convoId, id),
-    timeline(convoId, query) {
+    setTimer: timelines.setTimer.bind(timelines),
+    invitees: timelines.invitees.bind(timelines),
+    hasAllVotes: async (convoId: string, id: string) =>
+      timelines.hasAllVotes(convoId, id, await actors.get(convoId).readToEnd()),
+    newcomers: timelines.newcomers.bind(timelines),
+    timeline(convoId: string, query: Query) {
       actors.noteShown(convoId)
       return timelines.slice(convoId, query)
     },
-    entry: (convoId, id) => timelines.entry(convoId, id),
-    nextMessage: (all, busy, members) => timelines.cursors.next(all, busy, members),
-    messageAfter: (message, all) => timelines.cursors.after(message, all),
-    messageHandled: message => timelines.cursors.handled(message),
+    /** Skips the conversations in `busy`. After undefined, an event `info` says when to ask again. */
+    nextMessage: (all: boolean, busy?: string[], members?: boolean) => timelines.cursors.next(all, busy, members),
+    messageAfter: (message: Handled, all: boolean) => timelines.cursors.after(message, all),
+    messageHandled: (message: Handled) => timelines.cursors.handled(message),
     reviewMembers: () => timelines.passages.review(),
     scanStarts: () => scanStarts(timelines.follower.histories.values()),
-    scan: scan => timelines.scan(scan),
-    reportMessage: (convoId, id, reason, text, reaction) => timelines.report(convoId, id, reason, text, reaction),
-    clearHistory: convoId => timelines.clear(convoId),
-    exportMessages: (convoId, cursor, disappearing) => timelines.export(convoId, cursor, disappearing),
-    outline: ({ convoId }) => timelines.outline(convoId),
-    exportBlock: ({ convoId, block: { from, until }, cursor = [from.page, from.position, 0, 0].join('.') }) =>
-      timelines.export(convoId, cursor, false, until),
-    importMessages: (conversation, messages) => importMessages(components, conversation, messages),
+    scan: timelines.scan.bind(timelines),
+    reportMessage: timelines.report.bind(timelines),
+    clearHistory: timelines.clear.bind(timelines),
+    exportMessages: timelines.export.bind(timelines),
+    // These two take the id in an object, so that the conversation does not count as viewed.
+    outline: ({ convoId }: { convoId: string }) => timelines.outline(convoId),
+    exportBlock({ convoId, block: { from, until }, cursor }: { convoId: string; block: Block; cursor?: string }) {
+      return timelines.export(convoId, cursor ?? [from.page, from.position, 0, 0].join('.'), false, until)
+    },
+    importMessages: (conversation: ArchivedConversation, messages: Archived[]) =>
+      importMessages(components, conversation, messages),
   }
 }
 
-const ofFiles = ({ keeper }: Components): Handlers<FileOperations> => ({
+const ofFiles = ({ keeper }: Components): FileOperations => ({
   keepFile: (file, bytes, reserveMs) => keeper.keep(file, bytes, reserveMs),
   readFile: (file, index, claim) => keeper.readPiece(file, index, claim),
   unreserveFiles: files => keeper.unreserve(files),
@@ -204,68 +212,69 @@ const ofFiles = ({ keeper }: Components): Handlers<FileOperations> => ({
   freeFiles: convoId => keeper.free(convoId),
 })
 
-const ofLinks = ({ links, shares }: Components) =>
-  ({
-    link: convoId => links.link(convoId),
-    turnOffLinks: (convoId, all) => links.turnOff(convoId, all),
-    joinRequests: all => links.requests(all),
-    letIn: (convoId, changeId, dids, all) => shares.after(convoId, () => links.letIn(convoId, changeId, dids, all)),
-    refuse: (convoId, did) => links.refuse(convoId, did),
-    askToJoin: link => links.ask(link),
-    ownJoinRequests: ended => links.asked(ended),
-    formerMembers: (convoId, dids) => links.formerMembers(convoId, dids),
-    privateService: () => links.privateService(),
-    linkName: convoId => links.nameOf(convoId),
-  }) satisfies Partial<Handlers<Operations>>
+const ofLinks = ({ links, shares }: Components) => ({
+  link: (convoId: string) => links.link(convoId),
+  turnOffLinks: (convoId: string, all?: boolean) => links.turnOff(convoId, all),
+  joinRequests: (all?: boolean) => links.requests(all),
+  letIn: (convoId: string, changeId: string, dids: string[], all?: boolean) =>
+    shares.after(convoId, () => links.letIn(convoId, changeId, dids, all)),
+  refuse: (convoId: string, did: string) => links.refuse(convoId, did),
+  askToJoin: links.ask.bind(links),
+  ownJoinRequests: (ended?: boolean) => links.asked(ended),
+  formerMembers: (convoId: string, dids: string[]) => links.formerMembers(convoId, dids),
+  privateService: () => links.privateService(),
+  linkName: (convoId: string) => links.nameOf(convoId),
+})
 
 function ofAccount({ context, actors, directs, people }: Components) {
   const { api, registration } = context
   const blocks = new Serial()
   return {
-    person: (did, refresh) => people.get(did, refresh),
-    strangerName: did => people.strangerName(did),
-    reachable: dids => findReachable(context, dids),
-    async block(did) {
+    person: (did: string, refresh?: boolean) => people.get(did, refresh),
+    strangerName: (did: string) => people.strangerName(did),
+    reachable: (dids: string[]) => findReachable(context, dids),
+    async block(did: string) {
       await blocks.run(() => api.call('blockAccount', { did }))
       await directs.end(did)
     },
-    async unblock(did) {
+    async unblock(did: string) {
       await blocks.run(() => api.call('unblockAccount', { did }))
     },
     blocks: () => listBlocks(api),
-    createUpload: input => (input.backupId ? api.background() : api).call('createUpload', input),
-    getDownload: input => api.call('getDownload', input),
-    async deleteUpload(input) {
+    createUpload: (input: Input<'createUpload'>) =>
+      (input.backupId ? api.background() : api).call('createUpload', input),
+    getDownload: (input: Input<'getDownload'>) => api.call('getDownload', input),
+    async deleteUpload(input: Input<'deleteUpload'>) {
       await api.call('deleteUpload', input)
     },
     async retention() {
       await api.session.accessToken()
       return api.session.retention
     },
-    getBackups: input => api.call('getBackups', input),
-    putBackup: input => api.background().call('putBackup', input),
-    deleteBackup: input => api.call('deleteBackup', input),
-    async createHistoryRequest(input) {
+    getBackups: (input: Input<'getBackups'>) => api.call('getBackups', input),
+    putBackup: (input: Input<'putBackup'>) => api.background().call('putBackup', input),
+    deleteBackup: (input: Input<'deleteBackup'>) => api.call('deleteBackup', input),
+    async createHistoryRequest(input: Input<'createHistoryRequest'>) {
       await api.call('getDevices', {}) // Renews the session, which has the features.
       if (!api.session.features.includes('historyTransfer'))
         throw new CatbirdError('UploadsDisabled', 'the server cannot transfer history: it stores no files')
       await api.call('createHistoryRequest', input)
     },
     getHistoryRequests: () => api.call('getHistoryRequests', {}),
-    async updateHistoryRequest(input) {
+    async updateHistoryRequest(input: Input<'updateHistoryRequest'>) {
       await api.call('updateHistoryRequest', input)
     },
-    async deleteHistoryRequest(input) {
+    async deleteHistoryRequest(input: Input<'deleteHistoryRequest'>) {
       await api.call('deleteHistoryRequest', input)
     },
     devices: async () => (await registration.account.listDevices()).map(device => device.deviceId),
     listDevices: () => registration.account.listDevices(),
-    async removeDevice(deviceId, retire = false) {
+    async removeDevice(deviceId: string, retire = false) {
       try {
         await registration.removeDevice(deviceId, { retire })
       } finally {
         for (const actor of actors.all()) actor.doubtDevices()
       }
     },
-  } satisfies Partial<Handlers<Operations>>
+  }
 }

@@ -7,7 +7,8 @@ import { Deferred, Lifetime, within } from '../base/async.js'
 import { importKey } from '../base/bytes.js'
 import { CatbirdError, forApp, hasCode, toData, toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
-import type { DeviceEvent, Options } from '../model/types.js'
+import type { DeviceEvent } from '../model/internal.js'
+import type { Options } from '../model/types.js'
 import { Records } from '../store/store.js'
 import { Timelines } from '../timeline/timelines.js'
 import { Actors } from './actors.js'
@@ -33,7 +34,7 @@ export class Device implements Backend {
   readonly #listing: Listing
   readonly #timelines: Timelines
   readonly #directs: Directs
-  readonly #operations: ReturnType<typeof operationsOf>
+  readonly #operations: Operations
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
   readonly #links: JoinLinks

@@ -1,5 +1,5 @@
 import { within } from '../base/async.js'
-import type { ArchivedConversation } from '../model/types.js'
+import type { ArchivedConversation } from '../model/internal.js'
 import type { Timelines } from '../timeline/timelines.js'
 import { spanOf } from '../timeline/transfer.js'
 import type { Archived } from '../timeline/types.js'

@@ -1,6 +1,6 @@
 import { ignore } from '../base/errors.js'
 import { toHex } from '../base/bytes.js'
-import type { DeviceEvent } from '../model/types.js'
+import type { DeviceEvent } from '../model/internal.js'
 import { unlessAborted } from './exchange.js'
 import type { KeptFiles } from './kept.js'
 import { countPieces, isUnsent, PIECE_BYTES, type Upload } from './ref.js'

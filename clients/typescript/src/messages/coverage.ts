@@ -1,5 +1,6 @@
 // The parts of the log whose messages an archive has.
-import type { Covered, Gap } from '../model/types.js'
+import type { Covered } from '../model/internal.js'
+import type { Gap } from '../model/types.js'
 import { patchMessages, patchTrails, type Patch } from '../state/patch.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { gapsOf, holeGap, MAX_GAPS, noteMissing } from './gaps.js'

@@ -1,6 +1,6 @@
 // A repetition of a message is a separate log entry with its own seq, so the device records each one that it sees.
 import { sha256, toUtf8 } from '../base/bytes.js'
-import type { LogEntry, Sending } from '../model/types.js'
+import type { LogEntry, Sending } from '../model/changes.js'
 import type { Item, Mark } from '../state/snapshot.js'
 import { put, type Records } from '../store/store.js'
 import type { MessagesView } from './messages.js'

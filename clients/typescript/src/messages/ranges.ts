@@ -1,5 +1,6 @@
 // Ranges of the log. Pure.
-import type { Covered, Gap } from '../model/types.js'
+import type { Covered } from '../model/internal.js'
+import type { Gap } from '../model/types.js'
 
 /** Returns the ranges in order, with those that touch as one. */
 export function merged(ranges: readonly Covered[]): Covered[] {

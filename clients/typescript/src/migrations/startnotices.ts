@@ -1,6 +1,6 @@
 // Part of the migration to version 3. Earlier versions have neither read nor written notices.
 import { meaningOf } from '../content/meaning.js'
-import type { Sending } from '../model/types.js'
+import type { Sending } from '../model/changes.js'
 import { Parts } from '../store/parts.js'
 import type { Records } from '../store/store.js'
 import { fromParts, toParts } from '../state/layout.js'

@@ -1,9 +1,8 @@
+// The public types. Those that only the library uses are in changes.ts and internal.ts.
 import type { Key } from '../base/bytes.js'
-import type { ErrorData } from '../base/errors.js'
 import type { Engine } from '../mls/engine.js'
 import type { Store } from '../store/store.js'
 import type { Identity } from './identity.js'
-import type { Person } from './person.js'
 import type { PushSubscriptionData } from './push.js'
 
 export interface Options {
@@ -88,14 +87,6 @@ export interface Profile {
 /** Fields that are left out stay as they are. `null` removes the picture. */
 export type ProfileChange = Partial<Omit<Profile, 'picture'>> & {
   picture?: Picture | null
-  announce?: boolean
-  history?: boolean
-}
-
-/** A change names single pins, never the whole list, so that two simultaneous changes both take effect. */
-export interface ExtrasChange {
-  pin?: string
-  unpin?: string[]
   announce?: boolean
   history?: boolean
 }
@@ -250,8 +241,6 @@ export interface FileUsage {
   bytes: number
 }
 
-export type StoredMessage = Omit<Message, 'index' | 'text' | 'id' | 'typed'>
-
 /** Messages that this device cannot show. */
 export interface Gap {
   /**
@@ -277,13 +266,6 @@ export interface Gap {
   until?: string
   /** The number of stored messages that come before the gap. Show the gap there. */
   position: number
-}
-
-/** A part of the log whose messages an archive has. `until` is the time of its last entry, if that is known. */
-export interface Covered {
-  fromSeq: number
-  toSeq: number
-  until?: string
 }
 
 export interface ConversationInfo extends Profile {
@@ -409,11 +391,6 @@ export interface LastMessage extends MessageSummary {
   firstSentAt?: string
 }
 
-export type Summary = Pick<
-  ConversationInfo,
-  'lastMessage' | 'unread' | 'unreadMentions' | 'activeAt' | 'toSendAgain' | 'mayLack' | 'gaps' | 'loading' | 'unsent'
->
-
 /** The account's messages that members' new devices may lack: up to 20 in a group. Show it before `sendAgain()`. */
 export interface CopyOffer {
   /** The ids of the messages that `sendAgain()` can send, oldest first. Nobody has joined since they were sent. */
@@ -428,104 +405,6 @@ export interface CopyOffer {
   /** The members who have joined since one of `anew`, and would read it if it were posted again. */
   newcomers: string[]
 }
-
-export interface ArchivedConversation extends Pick<ConversationInfo, 'id' | 'name' | 'description' | 'members'> {
-  direct?: boolean
-  replaces?: string
-  replacedBy?: string
-  /** The encoded profile of a protected conversation. */
-  profile?: Uint8Array
-  /** What the archive has of the log, once these messages are stored. Archives of release 0.3 do not say. */
-  covers?: Covered[]
-  /** The messages that the archive lacks, and why. */
-  gaps?: Omit<Gap, 'position'>[]
-}
-
-/** A setting of the timer for disappearing messages. The setting with the highest `order` wins. */
-export interface Setting {
-  order: number
-  seconds: number
-}
-
-/** What the server must do with a typed message. */
-export interface Sending {
-  /** It causes no unread count and no push. */
-  silent?: boolean
-  /** The seconds after which the server deletes it. */
-  expiresIn?: number
-  /** The ids of its uploads. */
-  attachments?: string[]
-  /** The mentioned accounts. */
-  notify?: string[]
-  /** The positions of the stored messages that the server must delete together with this change. */
-  erases?: number[]
-  /** Like `erases`, for messages that are imported, or in a predecessor. */
-  erasesElsewhere?: LogEntry[]
-  /** The id of the message that this one deletes, or the timer that it sets. The server keeps a notice of either. */
-  deletes?: string
-  timer?: Setting
-  /** It announces a share of the history, and is sent only while the group allows that. */
-  share?: true
-  /** It edits a message that cannot be shared, and so gets no proof. */
-  unshareable?: true
-}
-
-export type LogEntry = { convoId: string; seq: number; createdAt: string }
-
-/** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
-export type Intent =
-  | ({
-      kind: 'create'
-      name: string
-      dids: string[]
-      protect?: boolean
-      directWith?: string
-      replaces?: string
-      /** The hash of the profile that the conversation keeps, even if this device lacks it. */
-      profileHash?: string
-      /** The map at the end of the predecessor's profile. */
-      extras?: Uint8Array
-    } & Omit<CreateOptions, 'members' | 'history'>)
-  | {
-      kind: 'configure'
-      appoint?: string
-      dismiss?: string
-      policy?: Partial<Policy>
-      profile?: ProfileChange & ExtrasChange
-    }
-  | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
-  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
-  | { kind: 'remove'; did: string }
-  | { kind: 'replace'; successor: string; without?: string[] }
-  /**
-   * `ids` are the messages that remain. `sent` has the positions of those versions of the first that are already sent.
-   */
-  | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
-  | { kind: 'updateKeys' }
-  /** With `urgent`, the departure overtakes the waiting messages, which then fail. */
-  | { kind: 'leave'; urgent?: true }
-
-export type AsOf = { time: number; present: string[] }
-
-export type Change = Intent & { id: string }
-
-export type DeviceEvent =
-  | { kind: 'info'; info: ConversationInfo }
-  | { kind: 'timeline'; convoId: string }
-  | { kind: 'gap'; convoId: string; gap: Gap }
-  | { kind: 'device'; device: NewDevice }
-  | { kind: 'person'; person: Person }
-  | { kind: 'stored'; convoId: string; changeId: string }
-  | { kind: 'forgotten'; convoId: string }
-  | { kind: 'mailbox' }
-  | { kind: 'requests' }
-  | { kind: 'signedOut'; signedOut: boolean; removed?: Removal }
-  | { kind: 'read'; convoId: string; seq: number }
-  | { kind: 'linksEnded'; convoIds: string[] }
-  | { kind: 'typing'; convoId: string; did: string }
-  | { kind: 'online'; online: boolean }
-  | { kind: 'error'; convoId?: string; error: ErrorData }
-  | { kind: 'failed'; error: ErrorData }
 
 export interface RemoveDeviceOptions {
   /**

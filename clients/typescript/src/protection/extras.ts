@@ -2,7 +2,8 @@
 import { fromHex, toHex } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { decodeCbor, encodeCbor } from '../content/cbor.js'
-import type { ConversationInfo, ExtrasChange } from '../model/types.js'
+import type { ExtrasChange } from '../model/changes.js'
+import type { ConversationInfo } from '../model/types.js'
 
 export const MAX_PINS = 5
 const MAX_BYTES = 1024

@@ -2,7 +2,7 @@
 import { fromHex, fromUtf8, toHex, toUtf8 } from '../base/bytes.js'
 import { concat, Reader, vector } from '../base/tls.js'
 import type { DeviceKey, Engine, Signer } from '../mls/engine.js'
-import type { Setting } from '../model/types.js'
+import type { Setting } from '../model/changes.js'
 
 const VERSION = 1
 const ID_BYTES = 32

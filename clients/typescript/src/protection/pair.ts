@@ -2,7 +2,8 @@
 import type { ConvoView } from '../api/api.js'
 import { CatbirdError } from '../base/errors.js'
 import type { Group } from '../mls/engine.js'
-import type { ConversationInfo, Intent, Policy } from '../model/types.js'
+import type { Intent } from '../model/changes.js'
+import type { ConversationInfo, Policy } from '../model/types.js'
 import { accountsOf, charterOf, minus } from './extension.js'
 
 /** Either member can change the profile, and add the other again after it has left. */

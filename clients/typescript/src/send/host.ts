@@ -1,6 +1,6 @@
 import type { MessagesView } from '../messages/messages.js'
 import type { Loss } from '../mls/header.js'
-import type { Change } from '../model/types.js'
+import type { Change } from '../model/changes.js'
 import type { Find } from '../state/chain.js'
 
 /** What a conversation needs from the other conversations of its device. */

@@ -1,6 +1,7 @@
 // The types of the snapshot's fields whose rules are in messages/ and catchup/.
 import type { Join } from '../mls/header.js'
-import type { Gap, Setting } from '../model/types.js'
+import type { Setting } from '../model/changes.js'
+import type { Gap } from '../model/types.js'
 import type { Earlier } from '../protection/link.js'
 
 /** Entries that the device could not read, or with `archived`, a gap of an archive. */

@@ -1,6 +1,6 @@
 // Patches for what a device has yet to send. The Outbox adds the user's changes, and removes finished ones.
 import type { Loss } from '../mls/header.js'
-import type { Setting } from '../model/types.js'
+import type { Setting } from '../model/changes.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
 import type { Mark, KnownLoss, Pending, Purge, Queued, Snapshot } from './snapshot.js'
 

@@ -16,33 +16,23 @@ import { MAX_LEAD_MS } from '../messages/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
 import { hideDisproved } from './disproved.js'
-import { departuresIn, messagesOf, toPurge } from './former.js'
+import { toPurge } from './former.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { MAIN } from '../messages/rows.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
-import { hasIrreplaceable, offerAgain, summarizeOffer } from '../catchup/resend.js'
+import { summarizeOffer } from '../catchup/resend.js'
 import { isShared } from '../catchup/share/choose.js'
 import { inviteesOf, joinedAtIn, listedMembers } from './listed.js'
 import { Passages } from './passages.js'
+import { QUERIES, type Queries, type Question } from './queries.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
 import { scanStep } from './search.js'
 import { checkArchived, exportPage, importPage, outlineOf } from './transfer.js'
-import type {
-  Action,
-  Archived,
-  ArchivedPage,
-  MessageEntry,
-  Outline,
-  Query,
-  Reacted,
-  Scan,
-  ScanStep,
-  Slice,
-} from './types.js'
+import type { Action, Archived, ArchivedPage, Outline, Query, Reacted, Scan, ScanStep, Slice } from './types.js'
 import { unreadImportedUpTo } from '../messages/importedunread.js'
 import { keepUnseen, openMentionsIn } from '../messages/mentions.js'
 import { countUnread, readUpTo } from '../messages/unread.js'
@@ -80,6 +70,18 @@ export class Timelines {
     )
   }
 
+  /** Returns the table of queries as operations. */
+  queries(): Queries {
+    const bind =
+      (query: Question) =>
+      (convoId: string, ...args: never[]) => {
+        const history = this.#history(convoId)
+        return this.#show(history, () => query(history, ...args))
+      }
+    return Object.fromEntries(Object.entries(QUERIES).map(([name, query]) => [name, bind(query)])) as Queries
+  }
+
+  /** Returns the id of the message. With `named`, the app has chosen `id`, and may use it again. */
   async post(convoId: string, id: string, message: Composed, named: boolean): Promise<string> {
     const { state } = this.#history(convoId)
     const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
@@ -88,6 +90,7 @@ export class Timelines {
     return state.current.finished.find(change => change.id === id)?.messageId ?? currentName(state.current, messageId)
   }
 
+  /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
   async earlierPost(convoId: string, id: string): Promise<string | undefined> {
     const { state } = this.#history(convoId)
     const queued = state.current.outbox.find(change => change.id === id)
@@ -142,19 +145,6 @@ export class Timelines {
     })
   }
 
-  needsBackup(convoId: string): Promise<boolean> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, async () => {
-      for (const owner of history.chain()) if (await hasIrreplaceable(owner)) return true
-      return false
-    })
-  }
-
-  messagesOf(convoId: string, did: string): Promise<string[]> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => messagesOf(history, did))
-  }
-
   countRows(convoId: string): Promise<number> {
     const history = this.#history(convoId)
     return this.follower.read(history, () => history.rows.count(MAIN))
@@ -165,28 +155,8 @@ export class Timelines {
     return this.follower.read(history, () => toPurge(history, purge))
   }
 
-  departures(convoId: string) {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => departuresIn(history))
-  }
-
-  erasedPins(convoId: string): Promise<string[]> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, async () => {
-      const erased: string[] = []
-      for (const id of history.state.current.info.pins ?? [])
-        if ((await new View(history).find(id))?.row.erased) erased.push(id)
-      return erased
-    })
-  }
-
   invitees(convoId: string): Promise<string[]> {
     return inviteesOf(this.context, this.#history(convoId))
-  }
-
-  offerAgain(convoId: string, ids?: string[]) {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => offerAgain(history, ids))
   }
 
   withSuccessors(convoId: string): string[] {
@@ -214,15 +184,6 @@ export class Timelines {
     return this.#show(history, () => new View(history).slice(query))
   }
 
-  entry(convoId: string, id: string): Promise<MessageEntry | undefined> {
-    const history = this.#history(convoId)
-    return this.#show(history, async () => {
-      const view = new View(history)
-      const message = await view.find(id)
-      return message && message.row.erased !== 'expired' ? view.entryOf(message) : undefined
-    })
-  }
-
   scan(scan: Scan): Promise<ScanStep> {
     const history = this.#history(scan.convoId)
     return this.#show(history, () => scanStep(history, scan))
@@ -247,6 +208,7 @@ export class Timelines {
     await this.follower.read(history, () => undefined)
   }
 
+  /** Returns a page of messages, oldest first, without erased ones, and by default without disappearing ones. */
   export(convoId: string, cursor?: string, disappearing?: boolean, until?: Bound): Promise<ArchivedPage> {
     const history = this.#history(convoId)
     return this.follower.read(history, () => exportPage(history, cursor, disappearing, until))

@@ -1,19 +1,11 @@
-import type { Composed } from '../content/compose.js'
 import type { MentionsByTerm } from '../content/match.js'
 import type { Meaning } from '../content/meaning.js'
 import type { Poll } from '../content/poll.js'
 import type { MemberChange } from '../messages/members.js'
 import type { GroupChange } from '../messages/rows.js'
 import type { Block } from '../messages/blocks.js'
-import type {
-  ArchivedConversation,
-  CopyOffer,
-  Covered,
-  Custom,
-  Gap,
-  MessageContent,
-  MessageSummary,
-} from '../model/types.js'
+import type { ArchivedConversation, Covered } from '../model/internal.js'
+import type { Custom, Gap, MessageContent, MessageSummary } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 import type { Stamped } from '../protection/notice.js'
 
@@ -226,46 +218,6 @@ export interface Handled {
   convoId: string
   index?: number
   id: string
-}
-
-/** The operations of a device that concern the timeline. Each can be repeated safely. */
-export interface TimelineOperations {
-  /** Returns the id of the message. With `named`, the app has chosen `changeId`, and may use it again. */
-  post(convoId: string, changeId: string, message: Composed, named: boolean): Promise<string>
-  /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
-  earlierPost(convoId: string, changeId: string): Promise<string | undefined>
-  /** Removes the failed message with this change id, if there is one. */
-  discardPost(convoId: string, changeId: string): Promise<void>
-  act(convoId: string, changeId: string, action: Action): Promise<void>
-  setTimer(convoId: string, changeId: string, seconds: number): Promise<void>
-  newcomers(convoId: string, id: string): Promise<string[]>
-  offerAgain(convoId: string, ids?: string[]): Promise<CopyOffer>
-  hasAllVotes(convoId: string, id: string): Promise<boolean>
-  needsBackup(convoId: string): Promise<boolean>
-  messagesOf(convoId: string, did: string): Promise<string[]>
-  departures(convoId: string): Promise<Departure[]>
-  /** Returns the pins whose messages were deleted or have expired. */
-  erasedPins(convoId: string): Promise<string[]>
-  invitees(convoId: string): Promise<string[]>
-  timeline(convoId: string, query: Query): Promise<Slice>
-  entry(convoId: string, id: string): Promise<MessageEntry | undefined>
-  /** Skips the conversations in `busy`. After undefined, an event `info` says when to ask again. */
-  nextMessage(all: boolean, busy?: string[], members?: boolean): Promise<Next | NextPassage | undefined>
-  messageAfter(message: Handled, all: boolean): Promise<Next | NextPassage | undefined>
-  messageHandled(message: Handled): Promise<void>
-  /** Looks for joins and departures, and reports whether nextMessage() may have one. */
-  reviewMembers(): Promise<boolean>
-  scanStarts(): Promise<ScanStart[]>
-  scan(scan: Scan): Promise<ScanStep>
-  reportMessage(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void>
-  clearHistory(convoId: string): Promise<void>
-  /** Returns a page of messages, oldest first, without erased ones, and by default without disappearing ones. */
-  exportMessages(convoId: string, cursor?: string, disappearing?: boolean): Promise<ArchivedPage>
-  /** outline() and exportBlock() take the id in an object, so that the conversation does not count as viewed. */
-  outline(of: { convoId: string }): Promise<Outline>
-  exportBlock(of: { convoId: string; block: Block; cursor?: string }): Promise<ArchivedPage>
-  /** Adds the messages that the device lacks. It creates a `removed` conversation if the device lacks that too. */
-  importMessages(conversation: ArchivedConversation, messages: Archived[]): Promise<void>
 }
 
 /** Names one account's reaction to a message. */

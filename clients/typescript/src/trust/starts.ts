@@ -1,7 +1,7 @@
 import { publicPart } from '../account/lookups.js'
 import type { Task } from '../base/async.js'
 import type { DeviceKey, Joined } from '../mls/engine.js'
-import type { Change } from '../model/types.js'
+import type { Change } from '../model/changes.js'
 import type { Vouched } from '../protection/bookmark.js'
 import { both, charterOf, minus, type Charter } from '../protection/extension.js'
 import { grantsOf, member, membersIn, type Grant } from '../protection/grants.js'

@@ -10,7 +10,7 @@ import {
   encodeProof,
   encodeReportTag,
 } from '../../mls/header.js'
-import type { Sending } from '../../model/types.js'
+import type { Sending } from '../../model/changes.js'
 import { accountsOf, minus } from '../../protection/extension.js'
 import { sealLink } from '../../protection/link.js'
 import { encodeStamped } from '../../protection/notice.js'

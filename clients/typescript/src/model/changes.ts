@@ -1,0 +1,78 @@
+// What the user can ask a conversation to do. The outbox stores these.
+import type { CreateOptions, Policy, ProfileChange } from './types.js'
+
+/** A change names single pins, never the whole list, so that two simultaneous changes both take effect. */
+export interface ExtrasChange {
+  pin?: string
+  unpin?: string[]
+  announce?: boolean
+  history?: boolean
+}
+
+/** A setting of the timer for disappearing messages. The setting with the highest `order` wins. */
+export interface Setting {
+  order: number
+  seconds: number
+}
+
+/** What the server must do with a typed message. */
+export interface Sending {
+  /** It causes no unread count and no push. */
+  silent?: boolean
+  /** The seconds after which the server deletes it. */
+  expiresIn?: number
+  /** The ids of its uploads. */
+  attachments?: string[]
+  /** The mentioned accounts. */
+  notify?: string[]
+  /** The positions of the stored messages that the server must delete together with this change. */
+  erases?: number[]
+  /** Like `erases`, for messages that are imported, or in a predecessor. */
+  erasesElsewhere?: LogEntry[]
+  /** The id of the message that this one deletes, or the timer that it sets. The server keeps a notice of either. */
+  deletes?: string
+  timer?: Setting
+  /** It announces a share of the history, and is sent only while the group allows that. */
+  share?: true
+  /** It edits a message that cannot be shared, and so gets no proof. */
+  unshareable?: true
+}
+
+export type LogEntry = { convoId: string; seq: number; createdAt: string }
+
+/** What the user asked for. Unlike the MLS message that carries it, it is valid in every epoch. */
+export type Intent =
+  | ({
+      kind: 'create'
+      name: string
+      dids: string[]
+      protect?: boolean
+      directWith?: string
+      replaces?: string
+      /** The hash of the profile that the conversation keeps, even if this device lacks it. */
+      profileHash?: string
+      /** The map at the end of the predecessor's profile. */
+      extras?: Uint8Array
+    } & Omit<CreateOptions, 'members' | 'history'>)
+  | {
+      kind: 'configure'
+      appoint?: string
+      dismiss?: string
+      policy?: Partial<Policy>
+      profile?: ProfileChange & ExtrasChange
+    }
+  | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
+  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
+  | { kind: 'remove'; did: string }
+  | { kind: 'replace'; successor: string; without?: string[] }
+  /**
+   * `ids` are the messages that remain. `sent` has the positions of those versions of the first that are already sent.
+   */
+  | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
+  | { kind: 'updateKeys' }
+  /** With `urgent`, the departure overtakes the waiting messages, which then fail. */
+  | { kind: 'leave'; urgent?: true }
+
+export type AsOf = { time: number; present: string[] }
+
+export type Change = Intent & { id: string }
