@@ -6,8 +6,11 @@
    Tick can run while another process does not, which models a frozen process. Time is modeled as countdowns, so runs can be infinite. Statements
    whose sender has given up (zA, zR, zC) run at any later time, or never.
 
+   Node 0 can also peek: it reads the state without a claim, and claims with its first append. For node 1, that would be a claim and an append.
+
    Bounds: EMAX commits, MMAX changes of members that change neither epoch nor seq, FMAX fences. With LAPSE, the session of node 1 can also end,
-   after which node 1 stops. With PROMPT, statements whose sender has given up never run. Each M_* macro removes a safeguard. */
+   after which node 1 stops. With PROMPT, statements whose sender has given up never run. CLAIM_FIRST leaves out peeks, which multiply the
+   states by four. Each M_* macro removes a safeguard. */
 #ifndef T
 #define T 1      /* memory is trusted for T after a renewal was sent */
 #endif
@@ -30,6 +33,11 @@
 #define NS 2     /* number of sessions that can end */
 #endif
 #define COARSE(n) (n==1)
+#ifdef CLAIM_FIRST
+#define PEEKS(n) false
+#else
+#define PEEKS(n) (!COARSE(n))
+#endif
 #ifdef PROMPT
 #define MAYBELATE(n) false
 #else
@@ -45,6 +53,7 @@ byte cur[2]; bit used2;                 /* session of each node; 0: none */
 typedef Snap { bit v; byte e; byte m; byte f; byte s; bit silent };
 Snap sn[2];                             /* snapshots in memory; v: valid */
 bit zA[2]; byte zAe[2]; byte zAm[2]; byte zAf[2];
+bit zAleave[2]; byte zAs[2];            /* the late append only removes a member; it claims for this session */
 bit zR[2]; byte zRs[2]; byte zRf[2];
 bit zC[2]; byte zCs[2];
 
@@ -75,6 +84,36 @@ bit zC[2]; byte zCs[2];
 inline execAppend(e_, m_, f_, ok_) {
   if
   :: FITS(e_,f_) && dbEpoch<EMAX -> assert(dbMem==m_); dbEpoch++; ok_=1
+  :: else -> ok_=0
+  fi
+}
+/* An append that changes neither epoch nor seq. */
+inline execLeave(e_, m_, f_) { if :: FITS(e_,f_) && dbMem<MMAX -> assert(dbMem==m_); dbMem++ :: else fi }
+
+#ifdef M_PEEK_IGNORES_CLAIM
+#define PEEKABLE(s) true
+#else
+#define PEEKABLE(s) (FREE || claim==(s))
+#endif
+#ifdef M_PEEK_NOREV
+#define SAMEREV(e_,m_) true
+#else
+#define SAMEREV(e_,m_) (dbEpoch+dbMem==e_+m_)  /* every write raises the revision */
+#endif
+#ifdef M_PEEK_NOFENCE
+#define SAMEFENCE(f_) true
+#else
+#define SAMEFENCE(f_) (dbFence==f_)
+#endif
+#ifdef M_PEEK_NOBUMP
+#define BUMP 0
+#else
+#define BUMP 1
+#endif
+/* An append that claims. It checks neither the claim nor any session: whoever has claimed since the peek has raised the fence. */
+inline execClaimingAppend(s_, e_, m_, f_, ok_) {
+  if
+  :: dbEpoch==e_ && SAMEFENCE(f_) && SAMEREV(e_,m_) && dbFence<FMAX -> assert(dbMem==m_); dbEpoch++; dbFence=dbFence+BUMP; claim=s_; ok_=1
   :: else -> ok_=0
   fi
 }
@@ -164,6 +203,21 @@ proctype Actor(byte n) {
         fi
      :: d_step { MAYBELATE(n) && !zC[n] -> zC[n]=1; zCs[n]=s; s=0 }
      fi
+  :: d_step { PEEKS(n) && !sn[n].v && cur[n]!=0 && PEEKABLE(cur[n]) && dbEpoch<EMAX && dbFence<FMAX ->  /* peek */
+        s=cur[n]; e=dbEpoch; m=dbMem; f=dbFence;
+#ifdef M_PEEK_SERVES
+        publish(n,e,m,f,s)
+#endif
+     };
+     if
+     :: d_step { execClaimingAppend(s,e,m,f,g); if :: g -> e++; f=f+BUMP :: else -> e=0;m=0;f=0;s=0 fi };
+        if :: g -> d_step { publish(n,e,m,f,s); e=0;m=0;f=0;s=0;g=0 }
+           :: d_step { e=0;m=0;f=0;s=0;g=0 }                             /* a conflict, or the reply is lost and the claim remains */
+        fi
+     :: d_step { MAYBELATE(n) && !zA[n] -> zA[n]=1; zAs[n]=s; zAe[n]=e; zAm[n]=m; zAf[n]=f; e=0;m=0;f=0;s=0 }
+     fi
+  :: d_step { PEEKS(n) && MAYBELATE(n) && sn[n].v && !sn[n].silent && !zA[n] && dbMem<MMAX ->  /* a member leaves, and the append gets no reply */
+        zA[n]=1; zAleave[n]=1; zAe[n]=sn[n].e; zAm[n]=sn[n].m; zAf[n]=sn[n].f; drop(n) }
   :: d_step { sn[n].v && !sn[n].silent && dbEpoch<EMAX ->                /* append */
         e=sn[n].e; m=sn[n].m; f=sn[n].f;
 #ifndef M_NO_PENDING
@@ -206,7 +260,12 @@ proctype Actor(byte n) {
 proctype Late(byte n) {
   byte e,m,f; bit g;
   do
-  :: d_step { zA[n] -> execAppend(zAe[n],zAm[n],zAf[n],g); zA[n]=0; zAe[n]=0; zAm[n]=0; zAf[n]=0; g=0 }
+  :: d_step { zA[n] ->
+        if :: zAleave[n] -> execLeave(zAe[n],zAm[n],zAf[n])
+           :: zAs[n]!=0 -> execClaimingAppend(zAs[n],zAe[n],zAm[n],zAf[n],g)
+           :: else -> execAppend(zAe[n],zAm[n],zAf[n],g)
+        fi;
+        zA[n]=0; zAleave[n]=0; zAs[n]=0; zAe[n]=0; zAm[n]=0; zAf[n]=0; g=0 }
   :: d_step { zR[n] -> execRelease(zRs[n],zRf[n]); zR[n]=0; zRs[n]=0; zRf[n]=0 }
   :: d_step { zC[n] -> execClaim(zCs[n],g,e,m,f); zC[n]=0; zCs[n]=0; g=0; e=0; m=0; f=0 }
   od

@@ -52,18 +52,20 @@ var modelSpecs = []modelSpec{
 			{name: "small", defines: []string{"EMAX=1", "FMAX=2"}},
 			{name: "slow", defines: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=2"}},
 			{name: "both-lapse", defines: []string{"EMAX=1", "FMAX=2", "LAPSE", "PROMPT"}},
+			{name: "more-commits", defines: []string{"EMAX=2", "FMAX=2"}},
 			{name: "more-fences", defines: []string{"EMAX=1", "FMAX=3"}},
-			{name: "both-lapse-late", defines: []string{"EMAX=1", "FMAX=2", "LAPSE"}, long: true},
-			{name: "large", defines: []string{"EMAX=2", "FMAX=3"}, long: true},
+			{name: "both-lapse-late", defines: []string{"EMAX=1", "FMAX=2", "LAPSE", "CLAIM_FIRST"}, long: true},
+			{name: "large", defines: []string{"EMAX=2", "FMAX=3", "CLAIM_FIRST"}, long: true},
 		},
 		safeguards: []string{
 			"RENEW_IGNORES_END", "MARK_UNCOND", "DEADLINE_FROM_RECEIPT", "CHECK_FIRST", "CUR_SESSION", "END_FIRST",
 			"RELEASE_BEFORE_DROP", "DIRECT_IGNORES_CLAIM", "DIRECT_KEEPS_FENCE", "APPEND_NOFENCE",
 			"NO_PENDING", "RELOAD_NOBUMP", "UNKNOWN_GOES_ON",
+			"PEEK_IGNORES_CLAIM", "PEEK_NOFENCE", "PEEK_NOREV", "PEEK_NOBUMP", "PEEK_SERVES",
 		},
 		defines: []string{"EMAX=1", "FMAX=2"},
 		mustFail: []variant{
-			{name: "RELEASE_NOFENCE", defines: []string{"EMAX=2", "FMAX=3"}, removed: "RELEASE_NOFENCE"}, // needs three fences
+			{name: "RELEASE_NOFENCE", defines: []string{"EMAX=2", "FMAX=3", "CLAIM_FIRST"}, removed: "RELEASE_NOFENCE"}, // needs three fences
 			{name: "trust-outlasts-ttl", defines: []string{"EMAX=1", "FMAX=2", "T=2", "TTL=1"}},
 		},
 	},
