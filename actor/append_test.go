@@ -60,6 +60,7 @@ func TestConflictReloadsOneConversation(t *testing.T) {
 func TestRepeatedConflictIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
+		h.load()
 		session := h.sessions.current.Load().id
 		h.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
 			if c.Op == fakestore.Append {
@@ -397,6 +398,7 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
+		h.load()
 		h.store.AddKeyPackage(carol, hash)
 		release := h.holdAppend()
 		calls := h.start(
@@ -433,7 +435,7 @@ func TestKeyPackageChangesAreStoredAlone(t *testing.T) {
 func TestMissingKeyPackageReloadsUnderAnUntrustedSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
-		h.do(newSends(1, 0)[0])
+		h.load()
 		h.sessions.current.Load().untrusted.Store(true)
 		r := request(convo, alice, conversation.AddMembers{
 			DIDs: []string{carol}, KeyPackages: []conversation.KeyPackageRef{{DID: carol, Hash: make([]byte, 32)}},

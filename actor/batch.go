@@ -66,6 +66,9 @@ func (r *Registry) run(a *actor) {
 		if r.cfg.Traced {
 			traceDequeued(b.messages)
 		}
+		if !b.claimWithAppend() {
+			return
+		}
 		for len(b.messages) > 0 {
 			snap, justLoaded, ok := b.load()
 			b.loaded = b.loaded || justLoaded
@@ -93,39 +96,43 @@ func (b *batch) load() (s *snapshot, justLoaded, ok bool) {
 	b.group, b.consentFresh, b.idle, b.absent = nil, false, nil, nil
 	claim, err := b.r.journal.claims.submit(claimRequest{session.ID(), b.a.convo})
 	if err != nil || claim.Outcome != persistence.ClaimGranted {
-		b.claimFailed(claim, err)
-		return nil, false, false
+		return nil, false, b.claimFailed(claim, err)
 	}
-	b.r.metrics.claims.WithLabelValues("granted").Inc()
 	s = &snapshot{state: claim.State, fence: claim.Fence, session: session}
 	b.a.snap.Store(s)
-	if b.a.markLoaded() {
-		b.r.metrics.spawns.Inc()
-		b.r.log.Debug(fmt.Sprintf("ConversationActor %s starting at epoch %d", b.a.convo, claim.State.Epoch), "convo", b.a.convo, "fence", claim.Fence)
-	}
-	if claim.UnreadOutdated {
-		b.r.unread.add(b.a.convo, 0)
-	}
+	b.recordClaim(s, claim.UnreadOutdated)
 	return s, true, true
 }
 
-// claimFailed stops an actor that could not claim its conversation.
-func (b *batch) claimFailed(claim persistence.ClaimResult, err error) {
+// recordClaim counts and logs a granted claim, and schedules the update of outdated unread counts.
+func (b *batch) recordClaim(s *snapshot, unreadOutdated bool) {
+	b.r.metrics.claims.WithLabelValues("granted").Inc()
+	if b.a.markLoaded() {
+		b.r.metrics.spawns.Inc()
+		b.r.log.Debug(fmt.Sprintf("ConversationActor %s starting at epoch %d", b.a.convo, s.state.Epoch), "convo", b.a.convo, "fence", s.fence)
+	}
+	if unreadOutdated {
+		b.r.unread.add(b.a.convo, 0)
+	}
+}
+
+// claimFailed stops an actor that could not claim its conversation. It returns false.
+func (b *batch) claimFailed(claim persistence.ClaimResult, err error) (alive bool) {
 	switch {
 	case errors.Is(err, persistence.ErrSessionExpired): // this node is about to start a new one
-		b.stop(stopSessionExpired, ErrMoving)
+		return b.stop(stopSessionExpired, ErrMoving)
 	case err != nil:
 		if !b.a.wasLoaded() {
 			b.r.metrics.spawnFailures.Inc()
 		}
 		b.r.log.Error("Failed to get conversation actor", "convo", b.a.convo, "error", err)
-		b.storeFailed(err)
+		return b.storeFailed(err)
 	case claim.Outcome == persistence.ClaimOwnedElsewhere:
 		b.r.metrics.claims.WithLabelValues("held").Inc()
-		b.stop(stopOwnedElsewhere, &persistence.OwnedElsewhereError{Owner: claim.Owner})
+		return b.stop(stopOwnedElsewhere, &persistence.OwnedElsewhereError{Owner: claim.Owner})
 	default:
 		b.r.metrics.claims.WithLabelValues("not_found").Inc()
-		b.stop(stopNotFound, conversation.NewError(conversation.ConvoNotFound, "there is no such conversation"))
+		return b.stop(stopNotFound, conversation.NewError(conversation.ConvoNotFound, "there is no such conversation"))
 	}
 }
 
@@ -138,13 +145,14 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		return b.storeFailed(err)
 	}
 	d := b.decideAll(snap, prior)
-	if d.need != nil && len(d.outcomes) == 0 {
-		if err := b.supply(snap, d.need); err != nil {
+	if d.isBlocked() {
+		if snap, err = b.supply(snap, d.need); err != nil {
 			return b.storeFailed(err)
 		}
+		b.a.snap.Store(snap)
 		return true
 	}
-	if !b.lookUpAll && b.refusesKeyedMessage(d) {
+	if !b.lookUpAll && b.refusesKeyedRequest(d) {
 		b.lookUpAll = true
 		return true
 	}
@@ -157,8 +165,17 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		pending.pending = true
 		b.a.snap.Store(&pending)
 	}
+	result, err := b.append(d)
+	if err != nil {
+		return b.appendFailed(snap, d, err)
+	}
+	return b.appended(snap, justLoaded, d, result)
+}
+
+// append sends the write of d to the database and waits for the outcome.
+func (b *batch) append(d decision) (persistence.AppendOutcome, error) {
 	b.r.log.LogAttrs(context.Background(), levelTrace, "appending", slog.String("convo", b.a.convo), slog.Int("changes", len(d.write.IDs)),
-		slog.Int64("epoch", d.write.Epoch), slog.Int64("seq", d.write.Seq), slog.Int64("fence", snap.fence))
+		slog.Int64("epoch", d.write.Epoch), slog.Int64("seq", d.write.Seq), slog.Int64("fence", d.write.Base.Fence))
 	b.appending = b.messages[:len(d.outcomes)]
 	if b.r.cfg.Traced {
 		traceAppendSent(b.appending, d.write)
@@ -172,20 +189,19 @@ func (b *batch) process(snap *snapshot, justLoaded bool) (alive bool) {
 		traceAppendResult(b.appending, result, err)
 	}
 	b.appending = nil
-	if err != nil {
-		return b.appendFailed(snap, d, err)
+	if err == nil {
+		b.r.metrics.appends.WithLabelValues(appendLabel(result)).Inc()
 	}
-	return b.appended(snap, justLoaded, d, result)
+	return result, err
 }
 
 // lookUp returns the result of an earlier attempt for each message, or nil if it has none. A new
-// request needs no lookup, unless it has an idempotency key and its id is not derived from that
-// key.
+// request needs no lookup, because the append detects a repeated id or idempotency key.
 func (b *batch) lookUp() ([]*conversation.PriorResult, error) {
 	var keys []persistence.RequestKey
 	var indexes []int
 	for i, m := range b.messages {
-		if m.req != nil && (m.req.Key != "" && !m.req.Keyed() || m.req.Retry || m.unknown || b.lookUpAll) {
+		if m.req != nil && (m.req.Retry || m.unknown || b.lookUpAll) {
 			keys = append(keys, persistence.RequestKeyOf(m.req))
 			indexes = append(indexes, i)
 		}
@@ -204,12 +220,11 @@ func (b *batch) lookUp() ([]*conversation.PriorResult, error) {
 	return prior, nil
 }
 
-// refusesKeyedMessage reports whether d refuses a message whose id is derived from its
-// idempotency key. The append detects whether such a message is already stored,
-// but a refused message is not appended, so it must be looked up.
-func (b *batch) refusesKeyedMessage(d decision) bool {
+// refusesKeyedRequest reports whether d refuses a request that has an idempotency key. That request may be
+// stored already. It is not appended, so it must be looked up.
+func (b *batch) refusesKeyedRequest(d decision) bool {
 	for i, o := range d.outcomes {
-		if m := b.messages[i]; o.err != nil && m.req != nil && m.req.Keyed() {
+		if m := b.messages[i]; o.err != nil && m.req != nil && m.req.Key != "" {
 			return true
 		}
 	}
@@ -218,7 +233,6 @@ func (b *batch) refusesKeyedMessage(d decision) bool {
 
 // appended handles the database's response to an append.
 func (b *batch) appended(snap *snapshot, justLoaded bool, d decision, result persistence.AppendOutcome) (alive bool) {
-	b.r.metrics.appends.WithLabelValues(appendLabel(result)).Inc()
 	switch result {
 	case persistence.Appended:
 		if d.write.Group != nil {

@@ -15,6 +15,7 @@ import (
 
 // Store is the part of persistence.Store that actors use.
 type Store interface {
+	Peek(ctx context.Context, convos []string) ([]*persistence.Peek, error)
 	Claim(ctx context.Context, session string, convos []string) ([]persistence.ClaimResult, error)
 	Release(ctx context.Context, session string, claims []persistence.Claim) error
 	Append(ctx context.Context, writes []*conversation.WriteBatch) ([]persistence.AppendOutcome, error)
@@ -44,7 +45,7 @@ type Lease interface {
 	// Acquire takes the leases of conversations that this node is about to claim. It
 	// returns the owners of any that are leased to other live nodes.
 	Acquire(ctx context.Context, session string, convos []string) (held map[string]persistence.Owner, err error)
-	// Claimed stores the fences of granted claims in the leases. It must not block.
+	// Claimed writes the leases of granted claims, with their fences, even without Acquire. It must not block.
 	Claimed(session string, claims []persistence.Claim)
 	// Release releases the leases of convos. It must not block.
 	Release(session string, convos []string)
@@ -82,7 +83,7 @@ type Config struct {
 	MailboxBytes int           // default 64 MiB
 	NodeMessages int           // requests in progress on the node, default 65,536
 	NodeBytes    int           // their size, default 256 MiB
-	IdleTimeout  time.Duration // default 1 h
+	IdleTimeout  time.Duration // default 24 h
 	// GroupBytes and GroupIdleTimeout limit the groups of protected conversations that stay in
 	// memory; default 128 MiB and 1 min.
 	GroupBytes       int
@@ -100,7 +101,7 @@ func (c Config) withDefaults() Config {
 	c.MailboxBytes = cmp.Or(c.MailboxBytes, 64<<20)
 	c.NodeMessages = cmp.Or(c.NodeMessages, 1<<16)
 	c.NodeBytes = cmp.Or(c.NodeBytes, 256<<20)
-	c.IdleTimeout = cmp.Or(c.IdleTimeout, time.Hour)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, 24*time.Hour)
 	c.GroupBytes = cmp.Or(c.GroupBytes, 128<<20)
 	c.GroupIdleTimeout = cmp.Or(c.GroupIdleTimeout, time.Minute)
 	c.StoreTimeout = cmp.Or(c.StoreTimeout, 5*time.Second)

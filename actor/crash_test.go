@@ -3,6 +3,7 @@ package actor
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -116,15 +117,16 @@ func TestRestartsAreLimited(t *testing.T) {
 // covers a single panic.)
 func TestPanicInTheStore(t *testing.T) {
 	tests := []struct {
-		op      fakestore.Op
-		unknown bool
-	}{{fakestore.Append, true}, {fakestore.Claim, false}, {fakestore.Lookup, false}}
+		op             fakestore.Op
+		retry, unknown bool
+	}{{op: fakestore.Append, unknown: true}, {op: fakestore.Peek}, {op: fakestore.Claim, retry: true}, {op: fakestore.Lookup, retry: true}}
 	for _, tt := range tests {
 		t.Run(string(tt.op), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
 				h.store.FailAlways(tt.op, fakestore.Fault{Kind: fakestore.PanicsBefore})
 				r := keyedRequest(convo, alice, "k", send(0, "x"))
+				r.Retry = tt.retry
 				calls := h.start(r)
 				if errors.Is(calls[0].err, persistence.ErrOutcomeUnknown) != tt.unknown {
 					t.Errorf("error %v, want unknown: %v", calls[0].err, tt.unknown)
@@ -143,38 +145,33 @@ func TestPanicInTheStore(t *testing.T) {
 	}
 }
 
-// If the claim of one conversation panics, others that were claimed with it are loaded.
+// If loading one conversation panics, others that were loaded with it are served.
 func TestPanicOfOneClaimDoesNotFailOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, nil)
-		hold := make(chan struct{})
-		h.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
-			if c.Op != fakestore.Claim {
-				return fakestore.Fault{}
-			}
-			for _, id := range c.Convos {
-				if id == convoID(7) {
+	for _, op := range []fakestore.Op{fakestore.Peek, fakestore.Claim} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t, nil)
+			hold := make(chan struct{})
+			h.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
+				switch {
+				case c.Op != op:
+					return fakestore.Fault{}
+				case slices.Contains(c.Convos, convoID(7)):
 					return fakestore.Fault{Kind: fakestore.PanicsBefore}
 				}
+				return fakestore.Fault{Hold: hold}
+			})
+			calls := h.start(h.firstSends(10, op)...)
+			close(hold)
+			synctest.Wait()
+			for i, c := range calls {
+				if i == 7 {
+					checkCode(t, c.err, conversation.Unavailable)
+				} else if c.err != nil {
+					t.Errorf("%s of conversation %d: %v", op, i, c.err)
+				}
 			}
-			return fakestore.Fault{Hold: hold}
 		})
-		var rs []*conversation.Request
-		for i := range 10 {
-			h.store.Seed(convoID(i), alice)
-			rs = append(rs, request(convoID(i), alice, send(0, "x")))
-		}
-		calls := h.start(rs...)
-		close(hold)
-		synctest.Wait()
-		for i, c := range calls {
-			if i == 7 {
-				checkCode(t, c.err, conversation.Unavailable)
-			} else if c.err != nil {
-				t.Errorf("conversation %d: %v", i, c.err)
-			}
-		}
-	})
+	}
 }
 
 // If the store panics while claims are released, callers still return.

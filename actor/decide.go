@@ -28,6 +28,9 @@ type outcome struct {
 	duplicateOf int
 }
 
+// isBlocked reports whether not even the first message could be decided.
+func (d *decision) isBlocked() bool { return d.need != nil && len(d.outcomes) == 0 }
+
 // find returns the index of the message whose change has the given id. The change
 // must be part of the write.
 func (d *decision) find(id string) int {

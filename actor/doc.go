@@ -10,10 +10,10 @@
 //	  request     └──────────────────────────────────────┘
 //	               claim refused, database unavailable, crash
 //
-// A serving actor claims and loads its conversation before the first batch, and
-// again whenever its copy of the state may be wrong. A releasing actor finishes
-// its current batch and rejects new requests with [ErrMoving]. An idle actor has
-// no goroutine and no timer.
+// A new actor reads its conversation, and claims it with its first append. If it has
+// nothing to append, or its copy of the state may be wrong, it claims and loads the
+// conversation in a separate transaction. A releasing actor finishes its current batch
+// and rejects new requests with [ErrMoving]. An idle actor has no goroutine and no timer.
 //
 // # Guarantees
 //

@@ -105,29 +105,28 @@ func (r *Registry) evictGroupsLoop(done <-chan struct{}) {
 	}
 }
 
-// supply loads what the first message needs, for the next round.
-func (b *batch) supply(snap *snapshot, need error) (err error) {
+// supply loads what the first message needs, and returns the snapshot for the next round.
+func (b *batch) supply(snap *snapshot, need error) (next *snapshot, err error) {
 	defer b.r.journal.recoverPanic(&err)
 	ctx, cancel := b.r.journal.withTimeout()
 	defer cancel()
 	if errors.Is(need, conversation.ErrNeedsConsent) {
 		consent, err := b.r.cfg.Store.LoadConsent(ctx, b.a.convo)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		fresh := *snap
 		fresh.state, b.consentFresh, b.idle, b.absent = snap.state.WithConsent(consent), true, consent.Idle, consent.Absent
-		b.a.snap.Store(&fresh)
-		return nil
+		return &fresh, nil
 	}
 	if b.group = b.r.groups.get(b.a); b.group != nil {
-		return nil
+		return snap, nil
 	}
 	source, err := b.r.cfg.Store.LoadGroup(ctx, b.a.convo)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b.group = source.Restore()
 	b.r.groups.put(b.a, b.group)
-	return nil
+	return snap, nil
 }

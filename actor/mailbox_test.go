@@ -206,24 +206,32 @@ func TestManyActorsShareATransaction(t *testing.T) {
 	})
 }
 
-// Conversations that are loaded at the same time are claimed together.
+// firstSends returns a message for each of n new conversations, which op will load: a peek, or a claim.
+func (h *harness) firstSends(n int, op fakestore.Op) []*conversation.Request {
+	rs := make([]*conversation.Request, n)
+	for i := range rs {
+		h.store.Seed(convoID(i), alice)
+		rs[i] = request(convoID(i), alice, send(0, "x"))
+		rs[i].Retry = op == fakestore.Claim
+	}
+	return rs
+}
+
+// Conversations that are loaded at the same time are read or claimed together.
 func TestManyLoadsShareAClaim(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newHarness(t, nil)
-		hold := make(chan struct{})
-		h.store.FailAlways(fakestore.Claim, fakestore.Fault{Hold: hold})
-		var rs []*conversation.Request
-		for i := range 50 {
-			h.store.Seed(convoID(i), alice)
-			rs = append(rs, request(convoID(i), alice, send(0, "x")))
-		}
-		calls := h.start(rs...)
-		close(hold)
-		h.checkOK(calls)
-		if n := h.store.Calls(fakestore.Claim); n != 3 {
-			t.Errorf("%d claims, want 3", n)
-		}
-	})
+	for _, op := range []fakestore.Op{fakestore.Peek, fakestore.Claim} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t, nil)
+			hold := make(chan struct{})
+			h.store.FailAlways(op, fakestore.Fault{Hold: hold})
+			calls := h.start(h.firstSends(50, op)...)
+			close(hold)
+			h.checkOK(calls)
+			if n := h.store.Calls(op); n != 3 {
+				t.Errorf("%d calls of %s, want 3", n, op)
+			}
+		})
+	}
 }
 
 // A transaction has at most 1,024 rows and 4 MiB, unless a single write is larger.

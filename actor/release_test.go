@@ -222,6 +222,7 @@ func TestIdleActorsHaveNoGoroutine(t *testing.T) {
 func TestReleaseFinishesTheBatchAndRejectsTheRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHarness(t, nil)
+		h.load()
 		release := h.holdAppend()
 		inProgress := h.start(newSends(1, 0)...)
 		waiting := h.start(newSends(3, 0)...)

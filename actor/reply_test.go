@@ -68,7 +68,7 @@ func TestStaleStateRefusesNothing(t *testing.T) {
 // again before a request is refused.
 func TestRefusalUnderAnUntrustedSessionReloads(t *testing.T) {
 	h := newHarness(t, nil)
-	h.do(newSends(1, 0)[0])
+	h.load()
 	_, err := h.reg.Execute(t.Context(), newSends(1, 5)[0])
 	checkCode(t, err, conversation.EpochMismatch)
 	if n := h.store.Calls(fakestore.Claim); n != 1 {

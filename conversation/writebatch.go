@@ -17,6 +17,11 @@ type Version struct {
 type WriteBatch struct {
 	Convo string
 	Base  Version
+	// Claim, if not "", is a session that claims the conversation with this batch, which raises the fence. Such a batch
+	// was built without a claim, so it also requires that Rev has not changed from BaseRev: a late write of a former
+	// owner can remove a member, and leave the Version as it is.
+	Claim   string
+	BaseRev int64
 	// Epoch, Seq and MLS are the fields of [State] after the changes.
 	Epoch, Seq int64
 	MLS        bool

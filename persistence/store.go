@@ -82,6 +82,10 @@ type Sessions interface {
 
 // Claims tracks which session owns a conversation, that is, serves it from memory.
 type Claims interface {
+	// Peek reads conversations without a lock or a write, for an append that claims them; see
+	// [conversation.WriteBatch].Claim. Results are in the same order as ids. A result is nil if the conversation does
+	// not exist, or if only Claim can load it because another program may have written to its log.
+	Peek(ctx context.Context, ids []string) ([]*Peek, error)
 	// Claim claims conversations for session and loads them. A claim is granted if the conversation
 	// is unclaimed, or is claimed by an expired session or by session itself. Every granted claim
 	// increases the fence. Claim returns ErrSessionExpired if session has ended. Results are in the

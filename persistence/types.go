@@ -58,6 +58,14 @@ type ClaimResult struct {
 	Owner          Owner
 }
 
+// Peek is a conversation at one moment, read without a claim.
+type Peek struct {
+	State          conversation.State
+	Fence, Rev     int64
+	UnreadOutdated bool  // see [ClaimResult]
+	Owner          Owner // zero if no live session has claimed the conversation
+}
+
 // AppendOutcome is the outcome of appending a batch. The batch was stored only if the outcome is
 // Appended.
 type AppendOutcome uint8

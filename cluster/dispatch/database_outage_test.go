@@ -24,7 +24,7 @@ func TestOwnerWithoutDatabase(t *testing.T) {
 				a.do(request(convo, alice, send(0)))
 				session := b.sessions.Current().ID()
 				tc.store.SetFaults(func(c fakestore.Call) fakestore.Fault {
-					if c.Session == session && c.Op != fakestore.EndStalledSession || c.Op == fakestore.Append && tc.ownerOf(convo) != "a" {
+					if c.Session == session && c.Op != fakestore.EndStalledSession || c.Op == fakestore.Append && c.Session == "" && tc.ownerOf(convo) != "a" {
 						return fault
 					}
 					return fakestore.Fault{}

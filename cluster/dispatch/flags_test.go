@@ -164,7 +164,7 @@ func TestOwnClaimGoesThroughTheActor(t *testing.T) {
 			t.Errorf("fence %d, want 2: through the actor", fence)
 		}
 		n.do(request(convo, alice, conversation.Leave{Target: bob}))
-		if tc.store.Calls(fakestore.Claim) != 2 {
+		if tc.store.Calls(fakestore.Append) != 1 {
 			t.Error("the actor was not released")
 		}
 	})

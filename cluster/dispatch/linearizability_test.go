@@ -251,7 +251,7 @@ func (sim *simulation) fault(c fakestore.Call) fakestore.Fault {
 	case 4:
 		f.Kind, f.Err = fakestore.Refused, persistence.ErrUnavailable
 	case 5:
-		if c.Op == fakestore.Append || c.Op == fakestore.Claim || c.Op == fakestore.Lookup {
+		if c.Op == fakestore.Append || c.Op == fakestore.Peek || c.Op == fakestore.Claim || c.Op == fakestore.Lookup {
 			f.Kind = fakestore.PanicsAfter
 		}
 	}

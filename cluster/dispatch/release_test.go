@@ -28,7 +28,7 @@ func TestTwoServersWithoutANetwork(t *testing.T) {
 		if n := tc.store.Calls(fakestore.RequestRelease); n != 1 {
 			t.Errorf("release requested %d times, want 1", n)
 		}
-		claims := tc.store.Calls(fakestore.Claim)
+		appends := tc.store.Calls(fakestore.Append)
 		begin = time.Now()
 		for range 20 { // neither waits for the other
 			a.do(request(convo, alice, send(0)))
@@ -37,7 +37,7 @@ func TestTwoServersWithoutANetwork(t *testing.T) {
 		if took := time.Since(begin); took != 0 {
 			t.Errorf("took %v, want 0", took)
 		}
-		if tc.store.Calls(fakestore.Claim) != claims || tc.ownerOf(convo) != "" {
+		if tc.store.Calls(fakestore.Append) != appends || tc.ownerOf(convo) != "" {
 			t.Error("one of them has claimed it in the meantime")
 		}
 		advance(time.Minute)

@@ -51,9 +51,9 @@ func TestRequestFollowsTheClaim(t *testing.T) {
 		if tc.ownerOf(convo) != "c" || b.reg.Has(convo) {
 			t.Errorf("owned by %q, want c", tc.ownerOf(convo))
 		}
-		claims := tc.store.Calls(fakestore.Claim)
+		peeks := tc.store.Calls(fakestore.Peek)
 		a.do(request(convo, alice, send(0)))
-		if tc.store.Calls(fakestore.Claim) != claims {
+		if tc.store.Calls(fakestore.Peek) != peeks {
 			t.Error("sent to b again")
 		}
 	})
@@ -186,7 +186,7 @@ func TestServe(t *testing.T) {
 		{"leaving, but must serve", func(_ *testCluster, b *node) { b.draining.Store(true) }, change(request(convo, alice, send(0)), true), transport.Served, ""},
 		{"claimed by another node", func(tc *testCluster, _ *node) { tc.nodes["c"].do(request(convo, alice, send(0))) }, change(request(convo, alice, send(0)), false), transport.NotOwner, ""},
 		{"database gone", func(tc *testCluster, _ *node) {
-			tc.store.FailAlways(fakestore.Claim, fakestore.Fault{Kind: fakestore.Refused})
+			tc.store.FailAlways(fakestore.Peek, fakestore.Fault{Kind: fakestore.Refused})
 		}, change(request(convo, alice, send(0)), false), transport.Refused, conversation.Unavailable},
 		{"append response lost", func(tc *testCluster, _ *node) {
 			tc.store.FailAlways(fakestore.Append, fakestore.Fault{Kind: fakestore.ReplyLost})

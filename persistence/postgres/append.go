@@ -18,10 +18,9 @@ import (
 // write is a batch to store, together with the result of storing it.
 type write struct {
 	batch *conversation.WriteBatch
-	// base is the version that the conversation's row must have. fence is the new fence.
-	base  conversation.Version
-	fence int64
-	// release removes the claim from the row.
+	// base is the version that the conversation's row must have.
+	base conversation.Version
+	// release removes the claim from the row, and raises the fence.
 	release bool
 	// mayExist makes the append check whether the rows are already stored. Without the check, a
 	// duplicate row fails the whole transaction.
@@ -149,7 +148,7 @@ func (s *Store) appendTransaction(ctx context.Context, st *statements, batches [
 	ids := make([]string, len(selected))
 	for n, i := range selected {
 		wb := batches[i]
-		writes[n] = &write{batch: wb, base: wb.Base, fence: wb.Base.Fence, mayExist: mayExist || wb.Refusable()}
+		writes[n] = &write{batch: wb, base: wb.Base, mayExist: mayExist || wb.Refusable()}
 		ids[n] = wb.Convo
 		if wb.ReplacedBy != "" {
 			ids = append(ids, wb.ReplacedBy)

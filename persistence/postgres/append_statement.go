@@ -68,23 +68,25 @@ WITH batch AS MATERIALIZED (
 	FROM (
 		SELECT unnest(@batch::int[]) AS n, unnest(@convo::text[]) AS convo,
 			unnest(@base_epoch::bigint[]) AS base_epoch, unnest(@base_seq::bigint[]) AS base_seq, unnest(@base_fence::bigint[]) AS base_fence,
-			unnest(@epoch::bigint[]) AS epoch, unnest(@seq::bigint[]) AS seq, unnest(@fence::bigint[]) AS fence,
-			unnest(@mls::boolean[]) AS mls, unnest(@release::boolean[]) AS release, unnest(@changed_at::timestamptz[]) AS changed_at,
+			unnest(@base_rev::bigint[]) AS base_rev, unnest(@epoch::bigint[]) AS epoch, unnest(@seq::bigint[]) AS seq,
+			unnest(@mls::boolean[]) AS mls, unnest(@claim::text[]) AS claim, unnest(@changed_at::timestamptz[]) AS changed_at,
 			unnest(@active_at::timestamptz[]) AS active_at, unnest(@last_message_at::timestamptz[]) AS last_message_at
 	) b
 	CROSS JOIN LATERAL (
 		SELECT c.ctid AS at, coalesce(c.catbird_rev, 0) + 1 AS rev FROM conversations c
 		WHERE c.id = b.convo AND coalesce(c.current_epoch, 0) = b.base_epoch AND coalesce(c.catbird_seq, 0) = b.base_seq
 			AND coalesce(c.catbird_fence, 0) = b.base_fence
+			-- A batch that claims was built on a peek, and a late append of a former owner may have changed only the members.
+			AND (coalesce(b.claim, '') = '' OR coalesce(c.catbird_rev, 0) = b.base_rev)
 		OFFSET 0
 	) c
 ),
 -- Advances the conversations of the batches that nothing stands against. The lock keeps ctid valid.
 stored AS (
 	UPDATE conversations c SET
-		current_epoch = b.epoch, catbird_seq = b.seq, catbird_fence = b.fence, catbird_rev = b.rev, updated_at = b.changed_at,
+		current_epoch = b.epoch, catbird_seq = b.seq, catbird_rev = b.rev, updated_at = b.changed_at,
 		catbird_mls = CASE WHEN b.mls THEN true ELSE c.catbird_mls END,
-		catbird_claim = CASE WHEN b.release THEN NULL ELSE c.catbird_claim END,
+		catbird_claim = nullif(coalesce(b.claim, c.catbird_claim), ''), catbird_fence = b.base_fence + (b.claim IS NOT NULL)::int,
 		-- begin changes
 		catbird_silent_seq = CASE WHEN (@silent_at::timestamptz[])[b.n] IS NULL THEN c.catbird_silent_seq ELSE b.seq END,
 		catbird_silent_at = coalesce((@silent_at::timestamptz[])[b.n], c.catbird_silent_at),
@@ -141,11 +143,11 @@ var appendParameters = map[string]func(*appendColumns) any{
 	"base_epoch":      func(c *appendColumns) any { return c.batches.baseEpoch },
 	"base_seq":        func(c *appendColumns) any { return c.batches.baseSeq },
 	"base_fence":      func(c *appendColumns) any { return c.batches.baseFence },
+	"base_rev":        func(c *appendColumns) any { return c.batches.baseRev },
 	"epoch":           func(c *appendColumns) any { return c.batches.epoch },
 	"seq":             func(c *appendColumns) any { return c.batches.seq },
-	"fence":           func(c *appendColumns) any { return c.batches.fence },
 	"mls":             func(c *appendColumns) any { return c.batches.mls },
-	"release":         func(c *appendColumns) any { return c.batches.release },
+	"claim":           func(c *appendColumns) any { return c.batches.claim },
 	"changed_at":      func(c *appendColumns) any { return c.batches.changed },
 	"active_at":       func(c *appendColumns) any { return c.batches.active },
 	"last_message_at": func(c *appendColumns) any { return c.batches.lastMessage },

@@ -219,3 +219,35 @@ func TestConcurrentOperations(t *testing.T) {
 		t.Errorf("got %d deadlocks, want 0", got)
 	}
 }
+
+func TestFirstChangeTakesTwoRoundTripsAndOneTransaction(t *testing.T) {
+	const convo, alice = "c0ffee", "did:plc:alice"
+	s, conn := newStore(t)
+	newConvo(t, s, convo, alice)
+	owner := session(t, s)
+	const versionSQL = `SELECT xmin::text || ' ' || xmax::text FROM conversations`
+	created := value[string](t, conn, versionSQL)
+	roundTrips := func() int64 { return s.journal.p.Stat().AcquireCount() + s.main.p.Stat().AcquireCount() } // one for each pipeline
+	before := roundTrips()
+
+	peeks, err := s.Peek(timeout(t), []string{convo})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := value[string](t, conn, versionSQL); got != created {
+		t.Errorf("the peek has written or locked the row: its transactions were %s, and are %s", created, got)
+	}
+	r := request(convo, alice, conversation.Commit{Commit: []byte("commit")})
+	r.Key = "key"
+	wb := batchOf(t, persistence.ClaimResult{Convo: convo, State: peeks[0].State, Fence: peeks[0].Fence}, r)
+	wb.Claim, wb.BaseRev = owner, peeks[0].Rev
+	if out, err := s.Append(timeout(t), []*conversation.WriteBatch{wb}); err != nil || out[0] != persistence.Appended {
+		t.Fatalf("append: %v, %v", out, err)
+	}
+	if n := roundTrips() - before; n != 2 {
+		t.Errorf("%d round trips, want 2", n)
+	}
+	if !value[bool](t, conn, `SELECT c.catbird_claim = $1 AND c.xmin = m.xmin FROM conversations c, messages m`, owner) {
+		t.Error("the claim and the commit were not written by one transaction")
+	}
+}

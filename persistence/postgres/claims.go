@@ -31,6 +31,22 @@ RETURNING c.id`
 
 const sessionLiveSQL = `SELECT EXISTS (SELECT FROM catbird_sessions s WHERE s.id = $1 AND NOT s.ended)`
 
+// Peek reads conversations with one statement, except those whose state may depend on rows of the legacy server.
+func (s *Store) Peek(ctx context.Context, ids []string) ([]*persistence.Peek, error) {
+	var found map[string]*loadedConvo
+	err := s.pipeline(ctx, s.journal, "peek", reads, func(b *pgx.Batch) { found = queueState(b, stateByRowSQL, ids) })
+	if err != nil {
+		return nil, err
+	}
+	out := make([]*persistence.Peek, len(ids))
+	for i, id := range ids {
+		if l := found[id]; l != nil && !l.byMember && (l.state.MLS || !l.legacyRows) {
+			out[i] = &persistence.Peek{State: l.state, Fence: l.row.Fence, Rev: l.rev, UnreadOutdated: l.row.Seq > l.unreadSeq, Owner: l.owner}
+		}
+	}
+	return out, nil
+}
+
 // Claim claims conversations for a session and loads them, in one transaction.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
 	if len(ids) == 0 {
@@ -72,7 +88,6 @@ func claimResult(id string, l *loadedConvo, granted bool) persistence.ClaimResul
 	case !granted:
 		c.Outcome, c.Owner = persistence.ClaimOwnedElsewhere, l.owner
 	default:
-		l.finish()
 		c.Outcome, c.State, c.Fence, c.UnreadOutdated = persistence.ClaimGranted, l.state, l.row.Fence, l.row.Seq > l.unreadSeq
 	}
 	return c

@@ -12,11 +12,12 @@ import (
 // An append sends its rows as arrays, one for each column.
 
 type batchColumns struct {
-	n                                                []int32 // from 1
-	convo                                            []string
-	baseEpoch, baseSeq, baseFence, epoch, seq, fence []int64
-	mls, release                                     []bool
-	changed, active, lastMessage                     []pgtype.Timestamptz
+	n                                                  []int32 // from 1
+	convo                                              []string
+	baseEpoch, baseSeq, baseFence, baseRev, epoch, seq []int64
+	mls                                                []bool
+	claim                                              []pgtype.Text // NULL keeps the claim, and "" removes it
+	changed, active, lastMessage                       []pgtype.Timestamptz
 }
 
 func newBatchColumns(writes []*write) batchColumns {
@@ -26,8 +27,8 @@ func newBatchColumns(writes []*write) batchColumns {
 	return batchColumns{
 		n:         make([]int32, 0, n),
 		convo:     make([]string, 0, n),
-		baseEpoch: part(0), baseSeq: part(1), baseFence: part(2), epoch: part(3), seq: part(4), fence: part(5),
-		mls: make([]bool, 0, n), release: make([]bool, 0, n),
+		baseEpoch: part(0), baseSeq: part(1), baseFence: part(2), baseRev: part(3), epoch: part(4), seq: part(5),
+		mls: make([]bool, 0, n), claim: make([]pgtype.Text, 0, n),
 		changed: make([]pgtype.Timestamptz, 0, n), active: make([]pgtype.Timestamptz, 0, n), lastMessage: make([]pgtype.Timestamptz, 0, n),
 	}
 }
@@ -37,8 +38,8 @@ func (c *batchColumns) add(n int32, w *write) {
 	active := wb.LastActive()
 	c.n, c.convo = append(c.n, n), append(c.convo, wb.Convo)
 	c.baseEpoch, c.baseSeq, c.baseFence = append(c.baseEpoch, w.base.Epoch), append(c.baseSeq, w.base.Seq), append(c.baseFence, w.base.Fence)
-	c.epoch, c.seq, c.fence = append(c.epoch, wb.Epoch), append(c.seq, wb.Seq), append(c.fence, w.fence)
-	c.mls, c.release = append(c.mls, wb.MLS), append(c.release, w.release)
+	c.baseRev, c.epoch, c.seq = append(c.baseRev, wb.BaseRev), append(c.epoch, wb.Epoch), append(c.seq, wb.Seq)
+	c.mls, c.claim = append(c.mls, wb.MLS), append(c.claim, pgtype.Text{String: wb.Claim, Valid: wb.Claim != "" || w.release})
 	c.changed, c.active, c.lastMessage = append(c.changed, timeOrNull(wb.At)), append(c.active, timeOrNull(active)), append(c.lastMessage, timeOrNull(wb.LastMessage))
 }
 

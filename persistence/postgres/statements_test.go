@@ -22,7 +22,7 @@ func TestStatementsUseIndexes(t *testing.T) {
 		args int
 	}{
 		"lock": {lockSQL, 1}, "core": {st.appendChanges.sql, len(st.appendChanges.parameters)}, "messages": {st.appendMessages.sql, len(st.appendMessages.parameters)}, "claim": {claimSQL, 2}, "release": {releaseSQL, 3},
-		"state": {stateByLogSQL, 1}, "members": {activeMembersSQL, 1}, "mls": {legacyMLSSQL, 1}, "lookup": {lookupSQL, 5},
+		"state": {stateByLogSQL, 1}, "peek": {stateByRowSQL, 1}, "mls": {legacyMLSSQL, 1}, "lookup": {lookupSQL, 5},
 		"lock for unread": {lockForUnreadSQL, 1}, "update unread": {updateUnreadSQL, 1}, "read": {markReadSQL, 3},
 		"recount": {recountByConvoSQL, 1}, "recount by member": {recountByMemberSQL, 1}, "counted": {listCountFormsSQL, 2},
 		"update unread by member": {updateUnreadByMemberSQL, 1}, "read by member": {markReadByMemberSQL, 3}, "upsert": {st.upsertMembers, 8}, "leave": {leaveMembersSQL, 4},

@@ -54,6 +54,12 @@ func appendBatch(c *conn, wb *conversation.WriteBatch) (persistence.AppendOutcom
 	if outcome, err := checkBatch(c, wb); err != nil || outcome != persistence.Appended {
 		return outcome, err
 	}
+	if wb.Claim != "" {
+		_, err := c.exec(`UPDATE conversations SET catbird_claim = ?2, catbird_fence = catbird_fence + 1 WHERE id = ?1`, wb.Convo, wb.Claim)
+		if err != nil {
+			return 0, err
+		}
+	}
 	return persistence.Appended, apply(c, wb)
 }
 
@@ -77,9 +83,10 @@ func (s *Store) appendWithSavepoint(c *conn, wb *conversation.WriteBatch) (persi
 // isAtBase reports whether the conversation has the version on which the batch is based.
 func isAtBase(c *conn, wb *conversation.WriteBatch) (bool, error) {
 	var at conversation.Version
-	found, err := c.row(`SELECT current_epoch, catbird_seq, catbird_fence FROM conversations WHERE id = ?1`, wb.Convo).
-		found(&at.Epoch, &at.Seq, &at.Fence)
-	return found && at == wb.Base, err
+	var rev int64
+	found, err := c.row(`SELECT current_epoch, catbird_seq, catbird_fence, catbird_rev FROM conversations WHERE id = ?1`, wb.Convo).
+		found(&at.Epoch, &at.Seq, &at.Fence, &rev)
+	return found && at == wb.Base && (wb.Claim == "" || rev == wb.BaseRev), err
 }
 
 // noneStored reports whether none of the changes in a batch is stored, by ID or by

@@ -10,11 +10,11 @@ import (
 
 // loadedConvo is a conversation's row with its owner.
 type loadedConvo struct {
-	state     conversation.State // without members
-	fence     int64
-	unreadSeq int64             // the seq up to which unread counts are complete
-	rowSeq    int64             // the seq in the row; state.Seq is higher if the log is ahead
-	owner     persistence.Owner // zero if no live session has claimed it
+	state      conversation.State // without members
+	fence, rev int64
+	unreadSeq  int64             // the seq up to which unread counts are complete
+	rowSeq     int64             // the seq in the row; state.Seq is higher if the log is ahead
+	owner      persistence.Owner // zero if no live session has claimed it
 }
 
 // load reads the row of a conversation.
@@ -24,11 +24,11 @@ func load(c *conn, convo string) (l loadedConvo, found bool, err error) {
 		SELECT c.current_epoch, c.catbird_seq,
 			max(c.catbird_seq, coalesce((SELECT max(seq) FROM messages WHERE convo_id = c.id), 0)),
 			c.catbird_mls, c.creator_did, c.catbird_fence, c.catbird_folded_seq, s.id, s.node, s.address, c.catbird_replaced_by, c.catbird_protected,
-			coalesce(c.catbird_direct, '')
+			coalesce(c.catbird_direct, ''), c.catbird_rev
 		FROM conversations c LEFT JOIN catbird_sessions s ON s.id = c.catbird_claim AND s.ended = 0
 		WHERE c.id = ?1`, convo).
 		found(&l.state.Epoch, &l.rowSeq, &l.state.Seq, &l.state.MLS, &l.state.Creator, &l.fence, &l.unreadSeq, &session, &node, &address, &l.state.ReplacedBy,
-			&l.state.Protected, &l.state.Direct)
+			&l.state.Protected, &l.state.Direct, &l.rev)
 	if session.Valid {
 		l.owner = persistence.Owner{Session: session.String, Node: node.String, Address: address.String, Fence: l.fence}
 	}
@@ -46,6 +46,32 @@ func activeMembers(c *conn, convo string) (conversation.Members, error) {
 func isSessionLive(c *conn, session string) (bool, error) {
 	var one int
 	return c.row(`SELECT 1 FROM catbird_sessions WHERE id = ?1 AND ended = 0`, session).found(&one)
+}
+
+// Peek reads conversations in one snapshot, except those whose log is ahead of their row.
+func (s *Store) Peek(ctx context.Context, ids []string) ([]*persistence.Peek, error) {
+	out := make([]*persistence.Peek, len(ids))
+	err := s.snapshot(ctx, "peek", func(c *conn) (err error) {
+		for i, id := range ids {
+			if out[i], err = peek(c, id); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func peek(c *conn, convo string) (*persistence.Peek, error) {
+	l, found, err := load(c, convo)
+	if err != nil || !found || l.rowSeq != l.state.Seq {
+		return nil, err
+	}
+	l.state.Members, err = activeMembers(c, convo)
+	return &persistence.Peek{State: l.state, Fence: l.fence, Rev: l.rev, UnreadOutdated: l.unreadSeq < l.state.Seq, Owner: l.owner}, err
 }
 
 // Claim claims conversations for a session and loads them.

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +19,9 @@ var claimTests = []test{
 	{name: "ClaimManyInOrder", run: claimManyInOrder},
 	{name: "ClaimReportsOutdatedUnread", run: claimReportsOutdatedUnread},
 	{name: "ClaimContinuesFromLog", ownStore: true, run: claimContinuesFromLog},
+	{name: "PeekReadsWhatClaimLoads", run: peekReadsWhatClaimLoads},
+	{name: "AppendClaims", run: appendClaims},
+	{name: "AppendClaimsOnlyIfUnchanged", run: appendClaimsOnlyIfUnchanged},
 	{name: "ReleaseNeedsSessionAndFence", run: releaseNeedsSessionAndFence},
 }
 
@@ -148,6 +152,7 @@ func claimContinuesFromLog(t *testing.T, f *fixture) {
 		ID: newID(), Convo: h.convo, Sender: alice, Kind: conversation.KindApp, Seq: new(int64(7)),
 		Ciphertext: []byte("from someone else"), At: now().Add(-time.Minute),
 	}), "insert a row")
+	equal(f, f.peek(h.convo), nil, "a peek at a log that is ahead")
 	next := f.claim(h.session, h.convo)
 	equal(f, next.state.Seq, 7, "seq")
 	equal(f, next.execute(alice, send(0, "after")).Seq, 8, "seq of the next message")
@@ -177,4 +182,94 @@ func releaseNeedsSessionAndFence(t *testing.T, f *fixture) {
 	release(mine, h.fence)
 	equal(f, f.claimOne(other, h.convo).Outcome, persistence.ClaimGranted, "outcome after the release")
 	f.ok(f.Store.Release(f.ctx, mine, nil), "release nothing")
+}
+
+// peek reads one conversation without a claim.
+func (f *fixture) peek(convo string) *persistence.Peek {
+	f.t.Helper()
+	got, err := f.Store.Peek(f.ctx, []string{newConvoID(), convo})
+	f.ok(err, "peek")
+	equal(f, len(got), 2, "results of a peek")
+	equal(f, got[0], nil, "a peek at a missing conversation")
+	return got[1]
+}
+
+// claimingBatch returns a batch with which session claims a conversation in its current state. With the legacy server,
+// it checks that there is no peek, and returns nil.
+func (f *fixture) claimingBatch(session string, r *conversation.Request) *conversation.WriteBatch {
+	f.t.Helper()
+	p := f.peek(r.Convo)
+	if equal(f, p == nil, f.LegacyServer, "no peek"); p == nil {
+		return nil
+	}
+	wb, _ := (&claimedConvo{f: f, convo: r.Convo, state: p.State, fence: p.Fence}).batch(env(), r)
+	wb.Claim, wb.BaseRev = session, p.Rev
+	return wb
+}
+
+func peekReadsWhatClaimLoads(t *testing.T, f *fixture) {
+	alice, owner := f.did("alice"), f.session()
+	h := f.claim(owner.ID, f.convo(alice, f.did("bob")))
+	last := h.append(f.request(h.convo, alice, conversation.Commit{Commit: mlsCommit(h.convo, 0)}), f.request(h.convo, alice, send(1, "one")))
+	got := f.peek(h.convo)
+	c := f.claimOne(owner.ID, h.convo)
+	want := &persistence.Peek{
+		State: c.State, Fence: h.fence, Rev: last.Rev, UnreadOutdated: true,
+		Owner: persistence.Owner{Session: owner.ID, Node: owner.Node, Address: owner.Address, Fence: h.fence},
+	}
+	if f.LegacyServer {
+		want = nil
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("got %+v, want %+v", got, want)
+	}
+	f.ok(f.Store.EndSession(f.ctx, owner.ID), "end the session")
+	if got = f.peek(h.convo); got != nil {
+		equal(f, got.Owner, persistence.Owner{}, "owner after its session")
+	}
+}
+
+func appendClaims(_ *testing.T, f *fixture) {
+	alice, mine := f.did("alice"), f.session().ID
+	former, warm := f.newClaimed(alice), f.newClaimed(alice)
+	f.ok(f.Store.EndSession(f.ctx, former.session), "end the session")
+	first := f.claimingBatch(mine, f.request(former.convo, alice, send(0, "first")))
+	if first == nil {
+		return
+	}
+	other, _ := warm.batch(env(), f.request(warm.convo, alice, send(0, "in the same transaction")))
+	out, err := f.Store.Append(f.ctx, []*conversation.WriteBatch{other, first})
+	f.ok(err, "append")
+	equal(f, [2]persistence.AppendOutcome(out), [2]persistence.AppendOutcome{persistence.Appended, persistence.Appended}, "outcomes")
+	equal(f, first.Rev, first.BaseRev+1, "revision")
+	for convo, want := range map[string]persistence.Owner{
+		former.convo: {Session: mine, Fence: former.fence + 1}, warm.convo: {Session: warm.session, Fence: warm.fence},
+	} {
+		got := f.claimOne(f.session().ID, convo).Owner
+		equal(f, persistence.Owner{Session: got.Session, Fence: got.Fence}, want, "owner")
+	}
+}
+
+func appendClaimsOnlyIfUnchanged(_ *testing.T, f *fixture) {
+	alice, bob, mine := f.did("alice"), f.did("bob"), f.session().ID
+	for what, between := range map[string]func(former *claimedConvo){
+		"a claim":        func(h *claimedConvo) { f.claim(f.session().ID, h.convo) },
+		"a direct write": func(h *claimedConvo) { f.executeDirect(h.convo, bob, conversation.Leave{}) },
+		"a late append that changes only the revision": func(h *claimedConvo) {
+			late := h.append(f.request(h.convo, bob, conversation.Leave{}))
+			equal(f, conversation.Version{Epoch: late.Epoch, Seq: late.Seq, Fence: h.fence}, late.Base, "version after leaving")
+		},
+	} {
+		former := f.newClaimed(alice, bob)
+		former.execute(alice, conversation.Commit{Commit: mlsCommit(former.convo, 0)})
+		f.ok(f.Store.EndSession(f.ctx, former.session), "end the session")
+		wb := f.claimingBatch(mine, f.request(former.convo, bob, send(1, "too late")))
+		if wb == nil {
+			return
+		}
+		between(former)
+		before := f.peek(former.convo)
+		equal(f, f.appendOne(wb), persistence.Conflict, "outcome after "+what)
+		equal(f, reflect.DeepEqual(f.peek(former.convo), before), true, "unchanged by the conflict after "+what)
+	}
 }

@@ -10,6 +10,20 @@ import (
 	"catbird/persistence"
 )
 
+// Peek reads conversations without a claim.
+func (s *Store) Peek(ctx context.Context, ids []string) ([]*persistence.Peek, error) {
+	return exec(ctx, s, Call{Op: Peek, Convos: ids}, func() ([]*persistence.Peek, error) {
+		out := make([]*persistence.Peek, len(ids))
+		for i, id := range ids {
+			if c := s.convos[id]; c != nil {
+				owner, _ := s.owner(c)
+				out[i] = &persistence.Peek{State: cloneState(c.state), Fence: c.fence, Rev: c.rev, UnreadOutdated: c.unreadSeq < c.state.Seq, Owner: owner}
+			}
+		}
+		return out, nil
+	})
+}
+
 // Claim claims conversations for a session and loads them.
 func (s *Store) Claim(ctx context.Context, session string, ids []string) ([]persistence.ClaimResult, error) {
 	return exec(ctx, s, Call{Op: Claim, Session: session, Convos: ids}, func() ([]persistence.ClaimResult, error) {
@@ -70,7 +84,7 @@ func (s *Store) Release(ctx context.Context, session string, claims []persistenc
 func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) ([]persistence.AppendOutcome, error) {
 	call := Call{Op: Append}
 	for _, wb := range batches {
-		call.Convos = append(call.Convos, wb.Convo)
+		call.Session, call.Convos = cmp.Or(call.Session, wb.Claim), append(call.Convos, wb.Convo)
 	}
 	return exec(ctx, s, call, func() ([]persistence.AppendOutcome, error) {
 		out := make([]persistence.AppendOutcome, len(batches))
@@ -83,7 +97,7 @@ func (s *Store) Append(ctx context.Context, batches []*conversation.WriteBatch) 
 
 func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 	c := s.convos[wb.Convo]
-	if c == nil || (conversation.Version{Epoch: c.state.Epoch, Seq: c.state.Seq, Fence: c.fence}) != wb.Base {
+	if c == nil || (conversation.Version{Epoch: c.state.Epoch, Seq: c.state.Seq, Fence: c.fence}) != wb.Base || wb.Claim != "" && c.rev != wb.BaseRev {
 		return persistence.Conflict
 	}
 	if c.containsChangeOf(wb) {
@@ -96,6 +110,10 @@ func (s *Store) append(wb *conversation.WriteBatch) persistence.AppendOutcome {
 		if s.rejects[id] {
 			return persistence.Failed
 		}
+	}
+	if wb.Claim != "" {
+		c.session = wb.Claim
+		c.fence++
 	}
 	s.apply(wb.Convo, c, wb, stateAfter(c.state, wb))
 	return persistence.Appended

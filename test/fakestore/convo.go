@@ -14,6 +14,7 @@ type convo struct {
 	group     conversation.StoredGroup
 	session   string // the session that has claimed it; "" for none
 	fence     int64
+	rev       int64 // the number of writes
 	unreadSeq int64 // the seq up to which unread counts are complete
 
 	rows    []conversation.Row
@@ -90,6 +91,7 @@ func (s *Store) apply(id string, c *convo, wb *conversation.WriteBatch, next con
 		c.unreadSeq = wb.Seq
 	}
 	c.state = next
+	c.rev++
 	c.storeGroup(wb.Group)
 	if !s.discards {
 		c.remember(wb)

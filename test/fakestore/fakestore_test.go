@@ -76,6 +76,7 @@ type comparison struct {
 
 	sessions []string
 	claims   [convos][]persistence.ClaimResult // granted, newest last
+	peeks    [convos]*persistence.Peek         // the newest
 	requests []*conversation.Request
 	packages int
 	n        int
@@ -119,6 +120,9 @@ func errorKind(err error) string {
 func noResult(err error) (struct{}, error) { return struct{}{}, err }
 
 func (w *comparison) create() {
+	for _, did := range accounts { // in SQLite, a device that registered later would raise the revisions
+		w.publish(did)
+	}
 	for i := range convos {
 		creation := conversation.CreateConvo{Creator: accounts[0], InitialMembers: accounts[1:2], CipherSuite: "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519"}
 		r := &conversation.Request{ID: w.id(), Convo: convoID(i), Caller: accounts[0], Digest: []byte("d")}
@@ -146,7 +150,7 @@ func (w *comparison) step() {
 	ctx := w.t.Context()
 	i := w.rnd.IntN(convos)
 	id, who := convoID(i), accounts[w.rnd.IntN(len(accounts))]
-	switch w.rnd.IntN(16) {
+	switch w.rnd.IntN(19) {
 	case 0:
 		s := persistence.Session{ID: w.id(), Node: "n", Address: "a", TTL: time.Second}
 		w.sessions = append(w.sessions, s.ID)
@@ -197,6 +201,16 @@ func (w *comparison) step() {
 		}
 		w.compareUnread()
 	case 15:
+		w.peeks[i] = onBoth(w, "peek", func(s store) ([]*persistence.Peek, error) { return s.Peek(ctx, []string{id, "none"}) })[0]
+	case 16, 17:
+		if p := w.peeks[i]; p != nil {
+			wb := conversation.NewWriteBatch(id, p.State, p.Fence)
+			wb.Claim, wb.BaseRev = w.session(), p.Rev
+			if state, ok := w.fillAndAppend(wb, p.State); ok {
+				w.claims[i] = append(w.claims[i], persistence.ClaimResult{State: state, Fence: p.Fence + 1})
+			}
+		}
+	case 18:
 		session := w.session()
 		onBoth(w, "request release", func(s store) (struct{}, error) { return noResult(s.RequestRelease(ctx, session, id)) })
 		if w.rnd.IntN(2) == 0 {
@@ -232,9 +246,16 @@ func (w *comparison) append(i int) {
 	if w.rnd.IntN(10) == 0 {
 		c = &got[w.rnd.IntN(len(got))]
 	}
-	wb, state := conversation.NewWriteBatch(convoID(i), c.State, c.Fence), c.State
+	if state, ok := w.fillAndAppend(conversation.NewWriteBatch(convoID(i), c.State, c.Fence), c.State); ok {
+		c.State = state
+	}
+}
+
+// fillAndAppend adds random changes to an empty batch, and appends it. It returns the state after the batch, and
+// whether the batch was stored.
+func (w *comparison) fillAndAppend(wb *conversation.WriteBatch, state conversation.State) (conversation.State, bool) {
 	for range 1 + w.rnd.IntN(3) {
-		r := w.request(convoID(i), accounts[w.rnd.IntN(len(accounts))])
+		r := w.request(wb.Convo, accounts[w.rnd.IntN(len(accounts))])
 		ch, next, err := conversation.Decide(w.env(), state, r)
 		if err != nil || len(ch.KeyPackages) > 0 && !wb.Empty() || len(wb.IDs) > 0 && wb.IDs[0] == r.ID {
 			continue
@@ -246,14 +267,12 @@ func (w *comparison) append(i int) {
 		}
 	}
 	if wb.Empty() || hasDuplicates(wb) {
-		return
+		return state, false
 	}
 	out := onBoth(w, fmt.Sprintf("append %+v", wb), func(s store) ([]persistence.AppendOutcome, error) {
 		return s.Append(w.t.Context(), []*conversation.WriteBatch{wb})
 	})
-	if out[0] == persistence.Appended {
-		c.State = state
-	}
+	return state, out[0] == persistence.Appended
 }
 
 // hasDuplicates reports whether a batch contains an ID or a key twice, which actors prevent.
@@ -312,6 +331,11 @@ func (w *comparison) keyPackage(did string) []conversation.KeyPackageRef {
 	case 1:
 		return []conversation.KeyPackageRef{{DID: did, Hash: make([]byte, 32)}}
 	}
+	return w.publish(did)
+}
+
+// publish adds a key package to both stores.
+func (w *comparison) publish(did string) []conversation.KeyPackageRef {
 	w.packages++
 	data := fmt.Appendf(nil, "key package %d", w.packages)
 	hash := sha256.Sum256(data)

@@ -21,6 +21,7 @@ const (
 	EndSession        Op = "end session"
 	RequestRelease    Op = "request release"
 	ReleaseRequests   Op = "release requests"
+	Peek              Op = "peek"
 	Claim             Op = "claim"
 	Release           Op = "release"
 	Append            Op = "append"
@@ -35,7 +36,7 @@ const (
 )
 
 // reads are the methods that change nothing. A lost reply does not leave their outcome unknown.
-var reads = map[Op]bool{LiveSessions: true, Lookup: true, Epoch: true, LoadGroup: true, LoadConsent: true}
+var reads = map[Op]bool{LiveSessions: true, Peek: true, Lookup: true, Epoch: true, LoadGroup: true, LoadConsent: true}
 
 // Call describes a statement that is about to be sent.
 type Call struct {

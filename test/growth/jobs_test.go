@@ -60,7 +60,7 @@ var jobSteps = []step{
 		return errors.Join(w.store.RenewSession(ctx, session), errorOf(w.store.LiveSessions(ctx)), errorOf(w.store.ReleaseRequests(ctx, session)))
 	}),
 	claim("actor: load and fold", members, func(ctx context.Context, w *world, session string) error {
-		return errors.Join(errorOf(w.store.Claim(ctx, session, []string{idle})), errorOf(w.store.LoadGroup(ctx, idle)),
+		return errors.Join(errorOf(w.store.Peek(ctx, []string{idle})), errorOf(w.store.Claim(ctx, session, []string{idle})), errorOf(w.store.LoadGroup(ctx, idle)),
 			errorOf(w.store.LoadConsent(ctx, idle)), w.store.UpdateUnread(ctx, []string{idle, live}))
 	}),
 	claim("POST /drain: what it does for one conversation", members, func(ctx context.Context, w *world, session string) error {

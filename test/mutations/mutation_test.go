@@ -19,6 +19,7 @@ const (
 	appendWithoutFence  mutation = "append without checking the fence"
 	releaseWithoutFence mutation = "release a claim without checking the fence"
 	reloadKeepsFence    mutation = "reload a conversation without raising the fence"
+	peekIgnoresClaim    mutation = "claim with an append although another node has claimed the conversation"
 	writeDespiteClaim   mutation = "write directly although another node has claimed the conversation"
 	endRenewedSession   mutation = "end a session without checking that it is still stalled"
 	readAfterExpiry     mutation = "read from memory after the session has expired"
@@ -68,6 +69,16 @@ func (d *mutatedDatabase) Claim(ctx context.Context, session string, ids []strin
 		d.claims[c.Convo] = claim{session: session, fence: fence, reported: c.Fence}
 	}
 	return claimed, err
+}
+
+func (d *mutatedDatabase) Peek(ctx context.Context, ids []string) ([]*persistence.Peek, error) {
+	peeks, err := d.store.Peek(ctx, ids)
+	for _, p := range peeks {
+		if p != nil && d.mutation == peekIgnoresClaim {
+			p.Owner = persistence.Owner{}
+		}
+	}
+	return peeks, err
 }
 
 // fence returns the fence to send to the database in place of the one that a node sent. If the

@@ -23,6 +23,8 @@ var schedules = []struct {
 	twoOwners bool
 }{
 	{appendWithoutFence, appendArrivesAfterExpiry, false},
+	{appendWithoutFence, firstAppendArrivesAfterClaim, true},
+	{peekIgnoresClaim, firstChangeAtAnotherNode, true},
 	{releaseWithoutFence, releaseArrivesAfterReload, false},
 	{reloadKeepsFence, appendArrivesAfterReload, false},
 	{writeDespiteClaim, writeWithoutActors, false},
@@ -98,6 +100,40 @@ func appendArrivesAfterExpiry(c *testCluster) {
 	b.readEpoch(alice)
 	cancel()
 	<-done
+}
+
+// An append that claims is delayed until another node has loaded the conversation.
+func firstAppendArrivesAfterClaim(c *testCluster) {
+	a, _ := c.startWithActors("a")
+	b, _ := c.startWithActors("b")
+	arrive := make(chan struct{})
+	late := c.network.inject(appendRows, fault{delay: arrive})
+	cancel, done := a.executeAsync(alice, commit("late"))
+	<-late.sent
+	b.readEpoch(alice)
+	close(arrive)
+	<-late.executed
+	cancel()
+	<-done
+	a.readEpoch(alice)
+	b.readEpoch(alice)
+}
+
+// A node with actors receives a change to a conversation that another node serves from memory.
+func firstChangeAtAnotherNode(c *testCluster) {
+	a, _ := c.startWithActors("a")
+	b, _ := c.startWithActors("b")
+	a.readEpoch(alice)
+	retry := c.network.inject(writeDirect, fault{}) // after b has found the owner
+	cancel, done := b.executeAsync(alice, commit("commit"))
+	select {
+	case <-retry.executed:
+	case <-done:
+	}
+	cancel()
+	<-done
+	b.readEpoch(alice)
+	a.readEpoch(alice)
 }
 
 // The reply to a release is lost, and the release is delayed until its node has
