@@ -230,8 +230,12 @@ func (c *Change) finish(env Env, r *Request, next State, op Op) {
 		c.InvitationLimits = env.Policy.Invitations
 	}
 	c.Result = Result{ID: r.ID, Epoch: next.Epoch, Seq: next.Seq, At: env.Now}
-	if (r.Key != "" && !r.Keyed()) || c.Row == nil {
-		c.Record = &IdempotencyRecord{ID: r.ID, Caller: r.Caller, Endpoint: op, Key: r.Key, Digest: r.Digest, Result: c.Result}
+	digest, needsRecord := r.Digest, r.Key != "" && !r.Keyed() || c.Row == nil
+	if r.Keyed() && !env.Policy.RetentionCoversIdempotency() { // the row expires before its key may be forgotten
+		digest, needsRecord = r.BodyDigest(), true
+	}
+	if needsRecord {
+		c.Record = &IdempotencyRecord{ID: r.ID, Caller: r.Caller, Endpoint: op, Key: r.Key, Digest: digest, Result: c.Result}
 	}
 }
 

@@ -75,5 +75,5 @@ func withDay(ms int64, id string) string {
 func isKeyed(id string) bool { return len(id) == 36 && id[14] == keyedVersion }
 
 // Keyed reports whether r's id is derived from its idempotency key. Then the log shows whether
-// r is stored, and no idempotency record is needed.
+// r is stored, and no idempotency record is needed while its row lasts.
 func (r *Request) Keyed() bool { return isKeyed(r.ID) }

@@ -39,3 +39,17 @@ func TestKeyedID(t *testing.T) {
 		t.Error("an id that is not derived from a key has other ids")
 	}
 }
+
+// The log no longer shows a message that has expired, so its key needs a record.
+func TestAShortRetentionRecordsTheKey(t *testing.T) {
+	for retention, want := range map[time.Duration]bool{time.Hour: true, conversation.IdempotencyWindow: false, 0: false} {
+		env := conversation.Env{Now: time.Now(), Policy: conversation.Policy{MaxMembers: 2, Retention: retention}}
+		r := &conversation.Request{
+			ID: conversation.KeyedID("c", alice, "k", env.Now), Convo: "c", Caller: alice, Key: "k", Command: conversation.Send{Ciphertext: []byte{1}},
+		}
+		change, _, err := conversation.Decide(env, stateOf(0, 0, alice), r)
+		if err != nil || (change.Record != nil) != want || want && !slices.Equal(change.Record.Digest, r.BodyDigest()) {
+			t.Errorf("with a retention of %v: got the record %+v, %v", retention, change.Record, err)
+		}
+	}
+}

@@ -20,12 +20,12 @@ func (rt *Router) change(r *request, convoID, key string, command conversation.C
 		return conversation.Result{}, err
 	}
 	var change *conversation.Request
-	if key != "" && command.Op() == conversation.OpSend && rt.config.Policy.RetentionCoversIdempotency() {
-		// The message's id is derived from its idempotency key, so no separate record
-		// of the key is needed.
+	if key != "" && command.Op() == conversation.OpSend {
+		// The message's id is derived from its idempotency key, so every node recognizes
+		// a retry, whatever its retention. A short retention also stores a record of the key.
 		err = checkKey(key)
 		change = &conversation.Request{ID: conversation.KeyedID(convo, r.caller, key, rt.now()), Convo: convo, Caller: r.caller, Key: key}
-		change.Retry = rt.config.MessageRecords != nil && rt.config.MessageRecords()
+		change.Retry = !rt.config.Policy.RetentionCoversIdempotency() || rt.config.MessageRecords != nil && rt.config.MessageRecords()
 	} else {
 		change, err = r.newChange(convo, key, command)
 	}

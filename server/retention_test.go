@@ -1,0 +1,45 @@
+package server_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	catbird "catbird/clients/go"
+	"catbird/conversation"
+	"catbird/server/config"
+	"catbird/test/harness"
+)
+
+func keeping(retention time.Duration) harness.Option {
+	return func(c *config.Config) { c.Policy.MessageRetention = &retention }
+}
+
+func TestARetryIsStoredOnceAfterTheRetentionHasChanged(t *testing.T) {
+	for _, change := range [][2]time.Duration{{conversation.LongRetention, time.Hour}, {time.Hour, conversation.LongRetention}, {time.Hour, time.Hour}} {
+		t.Run(fmt.Sprint(change), func(t *testing.T) {
+			harness.ForEachCombination(t, func(t *testing.T, node harness.Option) {
+				first := harness.Start(t, node, keeping(change[0]))
+				client := harness.Client(t, nil, first.URL)
+				g := harness.NewGroup(t, client, 2)
+				message := catbird.SendMessage{ConvoID: g.ID, Ciphertext: []byte("once"), IdempotencyKey: "key"}
+				sent, err := client.As(g.Members[0]).SendMessage(t.Context(), message)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := first.Server.Stop(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+
+				sender := harness.Client(t, nil, harness.Start(t, node, keeping(change[1])).URL).As(g.Members[0])
+				if again, err := sender.SendMessage(t.Context(), message); err != nil || again.Seq != sent.Seq {
+					t.Errorf("the retry got %+v, %v; want %+v", again, err, sent)
+				}
+				message.Ciphertext = []byte("another")
+				if _, err := sender.SendMessage(t.Context(), message); catbird.NameOf(err) != conversation.IdempotencyConflict {
+					t.Errorf("another message with the same key: got %v", err)
+				}
+			})
+		})
+	}
+}
