@@ -60,8 +60,9 @@ put_quoted() {
 	esac
 }
 
+# ask_host QUESTIONS
 ask_host() {
-	{ answers=$(printf '%s\n' "$text" | "$programs/catbird-server" setup ask /dev/fd/3 3<&0 <&4); } 4<&0 || refuse "run this again"
+	{ answers=$(printf '%s\n' "$text" | "$programs/catbird-server" setup "$1" /dev/fd/3 3<&0 <&4); } 4<&0 || refuse "run this again"
 	while IFS= read -r line; do
 		case $line in '') ;; HOST=*) host=${line#*=} ;; *) put_quoted "$line" ;; esac
 	done <<-END
@@ -199,7 +200,11 @@ help=$("$programs/catbird-server" serve --help) || fail "run make install in a c
 confirm_downgrade
 choose_settings "$@"
 check_machine
-if [ -z "$previous" ] && [ -t 0 ]; then ask_host; fi
+if [ -t 0 ] && [ -z "$previous" ]; then
+	ask_host ask
+elif [ -t 0 ] && [ -z "$only_settings" ]; then
+	ask_host backups
+fi
 if [ -e "$bin/catbird-server" ] && [ -n "$previous" ] && ! cmp -s "$programs/catbird-server" "$bin/catbird-server"; then back_up; fi
 
 trap 'exit 1' HUP INT PIPE TERM

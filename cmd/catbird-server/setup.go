@@ -13,7 +13,7 @@ import (
 )
 
 type setupCmd struct {
-	Check    string `arg:"" enum:"settings,ask,ports,domain,ready,settled" help:"settings: they are valid. ask: ask for those of a first installation, and print the answers. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
+	Check    string `arg:"" enum:"settings,ask,backups,ports,domain,ready,settled" help:"settings: they are valid. ask: ask for those of a first installation, and print the answers. backups: likewise, but only where the backups go. ports: they are free. domain: it leads to this machine. ready: the node serves requests. settled: it has a certificate, or has failed to get one."`
 	File     string `arg:"" help:"Settings in the form of /etc/catbird/catbird.env, or - for standard input."`
 	Replaces int    `name:"replaces" placeholder:"PID" help:"Count the ports of this process as free."`
 }
@@ -42,9 +42,13 @@ func (c *setupCmd) Run(ctx context.Context, s streams) error {
 		return err
 	}
 	switch c.Check {
-	case "ask":
+	case "ask", "backups":
+		ask := setup.Ask
+		if c.Check == "backups" {
+			ask = setup.AskBackups
+		}
 		signal.Reset(os.Interrupt, syscall.SIGTERM) // ctx cannot end a read from the terminal
-		answers, err := setup.Ask(os.Stdin, s.err, vars)
+		answers, err := ask(os.Stdin, s.err, vars)
 		fmt.Fprint(s.out, answers)
 		return err
 	case "ports":

@@ -54,7 +54,7 @@ func newHost(t *testing.T, options ...harness.Option) *host {
 	}))
 	t.Cleanup(receiver.Close)
 	_, port, _ := net.SplitHostPort(h.node.InternalAddr())
-	h.write("catbird.env", "SERVICE_DID=did:web:chat.test\nINTERNAL_PORT="+port+"\nCLUSTER_SECRET='"+harness.ClusterSecret+"'\nBACKUP_DIR="+h.dir+
+	h.write("catbird.env", "SERVICE_DID=did:web:chat.test\nINTERNAL_PORT="+port+"\nCLUSTER_SECRET='"+harness.ClusterSecret+"'\nBACKUP_SAME_DISK=true\nBACKUP_DIR="+h.dir+
 		"\nALERT_URL="+receiver.URL+"/alert\r\nHEARTBEAT_URL = "+receiver.URL+"/beat\n")
 	h.write("systemctl", "#!/bin/sh\nread -r line <\""+h.dir+"/$3\" && printf '%s\\n' $line\n")
 	h.write(filepath.Base(backups.Next(h.dir, time.Now()).Name), "")
@@ -133,6 +133,19 @@ func TestDailyStatus(t *testing.T) {
 	h.write("catbird.env", "MAX_MEMBERS=many\n")
 	h.expectDaily(exitCheckFailed, "Problem: The server does not respond", "MAX_MEMBERS")
 	h.expectDaily(exitCheckFailed)
+}
+
+func TestBackupsBesideTheDataAreAProblemUntilTheHostAnswers(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.write("catbird.env", "DATA_DIR="+h.dir+"\nBACKUP_SAME_DISK=false\n")
+	if code, out := h.run("status"); code != exitCheckFailed || !strings.Contains(out, "on the same disk as the data") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+	h.write("catbird.env", "BACKUP_SAME_DISK=true\n")
+	if code, out := h.run("status"); code != exitOK {
+		t.Errorf("after the answer: exit code %d: %s", code, out)
+	}
 }
 
 func TestUrgentStatus(t *testing.T) {

@@ -39,6 +39,17 @@ func Measure(path string) Space {
 	return s
 }
 
+// Same reports whether two paths, or their nearest ancestors that exist, are on one file system.
+func Same(a, b string) bool { return device(a) == device(b) }
+
+func device(path string) uint64 {
+	var st syscall.Stat_t
+	if parent := filepath.Dir(path); syscall.Stat(path, &st) != nil && parent != path {
+		return device(parent)
+	}
+	return uint64(st.Dev) //nolint:unconvert // Its type differs between systems.
+}
+
 // Occupied returns the bytes of a file that take up space, or 0 if there is no such file.
 func Occupied(path string) int64 {
 	var st syscall.Stat_t

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"catbird/internal/disk"
 )
 
 // Alerts configures where catbirdctl status --notify reports to. A node only validates these settings.
@@ -31,6 +33,7 @@ type Backups struct {
 	Days       int    `name:"backup-days" env:"BACKUP_DAYS" default:"7" help:"For how many days nightly backups are kept. Days without a backup do not count. 0 turns them off."`
 	Files      Switch `name:"backup-files" env:"BACKUP_FILES" default:"true" help:"Include the files of messages in nightly backups."`
 	ShareFiles Switch `name:"backup-share-files" env:"BACKUP_SHARE_FILES" default:"false" help:"Store each file once for all nightly backups, in the folder nightly-files beside them. A backup is then complete only with that folder. New installations turn this on."`
+	SameDisk   Switch `name:"backup-same-disk" env:"BACKUP_SAME_DISK" default:"false" help:"Accept nightly backups on the disk of the data, because you copy them elsewhere yourself. Otherwise catbirdctl status reports them as a problem, unless they are copied to a bucket."`
 
 	PublicKey         string `name:"backup-public-key" env:"BACKUP_PUBLIC_KEY" help:"Public key, age1…, with which the copies in BACKUP_S3_BUCKET are encrypted. catbirdctl backup-key creates one."`
 	S3Bucket          string `name:"backup-s3-bucket" env:"BACKUP_S3_BUCKET" help:"Bucket that receives an encrypted copy of each nightly backup. Needs BACKUP_PUBLIC_KEY and an access key."`
@@ -76,6 +79,12 @@ func (b *Backups) Check(files Attachments) error {
 		return errors.New("BACKUP_S3_SECRET_ACCESS_KEY: is required with BACKUP_S3_BUCKET")
 	}
 	return checkEndpoint("BACKUP_S3_ENDPOINT", b.S3Endpoint)
+}
+
+// AtRisk reports whether the failure of one disk would lose both the data in dataDir and all its nightly backups, and
+// the operator has not accepted that.
+func (b *Backups) AtRisk(dataDir string) bool {
+	return b.Days > 0 && b.S3Bucket == "" && !bool(b.SameDisk) && disk.Same(b.Dir, dataDir)
 }
 
 // Recipient parses BACKUP_PUBLIC_KEY. The error does not contain the value, which may be the secret key.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"strings"
 
 	"github.com/bluesky-social/indigo/atproto/syntax"
@@ -38,8 +39,17 @@ type interview struct {
 // valid. Ask returns a line NAME=value for each new setting. For a private service, it also returns a line HOST=account
 // with the account to allow.
 func Ask(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
-	return askWithSpace(in, out, vars, disk.Measure(cmp.Or(vars["DATA_DIR"], config.InstalledDataDir)))
+	return askWithSpace(in, out, vars, disk.Measure(dataDir(vars)))
 }
+
+// AskBackups is like [Ask] for an existing installation. It asks only where the backups go, if that is still open.
+func AskBackups(in io.Reader, out io.Writer, vars map[string]string) (string, error) {
+	q := &interview{in: bufio.NewScanner(in), out: out, vars: maps.Clone(vars)}
+	q.askBackups()
+	return q.answers.String(), q.err
+}
+
+func dataDir(vars map[string]string) string { return cmp.Or(vars["DATA_DIR"], config.InstalledDataDir) }
 
 func askWithSpace(in io.Reader, out io.Writer, vars map[string]string, space disk.Space) (string, error) {
 	q := &interview{in: bufio.NewScanner(in), out: out, vars: maps.Clone(vars)}
@@ -54,6 +64,7 @@ func askWithSpace(in io.Reader, out io.Writer, vars map[string]string, space dis
 			return q.set("ALERT_URL", url)
 		})
 	}
+	q.askBackups()
 	if vars["MESSAGE_RETENTION"] == "" {
 		q.askRetention(space)
 	}
@@ -136,12 +147,38 @@ func (q *interview) askHandle(proposal string) (host string) {
 	return host
 }
 
+// askBackups proposes no answer that would end the problem, so that the host must make the choice.
+func (q *interview) askBackups() {
+	cfg, _ := config.FromVars(q.vars) // the variables have been validated
+	if !cfg.Embedded() || !cfg.Backups.AtRisk(dataDir(q.vars)) {
+		return
+	}
+	fmt.Fprintf(q.out, "\nNightly backups go to %s, on the same disk as the data. A failure of that disk loses both.\n"+
+		"Name a directory on another disk, or answer \"here\" if you copy them elsewhere yourself.\n"+
+		"For a bucket, answer \"later\", and follow docs/backup.md. Until then, catbirdctl status reports a problem.", cfg.Backups.Dir)
+	q.ask("Where the backups go", "later", func(answer string) error {
+		switch word := strings.ToLower(answer); {
+		case word == "later" || word == "bucket":
+			return nil
+		case word == "here":
+			return q.set("BACKUP_SAME_DISK", "true")
+		case !filepath.IsAbs(answer):
+			return errors.New(`write a path that starts with /, or "here" or "later"`)
+		case disk.Same(answer, dataDir(q.vars)):
+			return errors.New("that is the same disk: mount the other disk first")
+		}
+		return q.set("BACKUP_DIR", answer)
+	})
+}
+
 func (q *interview) askRetention(space disk.Space) {
 	cfg, _ := config.FromVars(q.vars) // the variables have been validated
 	copies := uint64(1)
-	if b := cfg.Backups; b.Files && b.ShareFiles {
+	switch b := cfg.Backups; {
+	case !bool(b.Files) || !disk.Same(b.Dir, dataDir(q.vars)):
+	case bool(b.ShareFiles):
 		copies += uint64(min(b.Days, 1))
-	} else if b.Files {
+	default:
 		copies += uint64(b.Days)
 	}
 	daily, free := photosPerDay*photoBytes*copies, uint64(space.Free)

@@ -52,6 +52,11 @@ func (m *Machine) check(ctx context.Context, platform Platform, embedded bool) [
 	if platform == Kubernetes && !embedded { // the pods of a cluster run no jobs
 		return found
 	}
+	if embedded && m.Settings.Backups.AtRisk(m.Settings.Database.DataDir) {
+		f := problem("backup disk", "The nightly backups are on the same disk as the data, so a failure of that disk loses both.")
+		f.routine = true
+		found = append(found, f.advise("Set BACKUP_DIR to another disk, or BACKUP_S3_BUCKET, {settings}. If you copy them yourself, set BACKUP_SAME_DISK=true. See docs/backup.md."))
+	}
 	if b := m.Settings.Backups; embedded && b.Days > 0 && bool(b.Files && !b.ShareFiles) {
 		found = append(found, note("backup size", "Every backup has its own copy of all files.").
 			advise("To store each file once, set BACKUP_SHARE_FILES=true. If you copy backups yourself, copy all of %s from then on.", b.Dir))

@@ -5,8 +5,11 @@ import "testing"
 const (
 	install   = "sh /opt/release/deploy/install.sh "
 	install07 = "sh /opt/0.7/deploy/install.sh "
-	local     = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
-	direct    = local + "ACME_CA=https://localhost:14000/dir "
+	loopback  = "SERVICE_DOMAIN=chat.example.org PLC_URL=http://127.0.0.1:1 DRAIN_DELAY=0s "
+	sameDisk  = "BACKUP_SAME_DISK=true "
+	local     = loopback + sameDisk
+	defaults  = loopback + "ACME_CA=https://localhost:14000/dir "
+	direct    = defaults + sameDisk
 	private   = "PRIVATE_SERVICE=true OPERATOR_CONTACT=@alice.example.org "
 	alice     = "did:plc:aaaaaaaaaaaaaaaaaaaaaaaa"
 	// withTokens lets smoke act as users.
@@ -130,7 +133,7 @@ func TestNginxKeepsPort80(t *testing.T) {
 
 	// An installed server has lost the port to nginx, and waits for it.
 	m.run("systemctl stop nginx")
-	m.fails(install07+direct, withoutApp)
+	m.fails(install07+defaults, withoutApp)
 	m.run("systemctl stop catbird-server; systemctl start nginx; systemctl start --no-block catbird-server")
 	m.await(`[ "$(systemctl is-active catbird-server)" = activating ]`)
 	m.fails(install, "port 80 is in use by nginx", "now disabled")
@@ -141,7 +144,7 @@ func TestNginxKeepsPort80(t *testing.T) {
 
 func TestUpgradeFromRelease07(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.fails(install07+direct+private, withoutApp)
+	m.fails(install07+defaults+private, withoutApp)
 	m.run("catbirdctl allow " + alice)
 	m.run(breakRelease)
 
@@ -154,7 +157,10 @@ func TestUpgradeFromRelease07(t *testing.T) {
 	m.unchanged(installedFiles+";"+serverProcess, func() { m.fails(install, "Upgrade without one", untouched) })
 	m.run("rm /var/backups/catbird; mv /var/backups/aside /var/backups/catbird")
 
-	m.unchanged("cat"+settings+"/var/lib/catbird/secrets/*.pem | sha256sum", func() { m.run(install, "Making a backup", running) })
+	m.unchanged("cat"+settings+"/var/lib/catbird/secrets/*.pem | sha256sum", func() {
+		m.fails(install, "Making a backup", "PROBLEM +backup disk", "Found 1 problem")
+	})
+	m.run(`echo here | script -qec 'stty cols 200; `+install+`' /dev/null`, "Where the backups go", running)
 	m.run("cmp /opt/release/catbird-server /usr/local/bin/catbird-server")
 	m.run("catbirdctl allowed", "private", alice)
 	m.run(restoreAll, "Restored")
@@ -168,12 +174,12 @@ func TestUpgradeFromRelease07(t *testing.T) {
 // An early installation lacks the units for backups and alerts, and the setting that shares files between backups.
 func TestUpgradeAddsUnits(t *testing.T) {
 	m := boot(t, usualLifetime)
-	m.fails(install07+direct+private, withoutApp)
+	m.fails(install07+defaults+private, withoutApp)
 	m.run("catbirdctl allow " + alice)
 	m.run(`for job in backup status watch; do systemctl disable --now catbird-$job.timer; rm /etc/systemd/system/catbird-$job.*; done
 		systemctl daemon-reload; rm -rf /var/backups/catbird; sed -i /^BACKUP_SHARE_FILES=/d` + settings)
 
-	m.run(install, "Making a backup", "set BACKUP_SHARE_FILES=true", running)
+	m.run(install+sameDisk, "Making a backup", "set BACKUP_SHARE_FILES=true", running)
 	m.run("for job in backup status watch; do systemctl is-active catbird-$job.timer; done; test ! -e /var/backups/catbird/nightly-files")
 	m.run("catbirdctl allowed", "private", alice)
 	m.run("catbirdctl set BACKUP_SHARE_FILES=true", "shared files", running)
