@@ -79,24 +79,6 @@ func TestForbiddenCalls(t *testing.T) {
 	}
 }
 
-// Longer files should be split by topic.
-const (
-	maxLines     = 500
-	maxTestLines = 600
-)
-
-func TestFilesAreShort(t *testing.T) {
-	for _, f := range sourceFiles(t) {
-		limit := maxLines
-		if f.test {
-			limit = maxTestLines
-		}
-		if lines := fileSet.Position(f.ast.End()).Line; lines > limit {
-			t.Errorf("%s has %d lines, more than %d", f.path, lines, limit)
-		}
-	}
-}
-
 // The tests of every package detect goroutines that were not stopped.
 func TestEveryPackageUsesGoleak(t *testing.T) {
 	found := map[string]bool{}

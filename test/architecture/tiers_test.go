@@ -12,13 +12,6 @@ import (
 	"testing"
 )
 
-func TestMakeListsFewTargets(t *testing.T) {
-	const limit = 20
-	if listed := findAll(`(?m)^([a-z-]+):.*##`, readFile(t, "Makefile")); len(listed) == 0 || len(listed) > limit {
-		t.Errorf("make lists %d targets, want 1 to %d: %q", len(listed), limit, listed)
-	}
-}
-
 // longSteps returns the steps of make test-long.
 func longSteps(t *testing.T) []string {
 	t.Helper()

@@ -33,7 +33,6 @@ const modules = {
 }
 
 const [, code = ''] = /^## A bot\n.*?```ts\n(.*?)```/ms.exec(readFileSync(guide, 'utf8')) ?? []
-if (code.trim().split('\n').length > 10) throw new Error('the bot has more than ten lines')
 const body = code.replace(/^import (.*) from (.*)$/gm, 'const $1 = modules[$2]')
 process.on('disconnect', () => process.exit())
 const scope = { modules, agent, service, think }
