@@ -19,7 +19,7 @@ import {
   until,
 } from './support/clients.js'
 import { damaged } from './support/liar.js'
-import { engine, joinFromServer } from './support/mls.js'
+import { engine, joinFromServer, NOT_ATTESTING } from './support/mls.js'
 import { long } from './support/tier.js'
 import { withoutBundle } from './support/updates.js'
 
@@ -158,7 +158,7 @@ test('an invitee publishes no key package before it accepts', async t => {
 })
 
 test('an invitee whose PDS is down holds up messages only for seconds', long, async t => {
-  const { bob, aliceChat, id } = await pair(t)
+  const { bob, aliceChat, id } = await pair(t, NOT_ATTESTING)
   const mallory = await open(t)
   await bob.close()
   await aliceChat.add(mallory.did)
@@ -168,9 +168,9 @@ test('an invitee whose PDS is down holds up messages only for seconds', long, as
   assert(aliceChat.info.members.includes(mallory.did))
 })
 
-/** Bob learns of the invitee Carol, whose key he cannot look up while `isDown` says so. */
+/** Bob learns of the invitee Carol, whose key nobody attests. He cannot look it up while `isDown` says so. */
 async function withUnverifiedInvitee(t: TestContext, isDown: (asksForOwnKey: boolean) => boolean) {
-  const [{ bob, aliceChat, id }, carol] = await Promise.all([pair(t), open(t)])
+  const [{ bob, aliceChat, id }, carol] = await Promise.all([pair(t, NOT_ATTESTING), open(t)])
   await bob.close()
   await aliceChat.add(carol.did)
   const real = bob.options.identity

@@ -7,6 +7,7 @@ import { repositoryIdentity } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { toBase64 } from '../src/base/bytes.js'
 import { identity, joined, methodOf, newDid, open, shiftClock } from './support/clients.js'
+import { NOT_ATTESTING } from './support/mls.js'
 
 const [DIRECTORY, RESOLVER, PDS] = ['https://plc.directory', 'https://resolver.example', 'https://pds.example']
 const KEY = new Uint8Array(32)
@@ -181,7 +182,7 @@ for (const [accounts, isSlow, name] of [
       if (hosted.includes(device.did)) await net.identity.verify(device, store)
       return identity.verify(device, store)
     }
-    const [alice, guest] = await Promise.all([open(t), open(t, { identity: { ...identity, verify } })])
+    const [alice, guest] = await Promise.all([open(t, NOT_ATTESTING), open(t, { identity: { ...identity, verify } })])
     await Promise.all(hosted.map(did => open(t, { did }).then(invitee => invitee.close())))
     const chat = await alice.create({ members: [guest.did, ...hosted] })
     const guestChat = await joined(guest, chat.id)

@@ -97,7 +97,9 @@ export async function fetchKeyPackages(context: Context, invitation: Invitees) {
       { dids: missing },
     )
   }
-  return { messages: usable.map(c => c.message), hashes: usable.map(({ did, hash }) => ({ did, hash })) }
+  const messages = usable.map(candidate => candidate.message)
+  const owners = messages.map(message => engine.keyPackageOwner(message))
+  return { messages, owners, hashes: usable.map(({ did, hash }) => ({ did, hash })) }
 }
 
 /** Returns the accounts that have a key package this account may use. It fetches no package and contacts no PDS. */
@@ -125,7 +127,7 @@ const describe = (candidate: Candidate) => `${nameOf(candidate)}: ${candidate.fa
 
 async function identityFault({ lookups }: Context, owner: DeviceKey, outages: Map<string, CatbirdError>) {
   try {
-    return (await lookups.verify(owner)) ? undefined : 'its key is not trusted'
+    return (await lookups.isCurrent(owner)) ? undefined : 'its key is not trusted'
   } catch (error) {
     outages.set(owner.did, toError(error))
     return 'its key cannot be verified'

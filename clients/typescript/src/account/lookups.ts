@@ -71,6 +71,20 @@ export class Lookups {
     return (await this.#lookUp(device).result) === 'current'
   }
 
+  /** Like verify, but a key that was current at its last lookup stays so while lookups fail or are slow. */
+  async isCurrent(device: DeviceKey): Promise<boolean> {
+    const answer = this.verify(device)
+    return (await this.#promptly(device, answer)) ?? ((await this.verdicts.find(device))?.verified === true || answer)
+  }
+
+  /** Reports whether the key's lookup has failed or is slow, and no earlier one has retired or rejected the key. */
+  async isFailing(device: DeviceKey): Promise<boolean> {
+    const key = fingerprint(device)
+    const lookup = this.#lookups.get(key)
+    if (!lookup || (lookup.failures === 0 && performance.now() < lookup.startedAt + PATIENCE_MS)) return false
+    return !this.#rejectedAt.has(key) && (await this.verdicts.find(device))?.verified !== false
+  }
+
   /** Reports whether the key is current or retired, or throws IdentityUnavailable. It uses any recent answer. */
   async hasSigned(device: DeviceKey): Promise<boolean> {
     if (await this.recent(device)) return true
@@ -102,9 +116,8 @@ export class Lookups {
 
   /** Like ofSender, but returns undefined if the lookup fails or is slow. */
   async ofSenderPromptly(device: DeviceKey): Promise<Standing | undefined> {
-    const { startedAt, failures } = this.#lookups.get(fingerprint(device)) ?? { startedAt: performance.now() }
-    const answer = this.ofSender(device).catch(() => undefined)
-    const standing = await within(Math.max(0, startedAt + PATIENCE_MS - performance.now()), answer, () => undefined)
+    const failures = this.#lookups.get(fingerprint(device))?.failures
+    const standing = await this.#promptly(device, this.ofSender(device))
     return standing ?? (failures && (await this.#wasGenuine(device)) ? 'retired' : undefined)
   }
 
@@ -163,6 +176,13 @@ export class Lookups {
       const message = `cannot verify ${JSON.stringify(nameOf(device))}: ${String(cause)}`
       throw new CatbirdError('IdentityUnavailable', message, { cause, temporary: true })
     }
+  }
+
+  /** Returns undefined if `answer` fails, or once the key's lookups have taken PATIENCE_MS. */
+  #promptly<T>(device: DeviceKey, answer: Promise<T>): Promise<T | undefined> {
+    const startedAt = this.#lookups.get(fingerprint(device))?.startedAt ?? performance.now()
+    const settled = answer.catch(() => undefined)
+    return within(Math.max(0, startedAt + PATIENCE_MS - performance.now()), settled, () => undefined)
   }
 
   async #wasGenuine(device: DeviceKey): Promise<boolean> {

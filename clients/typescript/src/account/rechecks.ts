@@ -105,8 +105,9 @@ export class Rechecks {
     const { verdicts } = this.context.lookups
     const keys = (await verdicts.of(did)).filter(key => key.verified || key.retired)
     const due = keys.map(async key => {
-      await verdicts.put(key, { dueAt: 0 }) // in case the process ends, or no conversation that has the key is loaded
-      if ([...this.#watchers].some(watcher => watcher.has(key))) await this.#check(key)
+      await verdicts.put(key, { dueAt: 0 }) // in case the process ends
+      // A key that has left all groups is checked too. Otherwise it could return as a verified one during an outage.
+      if (key.verified || [...this.#watchers].some(watcher => watcher.has(key))) await this.#check(key)
     })
     await Promise.all(due)
   }

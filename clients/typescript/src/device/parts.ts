@@ -24,6 +24,7 @@ import { Upkeep } from '../send/upkeep.js'
 import { Uploads } from '../send/uploads.js'
 import { Outbox } from '../state/outbox.js'
 import type { State } from '../state/state.js'
+import { Attestations } from '../trust/attestations.js'
 import { Guard } from '../trust/guard.js'
 import { Holds } from '../trust/holds.js'
 import { Predecessor } from '../trust/predecessor.js'
@@ -47,7 +48,8 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const outbox = new Outbox(state, device.lifetime, wake, change => guard.noteChange(change))
   const writers = new Writers(state.self, state, host.snapshotOf)
   const holds: Holds = new Holds(device, state, messages, trust, guard, writers, task, () => notices.readTimers(true))
-  const serverList = new ServerList(context, state, trust, guard, task)
+  const attestations = new Attestations(context, state, trust, guard)
+  const serverList = new ServerList(context, state, trust, guard, attestations, task)
 
   const erasures = new Erasures(context, state)
   // The deletion may have missed an edit or a repetition.
@@ -59,10 +61,11 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
   const log = new Log(context, state, entries, holds, trust)
   const joiner = new Joiner(context, state, log, entries, guard)
 
-  const amendments = new Amendments(context, state, serverList, guard)
+  const amendments = new Amendments(context, state, serverList, guard, attestations)
   const parts = {
     addBack: new AddBack(context, serverList, guard),
     amendments,
+    attestations,
     erasures,
     guard,
     holds,

@@ -154,6 +154,8 @@ export interface Engine {
   supportsProtection?(message: Uint8Array): boolean
   /** Like `Group.observe`, for a state from the server. Throws unless the tree has the hash that the context names. */
   observe?(state: PublicState): Promise<Uint8Array>
+  /** Returns the devices in `PublicState.ratchetTree`, or none if it is malformed. Nothing is verified. */
+  devicesIn?(ratchetTree: Uint8Array): DeviceKey[]
   /** Verifies the signature of a public commit or proposal, and applies it to the result of `observe` or of an earlier call. */
   follow?(state: Uint8Array, message: Uint8Array): Promise<Followed>
   /**

@@ -20,6 +20,7 @@ const STAMPED = 11
 const JOINS = 12
 const REMOVED = 13
 const PROOF = 14
+const ATTESTATION = 15
 const MEMBER = 1
 const NEW_MEMBER_COMMIT = 4
 const ID_BYTES = 16
@@ -28,6 +29,15 @@ const MAX_FIELD_BYTES = 255
 const SHORT_KEY_BYTES = 8
 const JOIN_BYTES = SHORT_KEY_BYTES + 4
 export const MAX_JOINS = Math.floor(MAX_FIELD_BYTES / JOIN_BYTES)
+
+type Pieced = 'sealedProfile' | 'stamped' | 'removed' | 'attestation'
+/** The values that can be longer than a field, and so come in pieces. */
+const PIECED: Partial<Record<number, Pieced>> = {
+  [SEALED_PROFILE]: 'sealedProfile',
+  [STAMPED]: 'stamped',
+  [REMOVED]: 'removed',
+  [ATTESTATION]: 'attestation',
+}
 
 /** The bit of `Header.asks` that requests the profile. */
 export const ASK_PROFILE = 1
@@ -74,6 +84,8 @@ export interface Header {
   removed?: Uint8Array
   /** The author's time and signature, if the message may be shared. */
   proof?: Uint8Array
+  /** The sender's signed statement of which leaves it has verified. */
+  attestation?: Uint8Array
   /** What the sender of a commit needs from other members. */
   asks?: number
   /**
@@ -104,6 +116,8 @@ export const encodeJoins = (joins: Join[]) =>
   encodePieces(JOINS, concat(joins.map(({ key, epoch }) => fromHex(key + epoch.toString(16).padStart(8, '0')))))
 
 export const encodeNotice = (stamped: Uint8Array) => encodePieces(STAMPED, stamped)
+
+export const encodeAttestation = (bytes: Uint8Array = new Uint8Array()) => encodePieces(ATTESTATION, bytes)
 
 export const encodeRemoved = (did?: string) => (did ? encodePieces(REMOVED, toUtf8(did)) : Uint8Array.of(REMOVED, 0))
 
@@ -162,20 +176,17 @@ function parseJoins(value: Uint8Array): Join[] {
 
 function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
   const fields: Omit<Header, 'isProposal'> = {}
-  const pieces: Uint8Array[] = []
-  const stamped: Uint8Array[] = []
-  const removed: Uint8Array[] = []
+  const pieces = new Map<Pieced, Uint8Array[]>()
   for (let at = 0; at + 2 <= data.length;) {
-    const [type, length = 0] = data.subarray(at, at + 2)
+    const [type = 0, length = 0] = data.subarray(at, at + 2)
     const value = data.subarray(at + 2, (at += 2 + length))
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
     if (type === SEALED_LINK) fields.sealedLink ??= value
     if (type === JOINS) fields.joins ??= parseJoins(value)
-    if (type === SEALED_PROFILE) pieces.push(value)
-    if (type === STAMPED) stamped.push(value)
-    if (type === REMOVED) removed.push(value)
+    const name = PIECED[type]
+    if (name && !pieces.get(name)?.push(value)) pieces.set(name, [value])
     if (type === PROOF) fields.proof ??= new Uint8Array(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
@@ -185,7 +196,6 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
       fields.loss = { fromSeq: reader.integer(8), toSeq: reader.integer(8), until: reader.integer(8) }
     }
   }
-  if (removed.length > 0) fields.removed = concat(removed)
-  if (stamped.length > 0) fields.stamped = concat(stamped)
-  return pieces.length > 0 ? { ...fields, sealedProfile: concat(pieces) } : fields
+  for (const [name, values] of pieces) fields[name] = concat(values)
+  return fields
 }

@@ -10,7 +10,7 @@ import type { Engine, Group, Signer } from './engine.js'
 import { at, CIPHER_SUITE, createSetup, findExtension, supportsProtection, WELCOME_DATA } from './tsmls/config.js'
 import { toCommit, TsMlsGroup } from './tsmls/group.js'
 import { checkKeyPackages, generateKeyPackage, keyPackageCreatedAt } from './tsmls/keypackages.js'
-import { follow, observeChecked } from './tsmls/observer.js'
+import { devicesIn, follow, observeChecked } from './tsmls/observer.js'
 import { deferSecretTrees } from './tsmls/ratchets.js'
 import { deviceOf, identityOf, invalid, leavesOf, pack, unpack } from './tsmls/wire.js'
 import * as mls from 'ts-mls'
@@ -62,6 +62,7 @@ export async function tsMls(): Promise<Engine> {
     },
 
     observe: state => observeChecked(suite, state),
+    devicesIn,
     follow: (state, message) => follow(suite, state, message),
 
     async checkKeyPackages(messages, { now, group, remove = [] }) {

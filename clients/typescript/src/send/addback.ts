@@ -62,7 +62,7 @@ export class AddBack {
     )
     // The user may have removed somebody in the meantime.
     if (!found?.messages.length || guard.objection('invitation')) return undefined
-    this.#added = found.messages.map(message => nameOf(context.engine.keyPackageOwner(message)))
+    this.#added = found.owners.map(nameOf)
     this.#postpone(REST_MS)
     return found
   }

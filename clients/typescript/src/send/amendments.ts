@@ -2,7 +2,7 @@ import { nameOf } from '../account/lookups.js'
 import { fromBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import { concat } from '../base/tls.js'
-import type { CommitOptions, Group, Leaf } from '../mls/engine.js'
+import type { CommitOptions, DeviceKey, Group, Leaf } from '../mls/engine.js'
 import { ASK_ENDORSEMENT, ASK_PROFILE, encodeProtection } from '../mls/header.js'
 import type { Policy } from '../model/types.js'
 import { accountsOf, amend, both, encodeCharter, may, minus, union, type Charter } from '../protection/extension.js'
@@ -23,6 +23,7 @@ import type { Queued } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
+import type { Attestations } from '../trust/attestations.js'
 import { notProtected, type Guard } from '../trust/guard.js'
 import type { ServerList } from '../trust/serverlist.js'
 
@@ -37,9 +38,9 @@ type Configure = Extract<Queued, { kind: 'configure' }>
 
 /** What a commit changes, apart from dropping the accounts that have left. */
 export interface Amendment {
-  /** The accounts that the commit adds, and the accounts that get a leaf. */
+  /** The accounts that the commit adds, and the verified devices that get a leaf. */
   added?: string[]
-  withLeaf?: string[]
+  withLeaf?: DeviceKey[]
   removed?: string
   admins?: string[]
   policy?: Policy
@@ -58,6 +59,7 @@ export class Amendments {
     private readonly state: State,
     private readonly serverList: ServerList,
     private readonly guard: Guard,
+    private readonly attestations: Attestations,
   ) {}
 
   /** Throws unless the group is plain or its policy allows this account the action. */
@@ -76,13 +78,14 @@ export class Amendments {
     const { did } = this.context.signer
     const remove = this.context.api.session.features.includes('anyMemberRemoves') ? 'members' : 'admins'
     const policy = { add: 'members', remove, profile: 'admins', ...others.policy } as const
-    const deviceless = minus(others.added ?? [], [did, ...accountsOf(group.peers), ...(others.withLeaf ?? [])])
+    const { added = [], withLeaf = [] } = others
+    const deviceless = minus(added, [did, ...accountsOf([...group.peers, ...withLeaf])])
+    const sealedProfile = profile.hash && group.peers.length > 0 ? await sealProfile(group, profile) : undefined
+    const attestation = await this.attestations.forEpoch(group.peers, withLeaf)
     return {
       extension: encodeCharter({ admins: [did], deviceless, policy, profileHash: profile.hash }),
       welcomeExtension: welcomeData(profile),
-      authenticatedData: encodeProtection({
-        sealedProfile: profile.hash && group.peers.length > 0 ? await sealProfile(group, profile) : undefined,
-      }),
+      authenticatedData: concat([encodeProtection({ sealedProfile }), attestation]),
     }
   }
 
@@ -121,10 +124,11 @@ export class Amendments {
       profileHash: profile?.hash ?? charter.profileHash,
     }
     const sealedProfile = profile?.hash ? await sealProfile(group, profile) : undefined
+    const attestation = await this.attestations.forEpoch(staying, withLeaf)
     return {
-      extension: amend(charter, next, [this.context.signer.did, ...accountsOf(staying), ...withLeaf]),
+      extension: amend(charter, next, accountsOf([this.context.signer, ...staying, ...withLeaf])),
       welcomeExtension: welcomeData(this.#profile(charter)),
-      authenticatedData: encodeProtection({ sealedProfile, asks: this.#asks }),
+      authenticatedData: concat([encodeProtection({ sealedProfile, asks: this.#asks }), attestation]),
       omitTree: true,
     }
   }

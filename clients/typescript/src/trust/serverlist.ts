@@ -10,13 +10,14 @@ import { leaflessIn } from '../state/standing.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { noteDeparted } from '../state/turnover.js'
+import type { Attestations } from './attestations.js'
 import { evictAgain } from './evicted.js'
 import type { Guard } from './guard.js'
 import type { Fetched } from './memberlist.js'
 import { LIMIT_BUDGET_MS, Stalls } from './stalls.js'
 import type { Trust } from './trust.js'
 
-/** How long a message waits for a leaf that cannot be verified. Then the leaf is removed, and its device rejoins. */
+/** How long a message waits for a leaf that is neither verified nor attested. Then the leaf is removed. */
 const MAX_BLOCKED_MS = 5 * 60_000
 // `blockedSince` may be from an earlier process, so the failure must also have lasted this long in this process.
 const MIN_BLOCKED_HERE_MS = 5000
@@ -57,6 +58,7 @@ export class ServerList {
     private readonly state: State,
     private readonly trust: Trust,
     private readonly guard: Guard,
+    private readonly attestations: Attestations,
     private readonly task: Task,
   ) {}
 
@@ -239,10 +241,12 @@ export class ServerList {
     if (unlisted.length > 0) return this.unwantedInCommit(group)
     const doubts = await this.trust.checkPeers(group.peers)
     if (doubts?.rejected.length) return doubts.rejected
-    const stalling = group.extension && doubts?.unknown.length !== 0 ? await this.#stalling(group) : []
-    if (stalling.length > 0) return stalling
-    if (!doubts) return undefined
-    if (doubts.unknown.length > 0) return this.#giveUpOn(group, doubts.unknown)
+    const unverified = (doubts?.unknown ?? group.peers).filter(leaf => !this.trust.has(leaf))
+    const unknown = await this.attestations.unattested(group, unverified)
+    if (unknown.length > 0) {
+      const stalling = group.extension ? await this.#stalling(group, unknown) : []
+      return stalling.length > 0 ? stalling : doubts && this.#giveUpOn(group, unknown)
+    }
     this.#stalls.end()
     this.#blockedHereSince = undefined
     if (this.state.current.blockedSince !== undefined)
@@ -251,8 +255,8 @@ export class ServerList {
   }
 
   /** Returns the leaves of a protected group whose lookups have delayed messages for too long. */
-  async #stalling({ peers }: Group): Promise<Leaf[]> {
-    const open = peers.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
+  async #stalling({ peers }: Group, unknown: Leaf[]): Promise<Leaf[]> {
+    const open = unknown.filter(leaf => !this.trust.has(leaf) && this.context.lookups.isOpen(leaf))
     const isInvitee = (members: Member[], did: string) => members.find(m => m.did === did)?.accepted === false
     const overdue = (members: Member[]) => this.#stalls.note(open, did => isInvitee(members, did))
     this.task.wakeWithin(STALL_CHECK_MS)

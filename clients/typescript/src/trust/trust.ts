@@ -203,7 +203,7 @@ export class Trust implements KeyHolder {
     const { lookups } = this.context
     if ((await lookups.recent(leaf)) === 'current') return true
     const verdict = await lookups.verdicts.find(leaf)
-    if (verdict?.verified !== false) return lookups.verify(leaf).catch(() => undefined)
+    if (verdict?.verified !== false) return lookups.isCurrent(leaf).catch(() => undefined)
     // A key that was withdrawn gets no messages until the Identity accepts it again.
     const isFresh = Math.abs(Date.now() - verdict.checkedAt) < REJECTION_VALID_MS
     const standing = isFresh ? standingOf(verdict) : await lookups.askAndRecord(leaf).catch(() => standingOf(verdict))

@@ -5,6 +5,7 @@ import * as client from '@catbird/client'
 import { SAFEGUARDS } from '../search/safeguards.js'
 import { importWeakened } from '../support/weakened.js'
 import { HISTORY_TRICKS } from './history.js'
+import { OUTAGE_TRICKS } from './outage.js'
 import { simulate } from './run.js'
 import { setUp } from './scene.js'
 import { TRICKS } from './tricks.js'
@@ -57,8 +58,9 @@ describe('a trick of a dishonest server, sharer or author', () => {
     'copyReachesNoNewcomer',
     'linkIsOfAnAdmin',
     'sharedProofHolds',
+    'outageAddsNoReader',
   ]
-  for (const [name, [edit, trick]] of Object.entries({ ...TRICKS, ...HISTORY_TRICKS })) {
+  for (const [name, [edit, trick]] of Object.entries({ ...TRICKS, ...HISTORY_TRICKS, ...OUTAGE_TRICKS })) {
     async function works({ Catbird }: typeof client): Promise<boolean> {
       const world = new World(1, Catbird)
       try {

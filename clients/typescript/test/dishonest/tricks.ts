@@ -145,7 +145,7 @@ export const TRICKS: Record<string, Trick> = {
   ],
 
   addedDeviceHasTheKey: [
-    ['account/invitees.ts', '(await lookups.verify(owner))', 'true'],
+    ['account/invitees.ts', '(await lookups.isCurrent(owner))', 'true'],
     async s => addsBack(s, await forge(s.world.bob)),
   ],
   addedAccountIsInTheRoster: [

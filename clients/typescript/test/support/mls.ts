@@ -5,6 +5,9 @@ import { cluster } from './clients.js'
 
 export const engine = await tsMls()
 
+/** The options of a device that attests no key, as those of release 0.7. */
+export const NOT_ATTESTING = { engine: { ...engine, sign: undefined } }
+
 /** Builds an external commit from the GroupInfo that `member` can read. */
 export async function joinFromServer(signer: Signer, member: string, convoId: string) {
   type Found = { groupInfo: string; ratchetTree?: string }

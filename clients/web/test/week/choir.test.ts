@@ -62,14 +62,11 @@ stage.play({
   async 'Wednesday: Bob’s PDS is down while Dave says hello'() {
     await dave.follows(link, choir, alice)
     await alice.letsIn(choir, [dave])
-    const end = truth.begin({ kind: 'cutOff', chat: choir, who: 'bob' })
     await network.control('stop', 1)
     await dave.says(choir, 'Hello, I sing bass')
     await network.control('start', 1)
-    end()
     await carol.says(choir, 'The hall is locked')
     await bob.checksNotifications()
-    await dave.sendsAgain(choir, 'Hello, I sing bass')
     await bob.reads(choir)
   },
 

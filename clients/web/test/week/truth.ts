@@ -22,7 +22,7 @@ type Deed =
   /** Nobody uses a `lost` device again. */
   | { kind: 'backedUp' | 'subscribed' | 'lost'; device: Device }
   | { kind: 'dismissed'; device: Device; banner: string }
-  /** While somebody is `cutOff`, their PDS is down, and messages are not encrypted to them. */
+  /** While somebody is `cutOff`, messages are not encrypted to them. */
   | { kind: 'asked' | 'refused' | 'accepted' | 'left' | 'cutOff'; chat: Chat; who: string }
   | { kind: 'added' | 'removed' | 'appointed'; chat: Chat; by: string; who: string }
   | { kind: 'blocked'; by: string; who: string }

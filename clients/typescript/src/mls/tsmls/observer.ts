@@ -18,9 +18,9 @@ import { treeHashRoot } from 'ts-mls/treeHash.js'
 import { nodeToLeafIndex, toLeafIndex } from 'ts-mls/treemath.js'
 import { applyUpdatePath } from 'ts-mls/updatePath.js'
 import { equal, toHex } from '../../base/bytes.js'
-import type { Followed, PublicState, PublicView } from '../engine.js'
+import type { DeviceKey, Followed, PublicState, PublicView } from '../engine.js'
 import { charterIn } from './config.js'
-import { deviceOf, invalid, unpack } from './wire.js'
+import { deviceOf, invalid, leavesOf, unpack } from './wire.js'
 import * as mls from 'ts-mls'
 
 const MAX_PROPOSALS = 1000
@@ -40,6 +40,14 @@ export async function observeChecked(suite: mls.CiphersuiteImpl, state: PublicSt
   if (!groupContext || !ratchetTree || !equal(await treeHashRoot(ratchetTree, suite.hash), groupContext.treeHash))
     throw invalid('the tree does not belong to the group context')
   return observe({ groupContext, ratchetTree, confirmationTag: state.confirmationTag })
+}
+
+export function devicesIn(ratchetTree: Uint8Array): DeviceKey[] {
+  try {
+    return leavesOf(decodeRatchetTree(ratchetTree, 0)?.[0] ?? []).map(deviceOf)
+  } catch {
+    return []
+  }
 }
 
 export async function follow(suite: mls.CiphersuiteImpl, state: Uint8Array, message: Uint8Array): Promise<Followed> {

@@ -33,7 +33,7 @@ export class Encryption {
     expiresIn?: number,
     again?: { position: number; header: Uint8Array },
   ): Promise<void> {
-    const { context, guard, outbox, serverList, stamps, state } = this.parts
+    const { attestations, context, guard, outbox, serverList, stamps, state } = this.parts
     const { key, lostAt, mayRepeatSince } = change
     const proof = expiresIn === undefined ? await proofFor(context, change, again) : undefined
     const first = change.kind === 'resend' && sending?.deletes ? await stamps.repeat(change.position) : undefined
@@ -50,6 +50,7 @@ export class Encryption {
         link ? encodeLink(await sealLink(group, link)) : [],
         link ? encodeJoins(joinsFor(state.current, link)) : [],
         proof ? encodeProof(proof) : [],
+        await attestations.forMessage(group, data),
         sending ? encodeReportTag(reportTag(data)) : [],
         stamped ? encodeNotice(encodeStamped(stamped)) : [],
       ]),

@@ -32,14 +32,14 @@ export class Joining {
     const insists = change.protect === true || wasProtected || level === 'required' || level === 'strict'
     if (insists && !group.canProtect) throw notProtected('the engine does not support protection')
     const invitation = { dids: [signer.did, ...initialMembers], required: initialMembers, group, remove: [] }
-    const { messages, hashes } = await this.#invite(change, { ...invitation, protect: insists })
+    const { messages, owners, hashes } = await this.#invite(change, { ...invitation, protect: insists })
     // A conversation that is created again, or replaces a plain one, may still have older devices to add.
     const prefers = level !== 'off' && change.protect !== false && !change.lostAt && group.canProtect === true
     const protect = insists || (prefers && messages.every(message => engine.supportsProtection?.(message)))
     const profile = protect ? protection.firstProfile(change, change.profileHash) : undefined
     const others = {
       added: initialMembers,
-      withLeaf: hashes.map(({ did }) => did),
+      withLeaf: owners,
       policy: directWith ? DIRECT_POLICY : (protection.provenPolicy ?? change.policy),
     }
     const options = commits.options(profile && (await amendments.protect(group, others, profile)), change)
@@ -66,8 +66,8 @@ export class Joining {
     if (didList.length === 0) return outbox.finish(change).then(() => true)
     if (!(await protection.isProven(group, 'invitation'))) return state.current.pending !== undefined
     amendments.requireRight(group, 'add')
-    const { messages, hashes } = change.withoutWelcome
-      ? { messages: [], hashes: [] }
+    const { messages, owners, hashes } = change.withoutWelcome
+      ? { messages: [], owners: [], hashes: [] }
       : await this.#invite(change, {
           dids: didList,
           required: didList,
@@ -75,7 +75,7 @@ export class Joining {
           remove,
           protect: group.extension !== undefined,
         })
-    const amendment = { added: didList, withLeaf: hashes.map(({ did }) => did) }
+    const amendment = { added: didList, withLeaf: owners }
     // The user may have removed somebody while the key packages were fetched.
     if (guard.objection('invitation') || change !== outbox.first) return true
     await state.ensure(guard.noteEncryption())
@@ -95,7 +95,7 @@ export class Joining {
     const found = await addBack.find(group)
     if (!found) return
     await state.ensure(guard.noteEncryption())
-    const options = await amendments.options(group, [], { withLeaf: found.hashes.map(({ did }) => did) })
+    const options = await amendments.options(group, [], { withLeaf: found.owners })
     const commit = await group.commit(found.messages, [], commits.options(options)).catch((error: unknown) => {
       context.report(error, state.id)
     })

@@ -4,6 +4,7 @@ import type { Outbox } from '../../state/outbox.js'
 import type { Queued } from '../../state/snapshot.js'
 import type { State } from '../../state/state.js'
 import type { TaskContext } from '../../messages/taskcontext.js'
+import type { Attestations } from '../../trust/attestations.js'
 import type { Guard } from '../../trust/guard.js'
 import type { ServerList } from '../../trust/serverlist.js'
 import type { AddBack } from '../addback.js'
@@ -16,6 +17,7 @@ export type Of<K extends Queued['kind']> = Extract<Queued, { kind: K }>
 export interface Parts {
   addBack: AddBack
   amendments: Amendments
+  attestations: Attestations
   clearance: Clearance
   context: TaskContext
   guard: Guard
