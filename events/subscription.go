@@ -29,13 +29,10 @@ type Subscription struct {
 	did     string
 	session []byte
 	// Hub.mu guards these.
-	convos             map[*convo]consent
-	registered         bool
-	watchesDevices     bool
-	watchesBookmarks   bool
-	watchesPreferences bool
-	watchesLinks       bool
-	origin             uint64 // random if the client may send calls, or else 0; does not change after Start
+	convos     map[*convo]consent
+	registered bool
+	watched    []Kind
+	origin     uint64 // random if the client may send calls, or else 0; does not change after Start
 
 	mu        sync.Mutex
 	conn      Conn // nil before Start
@@ -296,4 +293,11 @@ func (s *Subscription) summaries() (events [][]byte) {
 		}
 	}
 	return events
+}
+
+// Watch makes the subscription receive [Devices], [Bookmark], [Links] or [Preferences].
+func (s *Subscription) Watch(kind Kind) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.watched = append(s.watched, kind)
 }

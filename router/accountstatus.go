@@ -8,7 +8,6 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
-	"catbird/router/auth"
 )
 
 // AccountStatus reports which accounts are deactivated, taken down, suspended or deleted.
@@ -17,40 +16,6 @@ type AccountStatus interface {
 	Check(ctx context.Context, caller string, maxAge time.Duration) error
 	Inactive(ctx context.Context, inviter string, dids []string) []string
 	Disowns(ctx context.Context, caller, device string, key []byte) bool
-}
-
-// statusMaxAge is how long requests and sockets with service tokens rely on one lookup.
-const statusMaxAge = 30 * time.Second
-
-// checkStatus refuses the service token of an inactive account. An access token causes no lookup:
-// the account was active when the token was created, at most an hour ago.
-func (rt *Router) checkStatus(r *request) error {
-	if rt.config.AccountStatus == nil || auth.IsAccessToken(r.token) {
-		return nil
-	}
-	switch r.endpoint.name {
-	case "deleteSession", "removeDevice", "exportAccount", "deleteAccount": // an inactive account keeps control of its data
-		return nil
-	case "createSession":
-		return rt.config.AccountStatus.Check(r.ctx, r.caller, 0)
-	default:
-		return rt.config.AccountStatus.Check(r.ctx, r.caller, statusMaxAge)
-	}
-}
-
-// watchStatus extends the periodic check of a socket that was opened with a service token. It
-// returns ExpiredToken, which closes the socket, once the account is inactive.
-func (rt *Router) watchStatus(r *request, check func(context.Context) error) func(context.Context) error {
-	status, caller := rt.config.AccountStatus, r.caller
-	if status == nil || auth.IsAccessToken(r.token) {
-		return check
-	}
-	return func(ctx context.Context) error {
-		if status.Check(ctx, caller, statusMaxAge) != nil {
-			return conversation.NewError(conversation.ExpiredToken, "the account is inactive")
-		}
-		return check(ctx)
-	}
 }
 
 // inactiveOf returns those of dids whose accounts are inactive, banned or not allowed.

@@ -30,31 +30,31 @@ type call struct {
 
 var callDecoder = xrpc.NewBodyDecoder[call]()
 
-// callable is a method that clients can call over the subscription.
-type callable struct {
-	endpoint
-	run func(*Router, *request, *call) error
+func (rt *Router) callUpdateRead(r *request, in *call) error {
+	if in.Seq == nil {
+		return conversation.NewError(conversation.InvalidRequest, "seq: is required")
+	}
+	_, err := rt.updateRead(r, &updateReadInput{in.ConvoID, *in.Seq})
+	return err
 }
 
-var callables = map[string]*callable{
-	"updateRead": newCallable("updateRead", func(rt *Router, r *request, in *call) error {
-		if in.Seq == nil {
-			return conversation.NewError(conversation.InvalidRequest, "seq: is required")
-		}
-		_, err := rt.updateRead(r, &updateReadInput{in.ConvoID, *in.Seq})
-		return err
-	}),
-	"sendEphemeral": newCallable("sendEphemeral", func(rt *Router, r *request, in *call) error {
-		if in.Payload == nil {
-			return conversation.NewError(conversation.InvalidRequest, "payload: is required")
-		}
-		_, err := rt.sendEphemeral(r, &sendEphemeralInput{in.ConvoID, in.Payload})
-		return err
-	}),
+func (rt *Router) callSendEphemeral(r *request, in *call) error {
+	if in.Payload == nil {
+		return conversation.NewError(conversation.InvalidRequest, "payload: is required")
+	}
+	_, err := rt.sendEphemeral(r, &sendEphemeralInput{in.ConvoID, in.Payload})
+	return err
 }
 
-func newCallable(name string, run func(*Router, *request, *call) error) *callable {
-	return &callable{endpoint{name: name, op: opOf(name)}, run}
+// callablesOf returns the endpoints that take calls, by name.
+func callablesOf(table []endpoint) map[string]*endpoint {
+	callables := map[string]*endpoint{}
+	for i := range table {
+		if table[i].serveCall != nil {
+			callables[table[i].name] = &table[i]
+		}
+	}
+	return callables
 }
 
 // startCall reads a call, and runs it in a goroutine of running if the limits allow it. It returns an error
@@ -68,9 +68,8 @@ func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io
 	in := &call{}
 	invalid := callDecoder.Decode(text.Bytes(), in)
 	r := &request{endpoint: &unknownEndpoint, caller: caller.DID, device: caller.Device, isCall: true}
-	method := callables[in.Method]
-	if method != nil {
-		r.endpoint = &method.endpoint
+	if method := rt.callables[in.Method]; method != nil {
+		r.endpoint = method
 	} else if invalid == nil {
 		invalid = conversation.NewError(conversation.MethodNotFound, "this method cannot be called over a subscription")
 	}
@@ -85,7 +84,7 @@ func (rt *Router) startCall(s *events.Subscription, caller auth.Caller, frame io
 		rt.endCall(r, c, in.ID, err)
 		return nil
 	}
-	running.Go(func() { rt.endCall(r, c, in.ID, rt.runCall(ctx, r, method, in)) })
+	running.Go(func() { rt.endCall(r, c, in.ID, rt.runCall(ctx, r, in)) })
 	return nil
 }
 
@@ -105,7 +104,7 @@ func (rt *Router) admitCall(r *request, account string) error {
 	return rt.inFlight.acquire(r, account)
 }
 
-func (rt *Router) runCall(ctx context.Context, r *request, method *callable, in *call) (err error) {
+func (rt *Router) runCall(ctx context.Context, r *request, in *call) (err error) {
 	r.ctx, r.cancel = context.WithTimeout(ctx, rt.config.RequestTimeout)
 	defer r.cancel()
 	defer func() {
@@ -115,7 +114,7 @@ func (rt *Router) runCall(ctx context.Context, r *request, method *callable, in 
 		}
 	}()
 	r.mayHaveWritten = true
-	return method.run(rt, r, in)
+	return r.endpoint.serveCall(rt, r, in)
 }
 
 // endCall records a call in the metrics and the log, and sends its result if it has an id.

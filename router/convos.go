@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
@@ -249,4 +250,28 @@ func (rt *Router) checkSuccessor(r *request, convo, successor string) error {
 		return conversation.NewError(conversation.InvalidRequest, "newConvoId: must be protected, like the conversation that it replaces")
 	}
 	return nil
+}
+
+type archiveInput struct {
+	ConvoID string `json:"convoId" xrpc:"required"`
+}
+
+type archiveOutput struct{}
+
+// archiveConvo stores the current time as the caller's archivedAt.
+func (rt *Router) archiveConvo(r *request, in *archiveInput) (archiveOutput, error) {
+	return archiveOutput{}, rt.setArchivedAt(r, in.ConvoID, rt.now())
+}
+
+// unarchiveConvo removes it.
+func (rt *Router) unarchiveConvo(r *request, in *archiveInput) (archiveOutput, error) {
+	return archiveOutput{}, rt.setArchivedAt(r, in.ConvoID, time.Time{})
+}
+
+func (rt *Router) setArchivedAt(r *request, id string, at time.Time) error {
+	convo, err := r.setConvo(id)
+	if err != nil {
+		return err
+	}
+	return rt.config.Store.Archive(r.ctx, convo, r.caller, at)
 }

@@ -49,7 +49,7 @@ func TestNoProcedureLetsAKeyWriteForAnotherDevice(t *testing.T) {
 	e := newEnv(t, nil)
 	phone := e.admitDevice("phone")
 	for _, endpoint := range endpoints() {
-		if endpoint.method != http.MethodPost || bodyFor(endpoint, "") == nil {
+		if endpoint.method != http.MethodPost || endpoint.name == "getUpdates" || bodyFor(endpoint, "") == nil {
 			continue
 		}
 		tested = append(tested, endpoint.name)
@@ -79,8 +79,11 @@ func TestAKeyLeavesTheBackupsOfRegisteredDevicesAlone(t *testing.T) {
 	e.postWithToken(e.exchange(phone.token(nil), "phone"), "putBackup", backupBody(1)).want(t, "")
 	session, body := e.exchange(laptop.token(nil), "laptop"), backupBody(2)
 	body["deviceId"], body["size"], body["sha256"] = "laptop", 1, hashOf("part")
-	for _, name := range []string{"putBackup", "createUpload", "deleteBackup"} {
-		e.postWithToken(session, name, body).want(t, conversation.NotAuthorized)
+	for _, endpoint := range endpoints() {
+		namesBackup := slices.ContainsFunc(xrpc.Fields(endpoint.input, false), func(f xrpc.Field) bool { return f.Name == "backupId" })
+		if endpoint.method == http.MethodPost && namesBackup {
+			e.postWithToken(session, endpoint.name, body).want(t, conversation.NotAuthorized)
+		}
 	}
 	e.post(bob, "removeDevice", obj{"deviceId": "phone"}).want(t, "")
 	e.postWithToken(e.exchange(laptop.token(nil), "laptop"), "deleteBackup", body).want(t, "")
@@ -139,5 +142,23 @@ func TestAThiefCannotHideALinkFromTheRemoval(t *testing.T) {
 	left := e.callWithToken(session, "GET", "getLinks", "").want(t, "").list("links")
 	if fmt.Sprint(got.body["endedLinks"]) != "["+group+"]" || len(left) != 1 || !strings.HasSuffix(fromBytesObject(t, left[0]["record"]), "laptop") {
 		t.Errorf("got %s, and the links %v", got.raw, left)
+	}
+}
+
+// getUpdates uses POST only because its input is large.
+func TestAKeyReadsUpdatesLikeAnyQuery(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	session := e.exchange(e.admitDevice("phone").token(nil), "phone")
+	for _, device := range []string{"", "phone", "laptop"} {
+		body := obj{}
+		if device != "" {
+			body["deviceId"] = device
+		}
+		got := e.postWithToken(session, "getUpdates", body).want(t, "")
+		want := e.callWithToken(session, http.MethodGet, "getDeviceState?deviceId="+device, "").want(t, "")
+		if fmt.Sprint(got.body["deviceState"]) != fmt.Sprint(want.body) {
+			t.Errorf("the state of the device %q is %s, want %s", device, got.raw, want.raw)
+		}
 	}
 }

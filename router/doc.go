@@ -13,11 +13,10 @@
 //  5. Write its output, or pass its error to respondError, which is the only
 //     place that turns errors into responses.
 //
-// # How to add an endpoint
+// # An endpoint's policy
 //
-// Write a function with an input struct and an output struct, as in messages.go,
-// and add one line to the table in endpoint.go. Then describe the endpoint in
-// tools/apigen/descriptions.go, and run make api.
+// These steps read everything that differs between endpoints from the table in endpoint.go.
+// docs/architecture.md shows how to add an endpoint.
 //
 // The package contains no SQL and does not depend on where a conversation is
 // processed. Changes and epoch queries go to the [Dispatcher], which finds the

@@ -6,8 +6,6 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
-	"catbird/router/auth"
-	"catbird/router/moderation"
 	"catbird/router/xrpc"
 )
 
@@ -116,17 +114,4 @@ func viewErasure(at *time.Time) *xrpc.Time {
 		return nil
 	}
 	return viewKnownTime(at.UTC())
-}
-
-// checkNotErasing refuses the service tokens of an account that is being erased. Access tokens need no check, because
-// such an account has none.
-func (rt *Router) checkNotErasing(r *request) error {
-	if auth.IsAccessToken(r.token) {
-		return nil
-	}
-	erasure, err := rt.config.Store.FindErasure(r.ctx, conversation.Account(r.caller))
-	if err == nil && erasure != nil {
-		return moderation.ErrErasing
-	}
-	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"catbird/conversation"
+	"catbird/router/traffic"
 	"catbird/router/xrpc"
 )
 
@@ -54,7 +55,7 @@ func newMetrics(reg prometheus.Registerer, table []endpoint, inFlight *inFlight)
 		Name: "http_subscription_calls_total", Help: "Requests that arrived over a subscription. They also count in http_requests_total, but have no duration.",
 	}, []string{"op"})
 	m.calls = map[conversation.Op]prometheus.Counter{opUnknown: calls.WithLabelValues(string(opUnknown))}
-	for _, c := range callables {
+	for _, c := range callablesOf(table) {
 		m.calls[c.op] = calls.WithLabelValues(string(c.op))
 	}
 
@@ -88,4 +89,13 @@ func (e *endpointMetrics) count(status int) {
 		c = e.requests.WithLabelValues(string(e.op), strconv.Itoa(status))
 	}
 	c.Inc()
+}
+
+func (r *request) source() traffic.Source {
+	return traffic.Source{Convo: r.convo, Account: conversation.Account(r.caller)}
+}
+
+// countTraffic reports a request or a call that has ended to the samples of catbirdctl top.
+func (rt *Router) countTraffic(r *request, err error) {
+	rt.config.Traffic.Count(traffic.Request{Source: r.source(), Write: r.isChange, Failed: err != nil})
 }

@@ -1,9 +1,11 @@
 package router
 
 import (
+	"context"
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"catbird/conversation"
@@ -24,29 +26,12 @@ const (
 	classes
 )
 
-// classByName has the endpoints that are not of classOrdinary.
-var classByName = map[string]class{
-	"sendEphemeral": classHint, "getOutdated": classHint,
-
-	"createSession": classOpening, "subscribeEvents": classOpening, "getUpdates": classOpening,
-	"createUpload": classOpening, "getBackups": classOpening,
-
-	"sendMessage": classSend, "getMessages": classSend, "getMembers": classSend, "getCommits": classSend, "getEpoch": classSend,
-
-	"leaveConvo": classRemoval, "removeDevice": classRemoval, "blockAccount": classRemoval, "deleteLink": classRemoval,
-	"deleteMessages": classRemoval, "deleteSession": classRemoval, "deleteAccount": classRemoval,
-	"commit": classRemoval, // the handler treats a mere key update as classOrdinary
-}
-
 // class returns the class of a request whose body has not been read.
 func (r *request) class() class {
-	if r.endpoint.name == "getMessages" && strings.Contains(r.http.URL.RawQuery, "withConvo=true") {
+	if r.endpoint.has(hintWithConvo) && strings.Contains(r.http.URL.RawQuery, "withConvo=true") {
 		return classHint
 	}
-	if c, ok := classByName[r.endpoint.name]; ok {
-		return c
-	}
-	return classOrdinary
+	return r.endpoint.class
 }
 
 const (
@@ -110,4 +95,81 @@ func (rt *Router) shed(c class) error {
 		return errOverload
 	}
 	return nil
+}
+
+const (
+	// connectTurns is how many requests of connecting clients run at a time. So few cannot cause a database backlog.
+	connectTurns = 32
+	// turnTime is how long a request keeps its turn, so that slow ones do not block the others.
+	turnTime = time.Second
+	// A request that would probably wait longer than maxExpectedWait is refused as it arrives.
+	maxExpectedWait = time.Second
+	// maxTurnWait is well below the time after which clients give up a silent connection.
+	maxTurnWait = 5 * time.Second
+)
+
+var errConnecting = conversation.NewError(conversation.Overloaded, "too many clients are connecting")
+
+// connects queues the requests with which a client connects and catches up. When a node fails, thousands of them arrive
+// together. Without a queue, they would fill the limit on requests in flight and cause a backlog at the database, and
+// the node would refuse messages.
+type connects struct {
+	turns      chan struct{} // one element for each turn in use
+	waiting    atomic.Int64
+	maxWaiting int64
+	meanTurn   atomic.Int64 // a moving average of how long a turn lasts, in nanoseconds
+}
+
+// newConnects returns a queue whose waiting requests use at most half of maxInFlight.
+func newConnects(maxInFlight int) *connects {
+	return &connects{turns: make(chan struct{}, connectTurns), maxWaiting: int64(maxInFlight / 2)}
+}
+
+// await waits for a turn, and returns the function that ends it. It returns Overloaded if the queue is too long.
+func (c *connects) await(ctx context.Context) (end func(), err error) {
+	select {
+	case c.turns <- struct{}{}:
+	default:
+		if err := c.queue(ctx); err != nil {
+			return nil, err
+		}
+	}
+	start := time.Now()
+	free := sync.OnceFunc(func() {
+		c.meanTurn.Add((int64(time.Since(start)) - c.meanTurn.Load()) / connectTurns)
+		<-c.turns
+	})
+	timer := time.AfterFunc(turnTime, free)
+	return func() {
+		timer.Stop()
+		free()
+	}, nil
+}
+
+func (c *connects) queue(ctx context.Context) error {
+	defer c.waiting.Add(-1)
+	if place := c.waiting.Add(1); place > c.maxWaiting || time.Duration(place*c.meanTurn.Load()/connectTurns) > maxExpectedWait {
+		return errConnecting
+	}
+	select {
+	case c.turns <- struct{}{}:
+		return nil
+	case <-time.After(maxTurnWait):
+		return errConnecting
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// serveInTurn calls the request's endpoint. A turn ends before the response is written, which a client can delay.
+func (rt *Router) serveInTurn(r *request) (output any, err error) {
+	if !r.endpoint.has(queued) {
+		return r.endpoint.serve(rt, r)
+	}
+	end, err := rt.connects.await(r.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	return r.endpoint.serve(rt, r)
 }

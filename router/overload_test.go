@@ -122,14 +122,6 @@ func TestSendsCompleteAtFiveTimesSaturation(t *testing.T) {
 	}
 }
 
-func TestClassesNameEndpoints(t *testing.T) {
-	for name := range classByName {
-		if !slices.ContainsFunc(endpoints(), func(e endpoint) bool { return e.name == name }) {
-			t.Errorf("there is no endpoint %s", name)
-		}
-	}
-}
-
 type backloggedStore struct {
 	Store
 	backlog *time.Duration
@@ -187,7 +179,7 @@ func testOrderOfRefusals(t *testing.T, connect func(*Config, *time.Duration)) {
 			}
 		}
 		for name, c := range map[string]class{"sendEphemeral": classHint, "updateRead": classOrdinary} {
-			r := &request{endpoint: &callables[name].endpoint, caller: bob, isCall: true}
+			r := &request{endpoint: e.rt.callables[name], caller: bob, isCall: true}
 			if err := e.rt.admitCall(r, bob); (err != nil) != (c < refused) {
 				t.Errorf("with a backlog of %v, a call of %s got %v", backlog, name, err)
 			}

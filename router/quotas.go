@@ -2,29 +2,13 @@ package router
 
 import (
 	"cmp"
-	"errors"
 
 	"catbird/conversation"
 	"catbird/persistence"
-	"catbird/router/moderation"
 )
 
 // maxUpkeepMessage is the size of the largest silent message that counts as upkeep. Deletions fit.
 const maxUpkeepMessage = 2 << 10
-
-// checkGate refuses accounts that are banned or not allowed, which keep control of their data, and those that are
-// being erased.
-func (rt *Router) checkGate(r *request) error {
-	name := r.endpoint.name
-	if name == "deleteSession" || name == "deleteAccount" {
-		return nil
-	}
-	err := rt.config.Gate.Admit(r.ctx, r.caller)
-	if (name == "exportAccount" || name == "removeDevice") && !errors.Is(err, moderation.ErrErasing) {
-		return nil
-	}
-	return err
-}
 
 // checkBytes returns the size that a command adds to the log, and QuotaExceeded if the caller has no room.
 // Leaving always works. Commits and deletions can use a reserve.

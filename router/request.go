@@ -56,7 +56,7 @@ func (r *request) setTimeout(timeout time.Duration) {
 // requests in flight. Requests without a valid token count toward the rate limit of their
 // address instead, and do not count as in flight.
 func (rt *Router) admit(r *request) error {
-	if r.endpoint.name == "" {
+	if r.endpoint.has(noToken) {
 		return rt.limitAddress(r, nil)
 	}
 	err := rt.shed(r.class()) // verifying a token may need the database

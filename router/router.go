@@ -171,6 +171,7 @@ const (
 type Router struct {
 	config           Config
 	engine           *gin.Engine
+	callables        map[string]*endpoint
 	inFlight         *inFlight
 	overload         overload
 	connects         *connects
@@ -213,7 +214,7 @@ func New(c Config) (*Router, error) {
 	c.Events.OnSessionEnd(rt.forgetSession)
 	table := append(endpoints(), linkCheck())
 	rt.metrics = newMetrics(c.Registerer, table, rt.inFlight)
-	rt.engine = rt.newEngine(table)
+	rt.engine, rt.callables = rt.newEngine(table), callablesOf(table)
 	return rt, nil
 }
 

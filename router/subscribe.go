@@ -78,16 +78,16 @@ func (rt *Router) subscribeEvents(r *request, in *subscribeEventsInput) error {
 		return err
 	}
 	if in.Devices {
-		s.WatchDevices()
+		s.Watch(events.Devices)
 	}
 	if in.Bookmarks {
-		s.WatchBookmarks()
+		s.Watch(events.Bookmark)
 	}
 	if in.Links {
-		s.WatchLinks()
+		s.Watch(events.Links)
 	}
 	if in.Preferences {
-		s.WatchPreferences()
+		s.Watch(events.Preferences)
 	}
 	var caller auth.Caller                       // zero if the connection takes no calls
 	if in.Calls && auth.IsAccessToken(r.token) { // a service token is valid for only one method

@@ -45,7 +45,7 @@ func (rt *Router) startTracing(r *request) {
 		return
 	}
 	name := "unknown method"
-	if r.endpoint.name != "" {
+	if r.endpoint.nsid != "" {
 		name = r.endpoint.nsid
 	}
 	ctx := propagation.TraceContext{}.Extract(r.tracing.Context, propagation.HeaderCarrier(r.http.Header))

@@ -111,7 +111,6 @@ func (in *getUpdatesInput) query(caller string) (q persistence.UpdatesQuery, kno
 // getUpdates returns the conversations that differ from what a device has, with their new entries. The first page also
 // has the state of the device. The server keeps nothing between two calls, so a lost response loses nothing.
 func (rt *Router) getUpdates(r *request, in *getUpdatesInput) (out getUpdatesOutput, err error) {
-	r.mayHaveWritten = false
 	q, known, err := in.query(r.caller)
 	if err != nil {
 		return out, err
