@@ -25,7 +25,7 @@ GOTESTFLAGS := -race -tags=nomsgpack "-gcflags=all=$(QUICK) -l" "-gcflags=std=$(
 TOOLFLAGS   := "-gcflags=all=-dwarf=false -l" -gcflags=std=
 PACKAGES     = $(patsubst catbird/%,./%,$(shell go list ./...))
 
-.PHONY: help run build test test-long test-chart lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
+.PHONY: help run build lint fmt bench model soak chaos smoke release fuzz cover clean tools chart image version
 
 help:
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -47,76 +47,83 @@ build-with-app: web ## Build them with the chat app inside catbird-server, as in
 	@$(MAKE) --no-print-directory build TAGS=webapp
 
 # Every variable on the command line is a setting, except these of the build.
-SETTINGS = $(filter-out BIN VERSION DESTDIR PATH,$(foreach v,$(.VARIABLES),$(if $(findstring command line,$(origin $(v))),$(v))))
+SETTINGS = $(filter-out BIN VERSION DESTDIR PATH STEP,$(foreach v,$(.VARIABLES),$(if $(findstring command line,$(origin $(v))),$(v))))
 .PHONY: install
 install: ## Build the server with the chat app, and install or upgrade it on this machine (SERVICE_DOMAIN=chat.example.org, and other settings)
 	@env -u MAKEFLAGS -u CATBIRD_ENV_FILE $(SETTINGS:%=-u %) sh tools/install.sh '$(BIN)' \
 		$(foreach v,$(sort $(SETTINGS)),'$(v)=$(subst ','\'',$(value $(v)))')
 
-# Each test states its own tier: see test/tier and clients/typescript/tiers.js.
-test test-more-code test-web test-chart lint-go lint-typescript: export GOGC = 400
-test: cc ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes
-	@$(SERVERS) $(MAKE) -sj2 test-client-core test-packages
+# Each test states its own tier: see test/tier and clients/typescript/tiers.js. A tier consists of steps.
+# `make test STEP=NAME` runs the rule step-NAME.
+STEP       :=
+LONG_STEPS := lint site model chart kubernetes pods client-long web slow simulation dishonest pds week host systemd unifiedpush \
+	lexicons server-long upgrade release chaos chaos-planned browsers phones runtimes bench soak
+.PHONY: test test-more test-long $(addprefix step-,$(LONG_STEPS) code more-code packages more-packages client client-core client-more)
 
-test-more: test-more-code test-web test-chart ## Run the slower tests: faults, hostile input, the commands, the chat app and the chart
+test: $(addprefix step-,$(or $(STEP),code)) ## Test the server with the race detector on SQLite, PostgreSQL and Redis, and the TypeScript client against three nodes (STEP=web: that step of docs/testing.md instead)
 
-.PHONY: test-more test-more-code test-packages test-more-packages demo-race cc
-test-more-code: cc
-	@$(SERVERS) $(MAKE) -sj2 test-client-more test-more-packages
+test-more: step-more-code step-web step-chart ## Run the slower tests: faults, hostile input, the commands, the chat app and the chart
+
+test-long: $(LONG_STEPS:%=step-%) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
+
+step-code step-more-code step-web step-chart lint-go lint-typescript: export GOGC = 400
+step-code: cc
+	@$(SERVERS) $(MAKE) -sj2 step-client-core step-packages
+
+step-more-code: cc
+	@$(SERVERS) $(MAKE) -sj2 step-client-more step-more-packages
+
+step-lint step-site step-model step-soak: step-%: %
 
 test_tier = selected=$$(go run $(GOTESTFLAGS) ./test/tier/select $(1) $(PACKAGES)) && $(TEST) $(GOTESTFLAGS) -short $$selected
-test-packages: demo-race
+step-packages: demo-race
 	$(call test_tier,test)
 
-test-more-packages: demo-race
+step-more-packages: demo-race
 	$(call test_tier,more)
 
 # The TypeScript tests start their nodes with this program. It imports most packages, so the Go tests
 # wait for it: go commands that run in parallel would each compile them.
+.PHONY: demo-race mlscheck cc install-servers
 WITH_DEMO := DEMO=$(abspath $(BIN))/demo-race GORACE=atexit_sleep_ms=0
 demo-race: cc
 	go build $(GOTESTFLAGS) -ldflags='-s -w' -o $(BIN)/demo-race ./test/demo
+
+mlscheck: demo-race
+	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
 
 # The race detector needs a C compiler. If there is none, withservers installs it.
 cc:
 	@command -v "$$(go env CC | cut -d' ' -f1)" >/dev/null || CGO_ENABLED=0 go run ./test/withservers -- true
 
 # These programs start PostgreSQL and Redis with their own settings. withservers only installs what is missing.
-.PHONY: install-servers
-bench bench-client test-bench soak chaos test-chaos test-chaos-planned: install-servers
+bench bench-client step-bench soak chaos step-chaos step-chaos-planned step-pods: install-servers
 install-servers:
 	@CGO_ENABLED=0 go run -trimpath ./test/withservers -- true
 
-# Each of these targets can run alone.
-LONG_TESTS := lint site model test-chart test-kubernetes test-pods test-client-long test-web test-slow test-simulation test-dishonest test-pds \
-	test-week test-host test-systemd test-unifiedpush test-lexicons test-server-long test-upgrade test-release test-chaos test-chaos-planned \
-	test-browsers test-phones test-runtimes test-bench soak
-test-long: $(LONG_TESTS) ## Run all tests, also those that CI skips (hours; docs/testing.md lists the steps)
+LONG_TEST = $(SERVERS) $(TEST) $(GOTESTFLAGS) -count=1 -timeout 1h
+# A package test/NAME is left to the step NAME, if there is one. The step model runs only the program.
+step-server-long: cc
+	$(LONG_TEST) ./test/model $(filter-out $(LONG_STEPS:%=./test/%),$(PACKAGES))
 
-.PHONY: test-server-long test-upgrade test-release test-chaos test-chaos-planned
-LONG_TEST = $(TEST) $(GOTESTFLAGS) -count=1 -timeout 1h
-# A package test/NAME is left to the step test-NAME, if there is one.
-test-server-long: cc
-	$(SERVERS) $(LONG_TEST) $(filter-out $(LONG_TESTS:test-%=./test/%),$(PACKAGES))
+step-upgrade step-release: step-%: cc
+	$(LONG_TEST) -v ./test/$*
 
-test-upgrade: cc
-	$(SERVERS) $(LONG_TEST) -v ./test/upgrade
-
-test-release: cc
-	$(SERVERS) $(LONG_TEST) ./test/release
-
-test-chaos: cc
-	$(SERVERS) $(LONG_TEST) ./test/chaos
+step-chaos: cc
+	$(LONG_TEST) ./test/chaos
 	go run ./test/chaos --seconds=900
 	go run ./test/chaos --seconds=0 --beside=81a34f25
 
-test-chaos-planned:
+step-chaos-planned:
 	go run ./test/chaos --planned
+
+step-lexicons:
+	sh tools/apigen/test-lexicons.sh
 
 # tools/npm.sh runs npm in clients/typescript, after installing what is missing.
 NPM := sh tools/npm.sh
 WEB := PACKAGE=web $(NPM)
-.PHONY: chat client client-js test-client test-client-core test-client-more test-client-long test-simulation test-dishonest bench-client test-bench
+.PHONY: client client-js web site chat pds pds-network this-release bench-client
 
 # Build the TypeScript client.
 client:
@@ -126,89 +133,65 @@ client:
 client-js:
 	@$(NPM) exec --call 'node build.js'
 
-.PHONY: web test-web
 web: client ## Build the chat app into clients/web/dist
 	@$(WEB) run --silent build
 
-.PHONY: site
 site: ## Build the manual as a site with search into tools/site/dist, and check its links
 	@PACKAGE=../tools/site $(NPM) run --silent build
 
-test-web: client demo-race site
-	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) test
-
-.PHONY: test-slow
-test-slow: demo-race site
-	@LONG=1 $(MAKE) --no-print-directory client-js
-	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:slow
-	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) run --silent test:slow
+chat: web demo ## Run three nodes and an encrypted web chat on 127.0.0.1
+	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
 
 # The first run installs the reference PDS into .tools/pds, or into PDS_INSTALL.
-.PHONY: pds test-pds test-week pds-network test-unifiedpush
 pds-network: build web
 	@$(NPM) exec --call 'sh test/pds/install.sh'
 
 pds: pds-network ## Run a PLC directory, two PDSes with an account each, a server and the chat app on loopback
 	@$(NPM) run --silent pds
 
-test-pds: pds-network
-	@NEED_CHROMIUM=1 $(NPM) run --silent test:pds
-	@NEED_CHROMIUM=1 $(WEB) run --silent test:pds
-
-test-week: pds-network demo
-	@NEED_CHROMIUM=1 $(WEB) run --silent test:week
-
-.PHONY: test-browsers
-test-browsers: pds-network demo
-	@NEED_CHROMIUM=1 $(WEB) run --silent test:browsers
-
-.PHONY: test-host test-systemd this-release
 this-release:
 	@$(MAKE) --no-print-directory release THIS_PLATFORM=1 \
 		GORELEASER="$$(command -v '$(GORELEASER)' || echo "$$(sh tools/conda.sh goreleaser=2.11)/bin/goreleaser")"
 
-test-host: this-release
-	@NEED_CHROMIUM=1 $(WEB) run --silent test:host
+# These steps run the script test:NAME of the chat app.
+step-pds step-week step-browsers step-host: step-%:
+	$(if $(filter pds,$*),@NEED_CHROMIUM=1 $(NPM) run --silent test:pds)
+	@NEED_CHROMIUM=1 $(WEB) run --silent test:$*
+step-pds step-week step-browsers: pds-network
+step-week step-browsers: demo
+step-host: this-release
 
-test-systemd: this-release
-	@sh test/systemd/prepare.sh
-	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" \
-		go test -count=1 -timeout 1h -run '$(RUN)' -exec 'sh isolate.sh' ./test/systemd
+step-web: client demo-race site
+	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) test
 
-chat: web demo ## Run three nodes and an encrypted web chat on 127.0.0.1
-	@exec $(BIN)/demo --chat=clients/web/build/demo --port=0 --internal-port=0
+step-slow: demo-race site
+	@LONG=1 $(MAKE) --no-print-directory client-js
+	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:slow
+	@NEED_CHROMIUM=1 NEED_FFMPEG=1 $(WITH_DEMO) $(WEB) run --silent test:slow
 
-# Test the TypeScript client against three nodes.
-test-client: test-client-core test-client-more
+step-client: step-client-core step-client-more
 
-test-client-core: client-js demo-race
+step-client-core: client-js demo-race
 	@$(WITH_DEMO) $(NPM) run --silent test:core
 
-test-client-more: client-js demo-race
-	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
+step-client-more: client-js mlscheck
 	@NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:more
 
-test-client-long: demo-race
+step-client-long: mlscheck
 	@LONG=1 $(MAKE) --no-print-directory client-js
-	go build $(GOTESTFLAGS) -o $(BIN)/mlscheck ./test/mlscheck
 	@LONG=1 NEED_CHROMIUM=1 $(WITH_DEMO) $(NPM) run --silent test:long
 
-test-unifiedpush: client-js demo-race
+step-unifiedpush: client-js demo-race
 	@ntfy=$$(sh tools/ntfy.sh) && NTFY=$$ntfy $(WITH_DEMO) $(NPM) run --silent test:unifiedpush
 
-.PHONY: test-phones test-runtimes
-test-phones: client demo-race
-	@$(NPM) exec --call 'sh test/phones/install.sh phones'
-	@$(WITH_DEMO) $(NPM) run --silent test:phones
+step-phones step-runtimes: step-%: client demo-race
+	@$(NPM) exec --call 'sh test/phones/install.sh $*'
+	@$(WITH_DEMO) $(NPM) run --silent test:$*
 
-test-runtimes: client-js demo-race
-	@$(NPM) exec --call 'sh test/phones/install.sh runtimes'
-	@$(WITH_DEMO) $(NPM) run --silent test:runtimes
-
-test-simulation: client demo
+step-simulation: client demo
 	@$(NPM) run --silent simulate
 
-test-dishonest: client-js
+step-dishonest: client-js
 	@MANY_SEEDS=1 $(NPM) run --silent test:dishonest
 
 # Measure the client beside release 0.7, and the chat app (FIGURES="list scan": only those).
@@ -216,25 +199,28 @@ bench-client: web demo
 	@NEED_CHROMIUM=1 $(NPM) run --silent bench
 
 # Run each benchmark for a moment, to check that it works.
-test-bench: cc web demo
-	$(SERVERS) $(LONG_TEST) ./test/bench
+step-bench: cc web demo
+	$(LONG_TEST) ./test/bench
 	go run ./test/bench --brief
 	@BRIEF=1 NEED_CHROMIUM=1 $(NPM) run --silent bench
 
 # The chart is outside the Go module of its tests, so test results must not be cached.
-test-chart: cc
+step-chart: cc
 	cd charts/test && GOFLAGS='$(TOOLFLAGS)' SERVER_GOFLAGS='$(GOTESTFLAGS)' go test -vet=off -short -count=1 ./...
 
-.PHONY: test-kubernetes
 # TEST_KUBERNETES can name a directory with the programs of the control plane.
-test-kubernetes:
+step-kubernetes:
 	cd charts/test && GOFLAGS='$(TOOLFLAGS)' go test -count=1 -parallel 8 -timeout 20m ./install
 
-.PHONY: test-pods
-test-pods: build client-js install-servers
+WITH_NODE = TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')"
+step-systemd: this-release
+	@sh test/systemd/prepare.sh
+	TEST_RELEASE_ARCHIVE="$$(echo '$(CURDIR)'/dist/catbird_*.tar.gz)" $(WITH_NODE) \
+		go test -count=1 -timeout 1h -run '$(RUN)' -exec 'sh isolate.sh' ./test/systemd
+
+step-pods: build client-js
 	@sh test/pods/prepare.sh
-	TEST_NODE="$$($(NPM) exec --call 'node -p process.execPath')" CGO_ENABLED=0 \
-		go test -trimpath -count=1 -v -timeout 90m -run 'TestPods/($(RUN))' -exec 'sh isolate.sh' ./test/pods
+	$(WITH_NODE) CGO_ENABLED=0 go test -trimpath -count=1 -v -timeout 90m -run 'TestPods/($(RUN))' -exec 'sh isolate.sh' ./test/pods
 
 lint: lint-go lint-typescript ## Run golangci-lint, the TypeScript compiler, Prettier and ESLint
 
@@ -300,12 +286,9 @@ cover:
 	$(SERVERS) $(TEST) -coverpkg=./... -coverprofile=coverage.out ./...
 	@go tool cover -func=coverage.out | tail -n 1
 
-.PHONY: api test-lexicons
+.PHONY: api
 api: ## Generate the lexicons, docs/openapi.yaml, the tables in docs/api.md and the TypeScript types from the router's endpoints
 	go run ./tools/apigen
-
-test-lexicons:
-	sh tools/apigen/test-lexicons.sh
 
 chart: ## Generate the plain manifests and the chart's table of values from charts/catbird
 	cd charts/test && go run ./cmd/generate

@@ -2,9 +2,9 @@
 //
 //   // tier: more        make test-more runs it.
 //   // tier: more, mls   The same, in a process that it shares only with the other files of the group mls.
-//   // tier: long, pds   The step make test-pds of make test-long runs it.
+//   // tier: long, pds   The step pds of make test-long runs it.
 //
-// Without one, it runs in make test, or in make test-web if it tests the app.
+// Without one, it runs in make test, or in the step web if it tests the app.
 import { readdir, readFile } from 'node:fs/promises'
 
 /** Returns the path, tier and group of each test file below `directory`, those in subfolders last. */

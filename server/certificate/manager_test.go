@@ -21,7 +21,7 @@ import (
 	"catbird/test/tier"
 )
 
-// make test-host tests orders and renewals with a real authority, Pebble.
+// make test STEP=host tests orders and renewals with a real authority, Pebble.
 
 func TestMain(m *testing.M) {
 	tier.MorePackage()

@@ -18,7 +18,7 @@ import (
 	"catbird/test/tier"
 )
 
-// make test-systemd tests these checks with DNS, nginx and a real node.
+// make test STEP=systemd tests these checks with DNS, nginx and a real node.
 
 func TestMain(m *testing.M) {
 	tier.MorePackage()

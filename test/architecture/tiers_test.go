@@ -15,7 +15,7 @@ import (
 // longSteps returns the steps of make test-long.
 func longSteps(t *testing.T) []string {
 	t.Helper()
-	return strings.Fields(strings.Join(findAll(`(?m)^LONG_TESTS :=(.*)`, strings.ReplaceAll(readFile(t, "Makefile"), "\\\n", "")), ""))
+	return strings.Fields(strings.Join(findAll(`(?m)^LONG_STEPS :=(.*)`, strings.ReplaceAll(readFile(t, "Makefile"), "\\\n", "")), ""))
 }
 
 func TestManualListsTheStepsOfTestLong(t *testing.T) {
@@ -96,8 +96,8 @@ func TestLongClientTestsHaveAStep(t *testing.T) {
 	forEachClientTest(t, func(name, text string) {
 		for _, step := range findAll(`tier: *long, (\w+)`, strings.ToLower(text)) {
 			scripts := readFile(t, path.Join(strings.Split(name, "/test/")[0], "package.json"))
-			if !slices.Contains(steps, "test-"+step) || !strings.Contains(scripts, `"test:`+step+`"`) {
-				t.Errorf("%s never runs: it needs the script test:%s in package.json, and the step test-%[2]s in make test-long", name, step)
+			if !slices.Contains(steps, step) || !strings.Contains(scripts, `"test:`+step+`"`) {
+				t.Errorf("%s never runs: it needs the script test:%s in package.json, and the step %[2]s in make test-long", name, step)
 			}
 		}
 	})

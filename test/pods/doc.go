@@ -1,4 +1,4 @@
-// Package pods tests rollouts of the Helm chart with real pods, under load. Run it with make test-pods, as root.
+// Package pods tests rollouts of the Helm chart with real pods, under load. Run it with make test STEP=pods, as root.
 //
 // The control plane, DNS, PostgreSQL, Redis, a bucket and the clients run natively, in a network namespace without a
 // route out. kubelet, kube-proxy and containerd change the kernel's settings, so they run only in two machines that

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 func TestPods(t *testing.T) {
 	if os.Getenv("TEST_PODS") != "isolated" {
-		t.Skip("run make test-pods")
+		t.Skip("run make test STEP=pods")
 	}
 	t.Setenv("TEST_DATABASE_URL", "") // that server is outside the network
 	r := &release{cluster: startCluster(t), whole: t}

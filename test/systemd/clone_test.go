@@ -11,7 +11,7 @@ import (
 // The machine has no network, so it gets Go, Node and the dependencies of this clone. Its changes to the clone are lost.
 func TestMakeInstallOnATerminal(t *testing.T) {
 	if os.Getenv("TEST_NODE") == "" {
-		t.Skip("run make test-systemd")
+		t.Skip("run make test STEP=systemd")
 	}
 	clone, err := filepath.Abs("../..")
 	must(t, err)

@@ -52,7 +52,7 @@ func boot(t *testing.T, lifetime time.Duration, mounts ...string) *machine {
 	t.Helper()
 	archive := os.Getenv("TEST_RELEASE_ARCHIVE")
 	if archive == "" {
-		t.Skip("run make test-systemd")
+		t.Skip("run make test STEP=systemd")
 	}
 	dir := t.TempDir()
 	m := &machine{t: t, mounts: mounts, root: filepath.Join(dir, "root")}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the AT Protocol's code generators on the lexicons. Run it with make test-lexicons.
+# Runs the AT Protocol's code generators on the lexicons. Run it with make test STEP=lexicons.
 set -eu
 
 lexicons=$PWD/lexicons/blue/catbird/mls

@@ -1,5 +1,5 @@
 // tier: more
-// Keeps the client within what React Native has. make test-phones runs it there.
+// Keeps the client within what React Native has. make test STEP=phones runs it there.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { createECDH, randomBytes } from 'node:crypto'

@@ -1,5 +1,5 @@
 // tier: long, unifiedpush
-// Run by `make test-unifiedpush`, which installs ntfy.
+// Run by `make test STEP=unifiedpush`, which installs ntfy.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ import { eventually, newReceiver } from './support/pushservice.js'
 
 async function startNtfy(t: TestContext): Promise<string> {
   const program = process.env.NTFY
-  assert.ok(program, 'set NTFY to the path of ntfy, or run make test-unifiedpush')
+  assert.ok(program, 'set NTFY to the path of ntfy, or run make test STEP=unifiedpush')
   const probe = createServer().listen(0, '127.0.0.1')
   await once(probe, 'listening')
   const address = `127.0.0.1:${String((probe.address() as AddressInfo).port)}`

@@ -1,5 +1,5 @@
 // tier: long, phones
-// Run by `make test-phones`, which installs React Native, Expo and Hermes.
+// Run by `make test STEP=phones`, which installs React Native, Expo and Hermes.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'

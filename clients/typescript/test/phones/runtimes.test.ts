@@ -1,5 +1,5 @@
 // tier: long, runtimes
-// Run by `make test-runtimes`, which installs Bun and Deno.
+// Run by `make test STEP=runtimes`, which installs Bun and Deno.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'

@@ -130,7 +130,7 @@ export async function startPebble(httpPort: number, tlsPort: number) {
 /** Unpacks the archive in dist/, and returns its folder. */
 function unpack(): string {
   const name = readdirSync(join(root, 'dist')).find(file => /^catbird_.*\.tar\.gz$/.test(file))
-  assert.ok(name, 'run make test-host')
+  assert.ok(name, 'run make test STEP=host')
   execFileSync('tar', ['-xzf', join(root, 'dist', name), '-C', directory])
   return join(directory, name.replace('.tar.gz', ''))
 }
@@ -162,7 +162,7 @@ export class Systemd {
     for (const name of ['systemctl', 'journalctl']) writeFileSync(join(this.commands, name), script, { mode: 0o755 })
   }
 
-  /** Only the server's unit does anything. make test-systemd tests the others. */
+  /** Only the server's unit does anything. make test STEP=systemd tests the others. */
   private async run([verb = '', ...args]: string[]): Promise<string> {
     if (verb.startsWith('--unit=')) return this.server?.output ?? ''
     if (args.at(-1) !== 'catbird-server') return ''
