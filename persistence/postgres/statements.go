@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+
+	"catbird/persistence/sqlstore"
 )
 
 // statements are the SQL statements that depend on the schema of this database.
 type statements struct {
+	dialect            *sqlstore.Dialect
 	legacy             bool   // whether the legacy server uses the database, too
 	keyPackages        string // the name of the table
 	lockKeyPackages    string
@@ -43,6 +46,7 @@ type statements struct {
 
 func newStatements(sch schema, legacy bool) *statements {
 	return &statements{
+		dialect:            sch.newDialect(),
 		legacy:             legacy,
 		keyPackages:        sch.keyPackages,
 		lockKeyPackages:    sch.lockKeyPackagesSQL(),

@@ -18,6 +18,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"catbird/persistence"
+	"catbird/persistence/sqlstore"
 )
 
 //go:embed migrations/*.sql
@@ -39,6 +40,8 @@ type Config struct {
 
 // Store implements [persistence.Store]. Create it with Open.
 type Store struct {
+	*sqlstore.Store // the side tables
+
 	path string
 	log  *slog.Logger
 	lock *os.File
@@ -91,6 +94,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Store{path: filepath.Join(dir, fileName), log: log.With("component", "sqlite"), lock: lock, instance: rand.Text()}
+	s.Store = sqlstore.New(sharedSQL{s})
 	s.marks.Write = s.writeMarks
 	s.reserve = reserve(filepath.Join(dir, reserveName))
 	if err := s.open(ctx); err != nil {

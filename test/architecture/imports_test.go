@@ -29,7 +29,7 @@ type ban struct {
 }
 
 var (
-	sqlPackages  = []string{"persistence/postgres/...", "persistence/sqlite/...", "github.com/jackc/pgx/...", "database/sql", "modernc.org/sqlite/..."}
+	sqlPackages  = []string{"persistence/postgres/...", "persistence/sqlite/...", "persistence/sqlstore", "github.com/jackc/pgx/...", "database/sql", "modernc.org/sqlite/..."}
 	httpPackages = []string{"net/http/...", "github.com/gin-gonic/gin/..."}
 )
 
@@ -40,6 +40,8 @@ var bans = []ban{
 	{"persistence/postgres/...", httpPackages, "a store does not depend on how a request arrived"},
 	{"persistence/redis/...", httpPackages, "a store does not depend on how a request arrived"},
 	{"persistence/sqlite/...", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/sqlstore", httpPackages, "a store does not depend on how a request arrived"},
+	{"persistence/sqlstore", sqlPackages, "its statements are for both databases"},
 	{"persistence/storetest", httpPackages, "a store does not depend on how a request arrived"},
 	{"persistence/blob", slices.Concat(sqlPackages, []string{"conversation", "github.com/gin-gonic/gin/..."}), "files have signed URLs, but no owners"},
 	{"actor", slices.Concat(sqlPackages, httpPackages), "an actor uses any store through its interface"},
@@ -66,6 +68,7 @@ var restrictedImports = []struct {
 	{"internal/workload/...", []string{"cmd/catbirdctl", "test/...", "persistence/storetest"}, "nodes contain no simulated clients"},
 	{"server", []string{"cmd/...", "test/..."}, "only binaries build whole nodes"},
 	{"github.com/jackc/pgx/...", []string{"persistence/postgres/...", "test/..."}, "PostgreSQL is used in one place"},
+	{"persistence/sqlstore", []string{"persistence/postgres/...", "persistence/sqlite/..."}, "callers use the interfaces of package persistence"},
 	{"modernc.org/sqlite/...", []string{"persistence/sqlite/..."}, "SQLite is used in one place"},
 	{"github.com/aws/aws-sdk-go-v2/...", []string{"persistence/blob/awschain"}, "AWS's SDK only finds credentials"},
 	{"github.com/redis/...", []string{"persistence/redis/...", "test/..."}, "Redis is used in one place"},
