@@ -1153,13 +1153,16 @@ paths:
         - OutcomeUnknown
   /xrpc/blue.catbird.mls.deleteMessages:
     post:
-      description: 'Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored.'
+      description: 'Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored. An admin can pass author and until in place of seqs.'
       operationId: deleteMessages
       requestBody:
         content:
           application/json:
             schema:
               properties:
+                author:
+                  description: The member or former member whose messages are deleted.
+                  type: string
                 convoId:
                   description: The MLS group id in lower-case hexadecimal.
                   maxLength: 256
@@ -1178,9 +1181,17 @@ paths:
                   maxItems: 100
                   minItems: 1
                   type: array
+                sinceSeq:
+                  description: The log is searched up to this seq. If the response has one, repeat the call with it.
+                  format: int64
+                  minimum: 0
+                  type: integer
+                until:
+                  description: The latest `createdAt` of the author's messages that are deleted.
+                  format: date-time
+                  type: string
               required:
                 - convoId
-                - seqs
               type: object
         required: true
       responses:
@@ -1188,7 +1199,11 @@ paths:
           content:
             application/json:
               schema:
-                properties: {}
+                properties:
+                  sinceSeq:
+                    description: The log is searched up to this seq. If the response has one, repeat the call with it.
+                    format: int64
+                    type: integer
                 type: object
           description: OK
         "400":

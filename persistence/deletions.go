@@ -38,7 +38,11 @@ const RetractAfterLeaving = 24 * time.Hour
 type Deletion struct {
 	Convo, Caller string
 	Seqs          []int64
-	Admin         bool // the caller may delete the messages of others
+	// Sent takes the place of Seqs if it has a Sender. It selects that member's application messages that were stored
+	// before the time Before.
+	Sent   SentRange
+	Before time.Time
+	Admin  bool // the caller may delete the messages of others
 	// Retract records a retraction for the members whose notification may show one of the messages. That includes those
 	// who have read it, because they may have done so on another device. It leaves out silent messages, a member's own,
 	// those from before the membership, and invitees. It also leaves out the messages since a member's mute, unless the
@@ -48,17 +52,20 @@ type Deletion struct {
 	Mentioned []string
 }
 
-// Check returns a refusal unless the caller may delete all rows.
-func (d Deletion) Check(rows []Erasable) error {
+// Check takes the selected rows, and returns those to delete, or a refusal unless the caller may delete them all.
+func (d Deletion) Check(rows []Erasable) ([]Erasable, error) {
+	if d.Sent.Sender != "" {
+		rows = WithoutProposals(rows)
+	}
 	for _, r := range rows {
 		switch {
 		case r.Kind != conversation.KindApp || conversation.IsProposal(r.Prefix):
-			return conversation.ErrNotDeletable
+			return nil, conversation.ErrNotDeletable
 		case !d.Admin && conversation.Account(r.Sender) != conversation.Account(d.Caller):
-			return conversation.ErrNotAuthor
+			return nil, conversation.ErrNotAuthor
 		}
 	}
-	return nil
+	return rows, nil
 }
 
 // TombstoneExpiry is the expires_at of a tombstone. The value is part of the database schema.

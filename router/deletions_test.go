@@ -30,3 +30,22 @@ func TestOnlyAdminDeletesMessagesOfOthers(t *testing.T) {
 	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{1}}).want(t, conversation.NotAuthorized)
 	e.post(alice, "deleteMessages", obj{"convoId": group, "seqs": []int{3, 3}}).want(t, "")
 }
+
+func TestOnlyAdminDeletesAllOfAnAuthor(t *testing.T) {
+	t.Parallel()
+	e := newEnv(t, nil)
+	createProtectedConvo(e)
+	e.post(bob, "acceptConvo", obj{"convoId": group}).want(t, "")
+	const until = "2100-01-01T00:00:00Z"
+	for _, in := range []obj{
+		{"author": bob},
+		{"author": "bob", "until": until},
+		{"author": bob, "until": until, "seqs": []int{1}},
+		{"author": bob, "until": until, "sinceSeq": -1},
+	} {
+		in["convoId"] = group
+		e.post(alice, "deleteMessages", in).want(t, conversation.InvalidRequest)
+	}
+	e.post(bob, "deleteMessages", obj{"convoId": group, "author": alice, "until": until}).want(t, conversation.NotAuthorized)
+	e.post(alice, "deleteMessages", obj{"convoId": group, "author": bob, "until": until}).want(t, "")
+}

@@ -63,12 +63,18 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 	if err != nil {
 		return err
 	}
+	find := deletableSQL
+	if d.Sent.Sender != "" {
+		find = sentMessagesSQL + ` AND m.created_at < @before`
+	}
 	return s.transaction(ctx, "delete messages", func(ctx context.Context, conn *pgx.Conn) error {
 		e := &erasure{conn: conn, convos: []string{d.Convo}, legacy: st.legacy, deletion: d}
 		active := false
 		err := e.begin(ctx, func(b *pgx.Batch) {
 			b.Queue(isActiveSQL, pgx.NamedArgs{"convo": d.Convo, "caller": d.Caller}).Query(eachRow(func(r pgx.Rows) error { return r.Scan(&active) }))
-			b.Queue(deletableSQL, pgx.NamedArgs{"convo": d.Convo, "seqs": d.Seqs, "prefix": persistence.PrefixSize}).Query(collectInto(&e.rows))
+			args := sentRangeArgs(d.Sent)
+			args["convo"], args["seqs"], args["before"] = d.Convo, d.Seqs, d.Before
+			b.Queue(find, args).Query(collectInto(&e.rows))
 		})
 		switch {
 		case err != nil:
@@ -78,7 +84,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		case !active:
 			return notMember()
 		}
-		if err := d.Check(e.rows); err != nil {
+		if e.rows, err = d.Check(e.rows); err != nil {
 			return err
 		}
 		return e.commit(ctx)

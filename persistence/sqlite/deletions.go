@@ -54,15 +54,11 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		if err := checkActive(c, d.Convo, d.Caller); err != nil {
 			return err
 		}
-		var rows []persistence.Erasable
-		for _, seq := range d.Seqs {
-			found, err := selectAll(c, erasableFields, selectErasable+whereNotExpired+`AND seq = ?4`, d.Convo, persistence.PrefixSize, micros(time.Now()), seq)
-			if err != nil {
-				return err
-			}
-			rows = append(rows, found...)
+		rows, err := findDeleted(c, d)
+		if err != nil {
+			return err
 		}
-		if err := d.Check(rows); err != nil || len(rows) == 0 {
+		if rows, err = d.Check(rows); err != nil || len(rows) == 0 {
 			return err
 		}
 		if err := retract(c, d, rows); err != nil {
@@ -70,6 +66,22 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		}
 		return erase(c, d.Convo, rows)
 	})
+}
+
+// findDeleted returns the rows that a deletion selects.
+func findDeleted(c *conn, d persistence.Deletion) (rows []persistence.Erasable, err error) {
+	if d.Sent.Sender != "" {
+		args := sentRangeArgs(d.Sent, sql.Named("prefix", persistence.PrefixSize), sql.Named("before", micros(d.Before)))
+		return selectAll(c, erasableFields, sentMessages+` AND +created_at < @before`, args...)
+	}
+	for _, seq := range d.Seqs {
+		found, err := selectAll(c, erasableFields, selectErasable+whereNotExpired+`AND seq = ?4`, d.Convo, persistence.PrefixSize, micros(time.Now()), seq)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, found...)
+	}
+	return rows, nil
 }
 
 // erase turns rows of one conversation into tombstones.

@@ -15,6 +15,7 @@ var deletionTests = []test{
 	{name: "SilentMessagesAreNoActivity", run: silentMessagesAreNoActivity},
 	{name: "DeletedMessagesBecomeTombstones", run: deletedMessagesBecomeTombstones},
 	{name: "DeletionIsRefusedAsAWhole", run: deletionIsRefusedAsAWhole},
+	{name: "DeletionOfAnAuthor", run: deletionOfAnAuthor},
 	{name: "RetryFindsMessageWithOptions", run: retryFindsMessageWithOptions},
 	{name: "DisappearingMessages", ownStore: true, run: disappearingMessages},
 	{name: "MessagesDisappearInSeveralConversations", ownStore: true, run: messagesDisappearInSeveralConversations},
@@ -133,6 +134,23 @@ func deletionIsRefusedAsAWhole(_ *testing.T, f *fixture) {
 	f.expectLog(convo, bob, true, "[a b commit]")
 	f.ok(try(convo, alice, true, 1, 2), "as an admin")
 	f.expectLog(convo, bob, true, "[- - commit]")
+}
+
+func deletionOfAnAuthor(_ *testing.T, f *fixture) {
+	alice, bob := f.did("alice"), f.did("bob")
+	h := f.newClaimed(alice, bob)
+	h.execute(bob, send(0, "before the range"))
+	h.execute(bob, send(0, "spam"))
+	h.execute(alice, send(0, "other"))
+	h.execute(bob, conversation.Send{Ciphertext: mlsMessage(h.convo, 0, conversation.ContentProposal)})
+	h.execute(bob, silent("reaction"))
+	later := h.appendAt(envAt(now().Add(time.Minute)), f.request(h.convo, bob, send(0, "later")))
+	d := persistence.Deletion{Convo: h.convo, Caller: alice, Sent: persistence.SentRange{Convo: h.convo, Sender: bob, From: 2, To: 99}, Before: later.At}
+	f.errorIs(f.Store.DeleteMessages(f.ctx, d), conversation.ErrNotAuthor, "as a member")
+	d.Admin = true
+	f.ok(f.Store.DeleteMessages(f.ctx, d), "as an admin")
+	equal(f, fmt.Sprint(seqs(f.log(h.convo, alice).Messages)), "[1 3 4 6]", "remaining entries")
+	f.expectUnread(h.convo, map[string]int64{alice: 3}, "after the deletion")
 }
 
 func retryFindsMessageWithOptions(_ *testing.T, f *fixture) {

@@ -37,7 +37,7 @@ var methods = map[string]struct{ text, errors string }{
 		"Returns the log, oldest first: after `sinceSeq`, or the newest page. Marks the conversation as read unless `markRead` is false.",
 		memberErrors + " NotAccepted InvalidCursor",
 	},
-	"deleteMessages":         {"Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored.", memberErrors + " NotAuthorized"},
+	"deleteMessages":         {"Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored. An admin can pass author and until in place of seqs.", memberErrors + " NotAuthorized"},
 	"reportMessage":          {"Reveals a message and its `earlier` versions to the operator. The server verifies each `content` against its report tag. With `sender`, a version without proof is marked as unproven instead of being refused. A repeat returns the same `reportId`.", memberErrors + " NotAccepted InvalidReport QuotaExceeded"},
 	"updateRead":             {"Marks messages up to `seq` as read.", memberErrors},
 	"getEpoch":               {"Returns the current epoch.", actorErrors},
@@ -321,6 +321,9 @@ var fields = map[string]field{
 	".p256dh":                     {text: "The subscription's public key, in base64url."},
 	".auth":                       {text: "The subscription's authentication secret, in base64url."},
 	"putPushSubscription.maxSize": {text: "Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096."},
+	"deleteMessages.author":       {text: "The member or former member whose messages are deleted."},
+	"deleteMessages.until":        {text: "The latest `createdAt` of the author's messages that are deleted."},
+	"deleteMessages.sinceSeq":     {text: "The log is searched up to this seq. If the response has one, repeat the call with it."},
 	"deleteMessages.notify":       {text: "The accounts that the messages had in `notify`, at most 20. Their notifications are replaced even in a conversation that they have muted except for mentions."},
 	"putPushSubscription.url":     {text: "The page that a click opens if the browser shows the notification by itself. {convoId} is replaced.", max: conversation.MaxPushURL},
 

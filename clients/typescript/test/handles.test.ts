@@ -146,6 +146,20 @@ test('methods take handles, and keep their order', async t => {
   assert.deepEqual(await alice.blocks(), [])
 })
 
+test('letIn(), refuse() and departures() take handles', async t => {
+  const [bob, carol] = await Promise.all([open(t), open(t)])
+  const dids: Record<string, string> = { 'bob.test': bob.did, 'carol.test': carol.did }
+  const alice = await open(t, { identity: { ...identity, resolve: async handle => dids[handle] } })
+  const chat = await alice.create()
+  const { url } = await chat.link('https://chat.example.org/')
+  for (const visitor of [bob, carol]) await visitor.askToJoin(url)
+  await chat.refuse('carol.test')
+  assert.equal((await chat.letIn('@bob.test', 'carol.test')).size, 0)
+  assert.deepEqual([chat.info.members.toSorted(), await chat.requests()], [[alice.did, bob.did].sort(), []])
+  await chat.remove(bob.did)
+  assert.deepEqual(await chat.departures(['bob.test', 'carol.test']), [{ did: bob.did, by: alice.did }])
+})
+
 test('handleOf is cached, and contacts the host of an inviter only after accept()', async t => {
   const asked: string[] = []
   const handleOf = (did: string) => Promise.resolve(`name${String(asked.push(did))}.test`)

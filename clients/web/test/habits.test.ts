@@ -244,7 +244,7 @@ test('a phone', async t => {
     await button(alice, 'Remove from group').tap()
     await dialog(alice, 'Remove').waitFor()
     await screenshots(alice, 'remove-spammer')
-    await button(alice, 'Remove, and delete their 5 messages for everybody').tap()
+    await button(alice, 'Remove, and delete all their messages for everybody').tap()
     for (const page of [alice, bob]) {
       await message(page, '5 messages were deleted.').waitFor()
       assert.equal(await log(page).getByRole('article').filter({ hasText: 'carol' }).count(), 1)

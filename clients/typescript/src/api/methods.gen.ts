@@ -651,17 +651,26 @@ export interface Methods {
       epoch: number
     }
   }
-  /** Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored. */
+  /** Deletes the content of your messages, or as an admin that of others: all or none. Unknown seqs are ignored. An admin can pass author and until in place of seqs. */
   deleteMessages: {
     input: {
       /** The MLS group id in lower-case hexadecimal. */
       convoId: string
       /** The seqs of application messages. */
-      seqs: number[]
+      seqs?: number[]
       /** The accounts that the messages had in `notify`, at most 20. Their notifications are replaced even in a conversation that they have muted except for mentions. */
       notify?: string[]
+      /** The member or former member whose messages are deleted. */
+      author?: string
+      /** The latest `createdAt` of the author's messages that are deleted. */
+      until?: string
+      /** The log is searched up to this seq. If the response has one, repeat the call with it. */
+      sinceSeq?: number
     }
-    output: Record<string, never>
+    output: {
+      /** The log is searched up to this seq. If the response has one, repeat the call with it. */
+      sinceSeq?: number
+    }
   }
   /** Reveals a message and its `earlier` versions to the operator. The server verifies each `content` against its report tag. With `sender`, a version without proof is marked as unproven instead of being refused. A repeat returns the same `reportId`. */
   reportMessage: {

@@ -5,7 +5,7 @@ import { formatJoinLink } from '../atproto/joinlink.js'
 import { Deferred } from '../base/async.js'
 import { hasBinaryBlobs } from '../base/binary.js'
 import { randomId } from '../base/bytes.js'
-import { CatbirdError, hasCode, ignore, toError } from '../base/errors.js'
+import { CatbirdError, fromData, hasCode, ignore, toError } from '../base/errors.js'
 import { MAX_AT_ONCE } from '../catchup/audience.js'
 import {
   checkDraft,
@@ -32,6 +32,7 @@ import {
 import type { FileRef } from '../files/ref.js'
 import type { TransferOptions } from '../files/transfer.js'
 import { timerRefused } from '../messages/timers.js'
+import { MAX_ADDED } from '../model/batches.js'
 import {
   checkChangeId,
   checkContent,
@@ -60,14 +61,14 @@ import { checkReason, checkShownText } from '../timeline/reports.js'
 import type { Action, Departure, MessageEntry, Timeline, TimelineOptions } from '../timeline/types.js'
 import { TimelineWindow } from '../timeline/window.js'
 import { toForward, toPostAnew } from './forward.js'
-import { inviteEach } from './inviteeach.js'
 import { toMessage } from './message.js'
 import { followPreview } from './preview.js'
 import { search, type SearchOptions } from './search.js'
 import type { UnknownFields } from './unknownfields.js'
 
 const TYPING_INTERVAL_MS = 2000
-const MAX_ADDED = 50
+/** As many as can ask to join through one link. */
+const MAX_HANDLES = 100
 
 export interface WriteOptions {
   /** Called once the device has stored the change, also offline. Keep what the user has typed until then. */
@@ -133,7 +134,11 @@ export class Conversation {
    * If it cannot be sent, the call rejects, and the message stays as a failed entry. `id` works as for send(). Files
    * are stored on the device first, and uploaded when the message is next to be sent.
    */
-  async post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
+  post(draft: string | Draft, options: WriteOptions & { id?: string } = {}): Promise<string> {
+    return this.#post(draft, options)
+  }
+
+  async #post(draft: string | Draft, options: WriteOptions & { id?: string }, supersedes?: string): Promise<string> {
     const { did, link, call, unknownFields } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
     for (const error of [
@@ -152,7 +157,7 @@ export class Conversation {
       : link.lifetime.saving(stage(link, this.id, files, reserved).then(compose))
     try {
       return await this.#write(id, options, () =>
-        this.#order.run(message, composed => call('post', this.id, id, composed, named)),
+        this.#order.run(message, composed => call('post', this.id, id, composed, named, supersedes)),
       )
     } catch (error) {
       const earlier = named && hasCode(error, 'StoreFull') && (await call('earlierPost', this.id, id))
@@ -221,14 +226,13 @@ export class Conversation {
     return this.#owner.call('messagesOf', this.id, await this.#owner.handles.toDid(did))
   }
 
-  /** Like delete(), for all messages of an account that this device has. It goes on after a restart. */
+  /**
+   * Like delete(), for all that an account has written so far. For a member, that is the messages on this device. For a
+   * former member, it includes reactions, and messages that this device lacks.
+   */
   deleteMessagesOf(did: string): Promise<void> {
-    return this.#purge(did, false)
-  }
-
-  #purge(account: string, removes: boolean): Promise<void> {
-    const dids = this.#owner.handles.toDids([account], 1)
-    return this.#order.run(dids, ([did = '']) => this.#owner.call('purge', this.id, did, removes))
+    const dids = this.#owner.handles.toDids([did], 1)
+    return this.#order.run(dids, ([found = '']) => this.#owner.call('purge', this.id, randomId(), found, false))
   }
 
   /**
@@ -236,11 +240,12 @@ export class Conversation {
    * those accounts, and asks the server about the ones that this device has not seen leave.
    */
   async departures(among?: string[]): Promise<Departure[]> {
+    const dids = among && (await this.#owner.handles.toDids(among, MAX_HANDLES))
     const seen = await this.#owner.call('departures', this.id)
-    if (!among) return seen
-    const unseen = [...new Set(among)].filter(did => !seen.some(one => one.did === did))
+    if (!dids) return seen
+    const unseen = [...new Set(dids)].filter(did => !seen.some(one => one.did === did))
     const former = await this.#owner.call('formerMembers', this.id, unseen)
-    return [...seen.filter(({ did }) => among.includes(did)), ...former.map(did => ({ did }))]
+    return [...seen.filter(({ did }) => dids.includes(did)), ...former.map(did => ({ did }))]
   }
 
   /**
@@ -287,7 +292,8 @@ export class Conversation {
 
   /**
    * Posts one of your messages, or forwards a pinned one, as a new message, and returns its id. Its pin moves too, if
-   * you may change the profile. An open poll must be yours: it is closed, and the new one starts without votes.
+   * you may change the profile. An open poll must be yours: it is closed, and the new one starts without votes. The
+   * old message changes only once the new one is sent.
    */
   async postAnew(id: string): Promise<string> {
     const old = checkMessageId(id)
@@ -296,12 +302,7 @@ export class Conversation {
     const isOpenPoll = entry?.poll && !entry.poll.closed
     if (entry && !entry.own && (!mayMovePin || isOpenPoll))
       throw new CatbirdError('NotAuthorized', 'only the author can post a message anew')
-    const draft = await toPostAnew(entry, file => this.downloadBytes(file))
-    if (isOpenPoll && mayPost(this.#info, this.#owner.did)) await this.closePoll(old) // Otherwise post() refuses.
-    const pin = await this.post(draft)
-    if (this.#info.pins?.includes(old))
-      await this.#change(this.#profileChange({ pin, unpin: [old] })).catch(ignore('NotAuthorized'))
-    return pin
+    return this.#post(await toPostAnew(entry, file => this.downloadBytes(file)), {}, entry?.id)
   }
 
   /** Casts or withdraws a vote for an option of a poll, counted from 0. In a `single` poll, it replaces earlier votes. */
@@ -563,21 +564,23 @@ export class Conversation {
    */
   async letIn(...args: string[] | [options: { all?: boolean }, ...dids: string[]]): Promise<Map<string, CatbirdError>> {
     const options = args[0]?.constructor === Object ? (args[0] as { all?: boolean }) : undefined
-    const checked = args.slice(options ? 1 : 0).map(did => checkDid(did))
-    const failures = await inviteEach(checked, batch =>
-      this.#owner.call('letIn', this.id, randomId(), batch, options?.all === true),
-    )
+    const dids = this.#owner.handles.toDids(args.slice(options ? 1 : 0), MAX_HANDLES)
+    const leftOut = await this.#order.run(dids, found => {
+      const unique = [...new Set(found.map(did => checkDid(did)))]
+      return this.#owner.call('letIn', this.id, randomId(), unique, options?.all === true)
+    })
+    const failures = new Map(leftOut.map(({ did, error }) => [did, fromData(error)]))
     // The server deletes the links of a member who may no longer add people, so the call above tried to add nobody.
     const { policy, admins, members } = this.#info
     if (policy?.add === 'admins' && !admins.includes(this.#owner.did))
-      for (const did of checked.filter(did => !members.includes(did)))
+      for (const did of (await dids).filter(did => !members.includes(did)))
         failures.set(did, new CatbirdError('NotAuthorized', 'only admins can add people to this conversation'))
     return failures
   }
 
   /** Takes a request off the list. The account is not told, and cannot ask again with that link. */
   async refuse(did: string): Promise<void> {
-    await this.#owner.call('refuse', this.id, checkDid(did))
+    await this.#owner.call('refuse', this.id, await this.#owner.handles.toDid(did))
   }
 
   /**
@@ -601,10 +604,18 @@ export class Conversation {
     const deletes = options?.deleteMessages === true
     if (deletes && !this.#info.admins.includes(this.#owner.did))
       throw new CatbirdError('NotAuthorized', 'only an admin can delete the messages of others')
-    const removal = this.#changeFor([did], ([found = '']) =>
-      found === this.#owner.did ? { kind: 'leave' } : { kind: 'remove', did: found },
-    )
-    await (deletes ? Promise.all([removal.catch(ignore('TargetNotMember')), this.#purge(did, true)]) : removal)
+    await this.#order.run(this.#owner.handles.toDids([did]), ([found = '']) => {
+      const { call, did: self } = this.#owner
+      const id = randomId()
+      if (found !== self)
+        return call('change', this.id, {
+          kind: 'remove',
+          id,
+          did: found,
+          next: deletes ? [{ kind: 'purge', did: found }] : [],
+        })
+      return deletes ? call('purge', this.id, id, self, true) : call('change', this.id, { kind: 'leave', id })
+    })
   }
 
   /** Leaves with all devices of the account, or declines an invitation. Stored messages stay readable. */
@@ -643,9 +654,7 @@ export class Conversation {
     // A program that declines strangers must not leave its conversations when it gets a new device.
     if (this.#info.acceptedElsewhere)
       throw new CatbirdError('InvalidRequest', 'the account has accepted on another device; call leave() to leave')
-    const inviter = block ? await this.#owner.call('inviter', this.id) : undefined
-    await this.leave()
-    if (inviter && inviter !== this.#owner.did) await this.#owner.call('block', inviter)
+    await this.#change({ kind: 'leave', ...(block && { block }) })
   }
 
   /** Changes the name, description or picture of a protected conversation. */

@@ -161,7 +161,7 @@ export function composeMessage(
 export function composeDeletion(
   author: Author,
   fields: Pick<Partial<Content>, 'inReplyTo' | 'salt'> & { replaces: string },
-  entries?: Pick<Sending, 'erases' | 'erasesElsewhere'>,
+  entries?: Pick<Sending, 'erases' | 'erasesElsewhere' | 'purges'>,
 ): Composed {
   const part = emptyPart(fields.inReplyTo === undefined ? Disposition.render : Disposition.reaction)
   return compose(author, { ...fields, part }, { silent: true, ...entries, deletes: fields.replaces })

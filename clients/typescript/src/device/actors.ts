@@ -25,7 +25,8 @@ export class Actors implements Host {
   constructor(
     private readonly context: WorkerContext,
     private readonly follower: Follower,
-    readonly refetch: (convoId: string) => void,
+    readonly refetch: Host['refetch'],
+    readonly newcomersTo: Host['newcomersTo'],
   ) {
     this.forgetting = new Forgetting(context, this, follower)
   }

@@ -15,6 +15,7 @@ import type { ArchivedConversation } from '../model/internal.js'
 import type { Unconfirmed } from '../model/types.js'
 import { readPreview } from '../receive/preview.js'
 import { skipRecipients } from '../state/sharing.js'
+import { purgedUntil } from '../state/steps.js'
 import { countUnsent } from '../state/unsent.js'
 import { scanStarts } from '../timeline/search.js'
 import type { Timelines } from '../timeline/timelines.js'
@@ -28,7 +29,6 @@ import type { JoinLinks } from './joinlinks.js'
 import type { Keeper } from './keeper.js'
 import type { Listing } from './listing.js'
 import type { People } from './people.js'
-import type { Purges } from './purges.js'
 import type { Shares } from './shares.js'
 import { sendTyping } from './typing.js'
 
@@ -40,7 +40,6 @@ export interface Components {
   links: JoinLinks
   listing: Listing
   people: People
-  purges: Purges
   push: WebPush
   shares: Shares
   subscription: Subscription
@@ -102,7 +101,7 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
     value === undefined ? context.records.delete(`notes/${name}`) : context.records.set(`notes/${name}`, value),
 })
 
-function ofConversations({ context, actors, directs, listing, people, purges, shares, timelines }: Components) {
+function ofConversations({ context, actors, directs, listing, people, shares, timelines }: Components) {
   // Concurrent requests could overtake each other.
   const preferences = new Serial()
   async function setPreference(
@@ -135,7 +134,12 @@ function ofConversations({ context, actors, directs, listing, people, purges, sh
     },
     approve: (convoId: string, shown: Unconfirmed) => actors.get(convoId).approve(shown),
     skipSendAgain: (convoId: string, ids?: string[]) => actors.get(convoId).skipSendAgain(ids),
-    purge: (convoId: string, did: string, removes: boolean) => purges.start(convoId, did, removes),
+    /** Deletes what an account has written so far. With `leaves`, this account then leaves. */
+    purge(convoId: string, id: string, did: string, leaves: boolean) {
+      const { state } = actors.get(convoId)
+      const until = purgedUntil(state.current, state.now())
+      return actors.change(convoId, { kind: 'purge', id, did, until, next: leaves ? [{ kind: 'leave' }] : [] })
+    },
     shareHistory: (convoId: string, dids: string[]) => shares.shareWith(convoId, dids),
     skipShareHistory: (convoId: string) => actors.get(convoId).update(() => skipRecipients()),
     unsharedPins: (convoId: string) => shares.unsharedPins(convoId),
@@ -212,12 +216,18 @@ const ofFiles = ({ keeper }: Components): FileOperations => ({
   freeFiles: convoId => keeper.free(convoId),
 })
 
-const ofLinks = ({ links, shares }: Components) => ({
+const ofLinks = ({ actors, links, shares }: Components) => ({
   link: (convoId: string) => links.link(convoId),
   turnOffLinks: (convoId: string, all?: boolean) => links.turnOff(convoId, all),
   joinRequests: (all?: boolean) => links.requests(all),
-  letIn: (convoId: string, changeId: string, dids: string[], all?: boolean) =>
-    shares.after(convoId, () => links.letIn(convoId, changeId, dids, all)),
+  /** Returns the accounts that could not be added. */
+  async letIn(convoId: string, id: string, dids: string[], all: boolean) {
+    const { state } = actors.get(convoId)
+    // With `asOf`, an account is not added if the device reads its removal after this point.
+    const asOf = { time: state.current.rosterLog?.now ?? 0, present: [] }
+    await shares.after(convoId, () => actors.change(convoId, { kind: 'letIn', id, dids, all, asOf }))
+    return state.current.finished.find(change => change.id === id)?.leftOut ?? []
+  },
   refuse: (convoId: string, did: string) => links.refuse(convoId, did),
   askToJoin: links.ask.bind(links),
   ownJoinRequests: (ended?: boolean) => links.asked(ended),

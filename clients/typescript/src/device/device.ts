@@ -20,7 +20,6 @@ import { Listing } from './listing.js'
 import { createContext, openStore } from './open.js'
 import type { Backend, Operations, Result } from './operations.js'
 import { People } from './people.js'
-import { Purges } from './purges.js'
 import { Shares } from './shares.js'
 import { receiveTyping } from './typing.js'
 
@@ -38,7 +37,6 @@ export class Device implements Backend {
   readonly #connected = new Deferred()
   readonly #keeper: Keeper
   readonly #links: JoinLinks
-  readonly #purges: Purges
   readonly #push: WebPush
   readonly #shares: Shares
   readonly #subscription: Subscription
@@ -49,12 +47,16 @@ export class Device implements Backend {
     { readReceipts = false, identity, renewPush, fetchFilesTotal = 0 }: Options,
   ) {
     this.#timelines = new Timelines(context, id => this.#actors.get(id).outbox, readReceipts)
-    this.#actors = new Actors(context, this.#timelines.follower, id => this.#listing.refetch(id))
+    this.#actors = new Actors(
+      context,
+      this.#timelines.follower,
+      id => this.#listing.refetch(id),
+      (id, all) => this.#links.newcomersTo(id, all),
+    )
     this.#listing = new Listing(context, this.#actors, this.#timelines, () => this.#directs.reviewBlocks.wake())
     this.#keeper = new Keeper(context, this.#timelines.follower, fetchFilesTotal)
     this.#directs = new Directs(context, this.#actors, this.#listing)
     this.#links = new JoinLinks(context, this.#actors, id => this.#listing.fetch(id))
-    this.#purges = new Purges(context, this.#actors, this.#timelines)
     this.#push = new WebPush(context, renewPush)
     this.#shares = new Shares(context, this.#actors, this.#timelines.follower)
     this.#subscription = new Subscription(context)
@@ -66,7 +68,6 @@ export class Device implements Backend {
       links: this.#links,
       listing: this.#listing,
       people: new People(context, identity, this.#actors),
-      purges: this.#purges,
       push: this.#push,
       shares: this.#shares,
       subscription: this.#subscription,
@@ -159,7 +160,6 @@ export class Device implements Backend {
     // An unlisted conversation waits for the listing, which shows whether its invitation needs an answer.
     for (const actor of this.#actors.all()) if (!actor.isUnlisted) actor.wakeSoon()
     this.#keeper.start()
-    this.#purges.resume()
     this.#shares.start()
 
     const ended = new Deferred()

@@ -73,7 +73,7 @@ export class JoinLinks {
 
   constructor(
     private readonly context: WorkerContext,
-    private readonly actors: Pick<Actors, 'get' | 'find' | 'change'>,
+    private readonly actors: Pick<Actors, 'get' | 'find'>,
     private readonly fetchConvo: (convoId: string) => Promise<void>,
   ) {}
 
@@ -152,14 +152,11 @@ export class JoinLinks {
     return found.flatMap(request => this.#withStanding(request) ?? []).sort((a, b) => a.at.localeCompare(b.at))
   }
 
-  /** Adds the accounts in `wanted` that have a valid request and were not members before. */
-  async letIn(convoId: string, changeId: string, wanted: string[], all = false): Promise<void> {
-    // With `asOf`, an account is not added if the device reads its removal after this point.
-    const asOf = { time: this.actors.get(convoId).state.current.rosterLog?.now ?? 0, present: [] }
+  /** Returns the accounts that have a valid request now, and were not members before. */
+  async newcomersTo(convoId: string, all: boolean): Promise<string[]> {
     this.#listing = undefined
-    const requests = (await this.requests(all)).filter(request => request.convoId === convoId && !request.wasMember)
-    const dids = wanted.filter(did => requests.some(request => request.did === did))
-    if (dids.length > 0) await this.actors.change(convoId, { kind: 'add', id: changeId, dids, asOf })
+    const requests = await this.requests(all)
+    return requests.flatMap(request => (request.convoId === convoId && !request.wasMember ? request.did : []))
   }
 
   /** Returns those of the accounts whose request to join would have `wasMember`. */

@@ -9,6 +9,7 @@ import * as membership from '../state/membership.js'
 import { stepLocked } from './locked.js'
 import { Maintenance } from './maintenance.js'
 import type { Parts } from './parts.js'
+import { stepsOf } from './steps.js'
 import type { Sync } from './sync.js'
 
 /** How often one message waits for other devices to rejoin. */
@@ -121,6 +122,8 @@ export class Worker {
     if (!context.online) log.doubt()
     await log.confirm()
     if (change !== outbox.first) return true
+    const steps = await stepsOf(this.parts, change)
+    if (steps) return outbox.expand(change, steps).then(() => true)
     const { accepted, status } = state.current.info
     const isOpen = status === 'active' || status === 'joining'
     // Whatever the user does with an invitation, other than declining it, accepts it.
@@ -160,7 +163,7 @@ export class Worker {
     }
   }
 
-  async #leave(change: Queued): Promise<void> {
+  async #leave(change: Extract<Queued, { kind: 'leave' }>): Promise<void> {
     const { departure, handover } = this.parts
     const handsOver = await handover.prepare(change.key).catch((cause: unknown) => {
       if (toError(cause).temporary || hasCode(cause, 'EpochMismatch')) throw cause

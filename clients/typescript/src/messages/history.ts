@@ -17,6 +17,7 @@ import { countImported } from './importedunread.js'
 import { noteUnsentFiles, releaseFiles } from './files.js'
 import { add, expire, factOf, summaryOf, type Fact } from './indexer.js'
 import type { Location, MessagesView } from './messages.js'
+import { followPurges, type Purge } from './purges.js'
 import { allRows, repair, type Unchecked } from './repair.js'
 import { Rows, type Cache } from './rows.js'
 import { placeStored, rangesOf, type Range, type Run } from './runs.js'
@@ -48,6 +49,8 @@ export interface Progress {
   rejoinedAt?: number
   /** The latest timer that the index has. */
   timer?: Setting
+  /** The latest purges. They are kept for messages that arrive later, as from an archive. */
+  purges?: Purge[]
   /** What repair() has yet to check. An index of release 0.3 lacks it. */
   unchecked?: Unchecked
   /** Content that is marked as erased in the rows, but that may still be in the store. */
@@ -346,6 +349,11 @@ export class History {
     this.touch()
   }
 
+  async #add(fact: Fact, place: Location): Promise<void> {
+    await add(this, fact, place)
+    await followPurges(this, fact, place.offset !== undefined)
+  }
+
   async #indexImported(): Promise<void> {
     const { imports } = this.rows.progress
     const batch: { fact: Fact; position: number; offset: number }[] = []
@@ -353,7 +361,7 @@ export class History {
       for (const [offset, item] of (await this.contents.imported(imports.next)).entries())
         batch.push({ fact: factOf(item, this.id, true), position: imports.next, offset })
     await this.rows.prefetch(batch.flatMap(({ fact }) => idsOf(fact)))
-    for (const { fact, ...place } of batch) await add(this, fact, place)
+    for (const { fact, ...place } of batch) await this.#add(fact, place)
     this.touch()
   }
 
@@ -365,7 +373,7 @@ export class History {
     if (facts.length > MAX_FACTS) await this.rows.prefetch(facts.flatMap(idsOf))
     for (const fact of facts) {
       await this.events.addRows(progress.position)
-      await add(this, fact, { position: progress.position++ })
+      await this.#add(fact, { position: progress.position++ })
       this.touch(false)
     }
     this.#keepFacts(MAX_FACTS + Math.min(this.state.current.info.messageCount - progress.position, BATCH))

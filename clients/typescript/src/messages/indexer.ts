@@ -290,6 +290,10 @@ export async function isOwnErased(history: History, owner: History, id: string):
   )
 }
 
+/** Applies a deletion that was sent in `from` to a row of `owner`. */
+export const deleteRow = (from: History, owner: History, found: Found, deletion: Reference) =>
+  apply(owner, found, carry(deletion, from, owner, found))
+
 async function refer(history: History, target: string, reference: Reference, fact: Fact): Promise<void> {
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))

@@ -1,8 +1,10 @@
 import { sentAt } from '../content/meaning.js'
+import { purgeIn } from '../content/purge.js'
 import type { Snapshot } from '../state/snapshot.js'
 import type { Follower } from './follower.js'
 import type { History } from './history.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
+import { findPurgeable } from './purges.js'
 
 /** The queries of a conversation's task to its index. Each one waits until the index has all stored messages. */
 export class Index {
@@ -27,7 +29,11 @@ export class Index {
 
   /** Looks for these ids in the conversation and its predecessors. */
   findDeletable(ids: string[]): Promise<(Deletable | undefined)[]> {
-    return this.follower.read(this.history, () => findDeletable(this.history, ids))
+    return this.read(async history => {
+      const found = await findDeletable(history, ids)
+      for (const [i, id] of ids.entries()) if (purgeIn(id)) found[i] = await findPurgeable(history, id)
+      return found
+    })
   }
 
   async has(id: string): Promise<boolean> {

@@ -1,5 +1,5 @@
-// A deletion by a message's id of release 0.2 does not cover its edits and reactions. A device that erases those from
-// the server sends a deletion of its own, so that they do not look withheld.
+// A purge does not cover the reactions to its messages, and neither does a deletion by a message's id of release 0.2.
+// A device that erases those from the server sends a deletion of its own, so that they do not look withheld.
 import { randomId } from '../base/bytes.js'
 import { composeDeletion } from '../content/compose.js'
 import { idOf, meaningOf } from '../content/meaning.js'

@@ -1,6 +1,7 @@
 // The messages that this device has sent, which its next ones name, and the deletions that take them off that list.
 import { legacyId } from '../content/legacy.js'
 import { idOf, meaningOf } from '../content/meaning.js'
+import { purgeIn, purgePrefix } from '../content/purge.js'
 import type { Group } from '../mls/engine.js'
 import { MAX_JOINS, shortKey, type Join } from '../mls/header.js'
 import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/link.js'
@@ -23,9 +24,11 @@ const MAX_LINKED_BYTES = (10 << 20) - 512
 
 type Content = Pick<Item, 'sender' | 'data' | 'typed' | 'byAdmin' | 'createdAt'>
 
-function deletionsIn(item: Content): Deletion[] {
+function deletionsIn(item: Content, epoch = 0): Deletion[] {
   const { kind, target } = meaningOf(item, 0)
   if (kind !== 'deletion' || target === undefined) return []
+  const purge = purgeIn(target)
+  if (purge) return item.byAdmin ? [{ prefix: purge.prefix, epoch }] : []
   return [{ target: shortId(target), ...(!item.byAdmin && { by: item.sender }) }]
 }
 
@@ -43,11 +46,12 @@ export function shortIdsOf(item: Item, convoId: string): ShortIds {
 export const hasSubject = ({ subject, alias }: ShortIds, target: number) => target === subject || target === alias
 
 /** A reaction goes with its parent, whose author a device that lacks the parent cannot know. */
-export const isDeleted = (ids: ShortIds, author: string, deletions: readonly Deletion[] = []) =>
-  deletions.some(
-    ({ target, by = author }) =>
-      (hasSubject(ids, target) && by === author) || (ids.parent > 0 && target === ids.parent),
-  )
+export const isDeleted = (ids: ShortIds & { epoch?: number }, author: string, deletions: readonly Deletion[] = []) =>
+  deletions.some(deletion => {
+    if ('prefix' in deletion) return (ids.epoch ?? Infinity) < deletion.epoch && deletion.prefix === purgePrefix(author)
+    const { target, by = author } = deletion
+    return (hasSubject(ids, target) && by === author) || (ids.parent > 0 && target === ids.parent)
+  })
 
 export const hasDisappeared = ({ expires }: Earlier, now: number) =>
   expires > 0 && expires * 1000 <= now + EXPIRY_MARGIN_MS
@@ -111,11 +115,13 @@ export const addDeletions = ({ deletions = [] }: Snapshot, added: Deletion[]) =>
 export function noteDeletion(before: Snapshot, item: Item, self: string): Patch {
   // The server names the admin of a plain group, and does not say who it was when the deletion was sent.
   const mayBeAdmin = !isNeverPlain(before) && !before.info.direct && before.info.directWith === undefined
-  const added = deletionsIn(mayBeAdmin ? { ...item, byAdmin: true } : item)
+  const counted = mayBeAdmin ? { ...item, byAdmin: true as const } : item
+  const added = deletionsIn(counted, before.group?.epoch)
   if (added.length === 0) return []
+  const own = deletionsIn(counted, before.group?.epoch ?? Infinity) // A former member has sent everything before.
   return [
     addDeletions(before, added),
-    withTrail(before, { stored: trailOf(before).stored.filter(sent => !isDeleted(sent, self, added)) }),
+    withTrail(before, { stored: trailOf(before).stored.filter(sent => !isDeleted(sent, self, own)) }),
   ]
 }
 

@@ -17,9 +17,10 @@ import { startRosters } from './startrosters.js'
 import { emptySnapshot, type Mark, type Pending, type Snapshot } from '../state/snapshot.js'
 import { toVersion4 } from './version4.js'
 import { toVersion6 } from './version6.js'
+import { toVersion7 } from './version7.js'
 
 /** The migration at index i converts version i + 1. */
-const migrations = [splitConversations, toVersion3, toVersion4, toVersion5, toVersion6]
+const migrations = [splitConversations, toVersion3, toVersion4, toVersion5, toVersion6, toVersion7]
 
 const STORE_VERSION = migrations.length + 1
 /** The first version with transactions, and with the record "migrated", which says how far the migrations have come. */

@@ -32,6 +32,8 @@ export interface Sending {
   /** The id of the message that this one deletes, or the timer that it sets. The server keeps a notice of either. */
   deletes?: string
   timer?: Setting
+  /** For a purge, the account whose entries the server must delete, up to a time in milliseconds. */
+  purges?: { did: string; until: number }
   /** It announces a share of the history, and is sent only while the group allows that. */
   share?: true
   /** It edits a message that cannot be shared, and so gets no proof. */
@@ -61,8 +63,16 @@ export type Intent =
       policy?: Partial<Policy>
       profile?: ProfileChange & ExtrasChange
     }
-  | { kind: 'send'; data: Uint8Array; typed?: Sending; messageId?: string }
-  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf }
+  | { kind: 'send'; data: Uint8Array; typed?: Sending }
+  /** With `each`, an account that cannot be added is left out, and the others are added. */
+  | { kind: 'add'; dids: string[]; allowMissing?: boolean; withoutWelcome?: boolean; asOf?: AsOf; each?: true }
+  /** Adds those who have asked to join. With `all`, the links of other admins count too. */
+  | { kind: 'letIn'; dids: string[]; all: boolean; asOf: AsOf }
+  /** Closes the poll and moves the pin of the message in `supersedes`. */
+  | { kind: 'supersede' }
+  /** Deletes what an account has written. After a removal, `until` and `removed` are set when that has ended. */
+  | { kind: 'purge'; did: string; until?: number; removed?: true }
+  | { kind: 'delete'; ids: string[] }
   | { kind: 'remove'; did: string }
   | { kind: 'replace'; successor: string; without?: string[] }
   /**
@@ -70,9 +80,23 @@ export type Intent =
    */
   | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
   | { kind: 'updateKeys' }
-  /** With `urgent`, the departure overtakes the waiting messages, which then fail. */
-  | { kind: 'leave'; urgent?: true }
+  /**
+   * With `urgent`, the departure overtakes the waiting messages, which then fail. `block` is the account to block
+   * afterwards, or true until the server has named the inviter.
+   */
+  | { kind: 'leave'; urgent?: true; block?: string | true }
 
 export type AsOf = { time: number; present: string[] }
 
-export type Change = Intent & { id: string }
+export type Change = Intent & Tracked
+
+/** What all steps of a change have in common. */
+export interface Tracked {
+  id: string
+  /** The steps that follow if this one succeeds. They keep its place in the outbox. */
+  next?: Intent[]
+  /** The id of the message that it posts, if somebody needs that afterwards. */
+  messageId?: string
+  /** The id of the message that it posts anew. */
+  supersedes?: string
+}

@@ -13,6 +13,7 @@ const refuse = () => Promise.reject(new CatbirdError('Unexpected', 'a notificati
 export class StoppedActors implements Host {
   readonly change = refuse
   readonly reportLoss = refuse
+  readonly newcomersTo = refuse
   readonly refetch = () => undefined
   readonly wake = () => undefined
   readonly forgetting = { isForgotten: () => Promise.resolve(false) }

@@ -2,19 +2,23 @@ import { isWorthRepeating, type Api, type Entry } from '../api/api.js'
 import { CatbirdError, ignore, toError } from '../base/errors.js'
 import { meaningOf } from '../content/meaning.js'
 import { addRepetition, duplicateKey, marksOf } from '../messages/duplicates.js'
+import type { MessagesView } from '../messages/messages.js'
 import type { Header } from '../mls/header.js'
-import type { LogEntry } from '../model/changes.js'
+import type { LogEntry, Sending } from '../model/changes.js'
 import { patchPosition } from '../state/patch.js'
 import { append } from '../state/queue.js'
 import { retractionOf } from '../messages/retraction.js'
 import type { Mark } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
+import { chainOf, NO_ACCESS } from './putnotice.js'
 
 const MAX_DELETED_AT_ONCE = 100
 const MAX_NOTIFIED = 20
 /** This limit is higher than the user's, so that a retraction still fits into a full outbox. */
 const MAX_QUEUED_WITH_RETRACTIONS = 500
+
+const unlessRefused = ignore(...NO_ACCESS, 'NotAuthorized')
 
 /** Deletes entries of the log. `notify` are the accounts that the deleted messages mention. */
 async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts = 1, notify?: string[]): Promise<void> {
@@ -32,9 +36,21 @@ async function deleteEntries(api: Api, convoId: string, marks: Mark[], attempts 
 
 /** Deletes an entry, and ignores a refusal. The account may have lost the right to delete it, as in a predecessor. */
 export const deleteIfAllowed = (api: Api, entry: LogEntry, attempts?: number) =>
-  deleteEntries(api, entry.convoId, [entry], attempts).catch(
-    ignore('NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted', 'NotAuthorized'),
-  )
+  deleteEntries(api, entry.convoId, [entry], attempts).catch(unlessRefused)
+
+/** Deletes the entries that a purge covers, also those in predecessors and those that the device cannot read. */
+export async function deletePurged(api: Api, messages: MessagesView, { purges }: Sending): Promise<void> {
+  if (!purges) return
+  const input = { author: purges.did, until: new Date(purges.until).toISOString() }
+  const deleteIn = async (convoId: string) => {
+    for (let sinceSeq = 0, before = -1; sinceSeq > before;) {
+      before = sinceSeq
+      sinceSeq = (await api.call('deleteMessages', { ...input, convoId, sinceSeq })).sinceSeq ?? 0
+    }
+  }
+  await deleteIn(messages.state.id)
+  for (const convoId of chainOf(messages).slice(1)) await deleteIn(convoId).catch(unlessRefused)
+}
 
 /**
  * Deletes the entries that are still in the log. After a restore, a seq can belong to another message, so each entry is

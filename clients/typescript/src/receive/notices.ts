@@ -7,6 +7,7 @@ import { fromBase64, sha256, toUtf8 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import { composeDeletion } from '../content/compose.js'
 import { contentId, roomUri } from '../content/mimi.js'
+import { purgeIn } from '../content/purge.js'
 import type { Deletable } from '../messages/indexer.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { shortId } from '../protection/link.js'
@@ -83,7 +84,7 @@ export class Notices {
   async deleteLate(change: Queued): Promise<boolean> {
     const { context, state } = this
     const { deletes: target, erases = [], erasesElsewhere = [] } = (change.kind === 'send' && change.typed) || {}
-    if (target === undefined) return false
+    if (target === undefined || purgeIn(target)) return false
     const origin = await context.wait(async () => context.messages.index?.originOf(target))
     // A message that the device has never seen in the log is from its outbox.
     const isOwn = origin ? origin.sender === context.signer.did : erases.length + erasesElsewhere.length === 0
@@ -232,7 +233,9 @@ export class Notices {
     const lost = new Map((await this.stamps.kept()).map(stamp => [noticeKey(stamp), stamp]))
     for await (const page of this.#pages('deletion')) {
       for (const { by, stamped } of page) lost.delete(noticeKey({ sender: by.did, ...stamped }))
-      const targets = page.map(({ notice }) => (notice.kind === 'deletion' ? notice.target : ''))
+      const targets = page.map(({ notice, admin }) =>
+        notice.kind === 'deletion' && (admin || !purgeIn(notice.target)) ? notice.target : '',
+      )
       const found = await context.wait(async () => context.messages.index?.findDeletable(targets))
       for (const [i, entry] of page.entries()) {
         const [target = '', stored] = [targets[i], found?.[i]]

@@ -1,11 +1,18 @@
 // Stores this device's notices on the server.
 import { fromBase64 } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
+import { purgeIn } from '../content/purge.js'
 import type { MessagesView } from '../messages/messages.js'
 import { signNotice, type Notice, type Stamped } from '../protection/notice.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 
 export type NoticeContext = Pick<TaskContext, 'api' | 'engine' | 'signer' | 'wait'> & { messages: MessagesView }
+
+/** Every former member may have a message that a purge covers. */
+const BEFORE_ALL = '2000-01-01T00:00:00.000Z'
+
+/** Returns the ids of the conversation and its predecessors. */
+export const chainOf = ({ index, state }: MessagesView) => index?.history.chain().map(({ id }) => id) ?? [state.id]
 
 export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 
@@ -32,10 +39,11 @@ export async function putDeletion(
 ): Promise<Stamped | undefined> {
   const { state, index } = context.messages
   const origin = await context.wait(async () => index?.originOf(target))
-  const notice = { kind: 'deletion', target, sentAt: origin?.at, late } as const
+  const isPurge = purgeIn(target) !== undefined
+  const notice = { kind: 'deletion', target, sentAt: isPurge ? BEFORE_ALL : origin?.at, late } as const
   const stamped = await putNotice(context, state.id, notice, attempts)
   // Not every reader of a predecessor can read the notices of its successor.
-  if (origin && origin.convoId !== state.id)
-    await putNotice(context, origin.convoId, notice, attempts).catch(ignore(...NO_ACCESS))
+  for (const convoId of isPurge ? chainOf(context.messages) : [origin?.convoId ?? state.id])
+    if (convoId !== state.id) await putNotice(context, convoId, notice, attempts).catch(ignore(...NO_ACCESS))
   return stamped
 }

@@ -1,5 +1,5 @@
 import type { Task } from '../base/async.js'
-import { ignore } from '../base/errors.js'
+import { ignore, toError, type CatbirdError } from '../base/errors.js'
 import type { Loss } from '../mls/header.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
@@ -7,7 +7,7 @@ import { successorOf } from '../state/chain.js'
 import { dropGroup, publicState } from '../state/epochs.js'
 import { mayHaveHistory, mayHaveMissed, unwatch, watch } from '../state/review.js'
 import type { Outbox } from '../state/outbox.js'
-import type { Queued } from '../state/snapshot.js'
+import { amend } from '../state/queue.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Guard } from '../trust/guard.js'
@@ -16,6 +16,7 @@ import type { ServerList } from '../trust/serverlist.js'
 import type { Starts } from '../trust/starts.js'
 import type { Trust } from '../trust/trust.js'
 import * as membership from '../state/membership.js'
+import type { Of } from './requests/parts.js'
 
 // Timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
@@ -107,11 +108,15 @@ export class Departure {
   }
 
   // MLS does not let a member commit its own removal. The next sender removes the unlisted leaves.
-  async leave(change: Queued): Promise<void> {
+  async leave(change: Of<'leave'>): Promise<void> {
     const { context, state } = this
     const notMember = ignore('NotMember', 'ConvoNotFound')
     const joinedAt = () => this.parts.serverList.joinedAt(context.signer.did)
-    if ((await this.parts.serverList.refresh().catch(notMember)) !== undefined) {
+    const isMember = (await this.parts.serverList.refresh().catch(notMember)) !== undefined
+    // The server names the inviter only to a member.
+    const block = change.block === true ? this.parts.serverList.addedBy(state.self)?.split('#')[0] : change.block
+    if (block !== change.block) await state.update(amend(state.current, change, { block }))
+    if (isMember) {
       const left = membership.left(joinedAt())
       await context.api.call('leaveConvo', { convoId: state.id, idempotencyKey: change.id }).catch(notMember)
       await state.update(left)
@@ -119,7 +124,19 @@ export class Departure {
     // The server answers a repeated request from its records. A membership that began since the first one goes on.
     if (!(await this.endMembership()) && joinedAt() === state.current.left)
       await state.update(membership.left(undefined))
-    await this.parts.outbox.finish(change, change.lostAt ? [] : this.parts.guard.noteLeave())
+    const refusal = block === undefined || block === state.self ? undefined : await this.#block(block)
+    await this.parts.outbox.finish(change, change.lostAt ? [] : this.parts.guard.noteLeave(), refusal)
+  }
+
+  /** Returns the server's refusal, if any. */
+  #block(did: string): Promise<CatbirdError | undefined> {
+    return this.context.api.call('blockAccount', { did }).then(
+      () => undefined,
+      (cause: unknown) => {
+        if (toError(cause).temporary) throw cause
+        return toError(cause)
+      },
+    )
   }
 
   /** Another device may have accepted while this one was away. After a removal, only the welcome tells. */

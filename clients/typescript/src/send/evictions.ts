@@ -14,7 +14,7 @@ import type { ServerList } from '../trust/serverlist.js'
  */
 export async function evict({ api }: TaskContext, state: State, outbox: Outbox, serverList: ServerList): Promise<void> {
   const mark = (change: Queued, eviction: Queued['eviction']) =>
-    state.update(queue.evicting(state.current, change, eviction))
+    state.update(queue.amend(state.current, change, { eviction }))
   for (const change of state.current.outbox) {
     if (change.kind === 'create' || change.kind === 'leave' || change.kind === 'replace') return
     if (change.kind !== 'remove' || change.eviction === 'done') continue

@@ -9,6 +9,8 @@ export interface Host {
   reportLoss(convoId: string, loss: Loss): Promise<void>
   /** Fetches the conversation's entry of getConvos in the background. */
   refetch(convoId: string): void
+  /** Returns the accounts that have a valid request to join, and were not members before. */
+  newcomersTo(convoId: string, all: boolean): Promise<string[]>
   wake(convoId: string): void
   messagesOf(convoId: string): MessagesView | undefined
   snapshotOf: Find

@@ -3,7 +3,7 @@ import type { WorkerContext } from '../account/context.js'
 import { ignore } from '../base/errors.js'
 import { erasedEntries } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
-import { deleteIfAllowed } from '../receive/erasures.js'
+import { deleteIfAllowed, deletePurged } from '../receive/erasures.js'
 import { NO_ACCESS, putDeletion, type NoticeContext } from '../receive/putnotice.js'
 import { isDeletion } from '../state/outbox.js'
 
@@ -16,7 +16,9 @@ export async function deleteByNotices(device: WorkerContext, messages: MessagesV
   const deletions = messages.state.current.outbox.filter(isDeletion).map(change => change.typed ?? {})
   for (const { deletes = '' } of deletions)
     await putDeletion(context, deletes, { late: true }).catch(ignore(...NO_ACCESS))
-  for (const deletion of deletions)
+  for (const deletion of deletions) {
     for (const entry of await erasedEntries(device.records, messages, deletion))
       await deleteIfAllowed(device.api, entry)
+    await deletePurged(device.api, messages, deletion)
+  }
 }

@@ -7,12 +7,13 @@ import type { Queued } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Host } from './host.js'
-import { MAX_ADDED_AT_ONCE, successorsOf } from './replacement.js'
+import { MAX_ADDED } from '../model/batches.js'
+import { successorsOf } from './replacement.js'
 
 /** Returns when the last of `count` members was moved to a successor, or undefined if some may still follow. */
 function movedUntil(members: Member[], count: number): string | undefined {
   const additions = members.filter(({ did, addedBy = did }) => addedBy !== did).map(({ joinedAt }) => joinedAt)
-  return [...new Set(additions)].sort()[Math.ceil(count / MAX_ADDED_AT_ONCE) - 1]
+  return [...new Set(additions)].sort()[Math.ceil(count / MAX_ADDED) - 1]
 }
 
 /** Removes the account from the latest successor, unless somebody has left it out or added it on purpose. */

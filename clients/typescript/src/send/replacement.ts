@@ -4,6 +4,7 @@ import { compose, composeDeletion } from '../content/compose.js'
 import { meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import { erasedEntries } from '../messages/duplicates.js'
+import { inBatches } from '../model/batches.js'
 import type { Change } from '../model/changes.js'
 import { both, minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
@@ -15,8 +16,6 @@ import { basisOf, isNeverPlain } from '../state/standing.js'
 import type { State, StateView } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Host } from './host.js'
-
-export const MAX_ADDED_AT_ONCE = 50
 
 /**
  * Returns the hash of the profile if the device lacks the profile. A device that has no keys, or has never been in the
@@ -77,10 +76,10 @@ export async function replace(
     throw error
   }
   await state.ensure(noteSuccessor(successor))
-  for (let i = 0; i < members.length; i += MAX_ADDED_AT_ONCE) {
+  for (const dids of inBatches(members)) {
     // The old conversation is read-only by now, so every member must be added. Members without a
     // welcome join by an external commit.
-    const add = { kind: 'add', dids: members.slice(i, i + MAX_ADDED_AT_ONCE), allowMissing: true } as const
+    const add = { kind: 'add', dids, allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
   // The server passes `archivedAt` on only for members who are added after the link, which excludes this account.
@@ -112,12 +111,12 @@ export async function moveBack({ signer }: TaskContext, state: State, host: Host
   for (const { info, stamped = [] } of successorsOf(state, host)) {
     for (const position of stamped) {
       const { sending, createdAt } = (await host.messagesOf(info.id)?.read(position)) ?? {}
-      const { deletes, erasesElsewhere = [] } = sending ?? {}
-      if (deletes === undefined || erasesElsewhere.every(({ convoId }) => convoId !== state.id)) continue
+      const { deletes, erasesElsewhere = [], purges } = sending ?? {}
+      if (deletes === undefined || (!purges && erasesElsewhere.every(({ convoId }) => convoId !== state.id))) continue
       const deletion = composeDeletion(
         { did: signer.did, convoId: state.id },
         { replaces: deletes },
-        { erasesElsewhere },
+        { erasesElsewhere, purges },
       )
       changes.push({ kind: 'send', id: randomId(), key: randomId(), lostAt: createdAt, ...deletion })
     }

@@ -6,7 +6,7 @@ import { meaningOf } from '../content/meaning.js'
 import { uploadsIn } from '../files/ref.js'
 import type { Sending } from '../model/changes.js'
 import type { Entries } from '../receive/entries.js'
-import { deleteIfAllowed, type Erasures } from '../receive/erasures.js'
+import { deleteIfAllowed, deletePurged, type Erasures } from '../receive/erasures.js'
 import type { Joiner } from '../receive/joiner.js'
 import type { Log } from '../receive/log.js'
 import { putNotice } from '../receive/putnotice.js'
@@ -129,6 +129,8 @@ export class Submitter {
     // Erase first. A restore that brings the messages back then also loses the deletion, and the device detects that.
     if (erases.length > 0) await this.erasures.erase(erases).catch(unlessRepeated)
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
+    if (sending.purges)
+      await this.context.wait(device => deletePurged(device.api, this.context.messages, sending)).catch(unlessRepeated)
     await this.context.wait(device => device.api.session.accessToken())
     if (deletes !== undefined) await this.stamps.ensureStored(deletes)
     if (timer) await putNotice(this.context, this.state.id, { kind: 'timer', ...timer }).catch(unlessRepeated)

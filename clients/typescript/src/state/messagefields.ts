@@ -60,8 +60,11 @@ export interface Trail {
   joins?: readonly Join[]
 }
 
-/** `by` is missing if an admin has sent the deletion. */
-export type Deletion = { target: number; by?: string }
+/**
+ * `by` is missing if an admin has sent the deletion. A link has no times, so a purge counts for the messages that its
+ * account has sent before `epoch`.
+ */
+export type Deletion = { target: number; by?: string } | { prefix: string; epoch: number }
 
 export interface Timer extends Setting {
   by: string

@@ -3,12 +3,13 @@ import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
-import type { Change } from '../model/changes.js'
+import type { Change, Intent } from '../model/changes.js'
 import { noteFailure } from './failed.js'
-import { patchQueue, type Patch } from './patch.js'
+import { lazily, patchQueue, type Patch } from './patch.js'
 import { hasUnsentFiles, Renamer, type Rename } from './renames.js'
 import type { Outgoing, Queued, Snapshot } from './snapshot.js'
 import type { State } from './state.js'
+import { afterStep, proceed, purgedUntil } from './steps.js'
 
 const MAX_QUEUED = 100
 const MAX_FINISHED = 200
@@ -77,7 +78,7 @@ export class Outbox {
         const entry = renamer.update({
           ...change,
           key: randomId(),
-          asOf,
+          ...(asOf && { asOf }),
           ...(change.kind === 'send' && { queuedAt: this.state.now(), shareable: this.state.current.info.history }),
         })
         await this.state.update(
@@ -95,8 +96,8 @@ export class Outbox {
   }
 
   /** Queues a failed message again. It keeps its content, and so the id that other messages refer to. */
-  retry({ id, data, typed }: Outgoing): Promise<Ticket> {
-    return this.queue({ kind: 'send', id: randomId(), data, typed }, id)
+  retry({ id, data, typed, next, messageId, supersedes }: Outgoing): Promise<Ticket> {
+    return this.queue({ kind: 'send', id: randomId(), data, typed, next, messageId, supersedes }, id)
   }
 
   /** Removes a failed message, or without one, all of them. */
@@ -137,7 +138,7 @@ export class Outbox {
       await this.#dropReferences(message)
       const isPending = pending?.completes === key || message.canceled === true
       const marked = this.state.current.outbox.map(c => (c === message ? { ...c, canceled: true as const } : c))
-      await (isPending ? this.state.update(patchQueue({ outbox: marked })) : this.finish(message))
+      await (isPending ? this.state.update(patchQueue({ outbox: marked })) : this.#end(message))
       this.onQueued()
       return !isPending && trail?.attempt?.key !== key && message.mayRepeatSince === undefined
     })
@@ -146,7 +147,7 @@ export class Outbox {
   /** Finishes a message without sending it, and its edits and reactions too. */
   async drop(message: Outgoing): Promise<void> {
     await this.#dropReferences(message)
-    await this.finish(message)
+    await this.#end(message)
   }
 
   async #dropReferences(message: Outgoing): Promise<void> {
@@ -202,9 +203,35 @@ export class Outbox {
     return outcome
   }
 
-  /** Removes a change, in the same write as `patch`. Reports whether a caller was waiting. */
+  /** Replaces a change with the steps that carry it out. Its later steps follow them. */
+  async expand(change: Queued, steps: Intent[]): Promise<void> {
+    const [first, ...rest] = [...steps, ...(change.next ?? [])]
+    await (first ? this.state.update(proceed(this.state.current, change, [first, ...rest])) : this.#end(change))
+  }
+
+  /**
+   * Ends a step, in the same write as `patch`. The change goes on with its next step, or else leaves the outbox.
+   * Returns false if it has ended while no caller was waiting.
+   */
   async finish(known: Queued, patch: Patch = [], refusal?: CatbirdError): Promise<boolean> {
-    const change = this.find(known.key) ?? known // The change may have been revised.
+    const found = this.find(known.key) ?? known // The change may have been revised.
+    if (found.lostAt) return this.#end(found, patch, refusal)
+    const { change, error } = afterStep(found, refusal)
+    const [first, ...rest] = change.next ?? []
+    if (error || !first) return this.#end(change, patch, error)
+    // A purge ends at the entry of its removal, so that it spares what the account writes after a return.
+    const now = refusal ? this.state.now() : undefined
+    const stepIn = (current: Snapshot): Intent =>
+      first.kind === 'purge' ? { ...first, until: purgedUntil(current, now), removed: true } : first
+    await this.state.update(
+      patch,
+      lazily(current => proceed(current, change, [stepIn(current), ...rest])),
+    )
+    this.onQueued()
+    return true
+  }
+
+  async #end(change: Queued, patch: Patch = [], refusal?: CatbirdError): Promise<boolean> {
     const { outbox, redo, loss } = this.state.current
     const error = refusal && change.maybeLost ? unknownOutcome(refusal) : refusal
     if (change.lostAt) {
@@ -227,7 +254,8 @@ export class Outbox {
             {
               id: change.id,
               error: error && toData(error),
-              ...('messageId' in change && { messageId: change.messageId }),
+              ...(change.messageId !== undefined && { messageId: change.messageId }),
+              ...(change.leftOut && { leftOut: change.leftOut }),
             },
           ]
     const finished = [...this.state.current.finished, ...outcome].slice(-MAX_FINISHED)

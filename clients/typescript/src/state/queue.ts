@@ -2,7 +2,7 @@
 import type { Loss } from '../mls/header.js'
 import type { Setting } from '../model/changes.js'
 import { lazily, patchQueue, type Patch } from './patch.js'
-import type { Mark, KnownLoss, Pending, Purge, Queued, Snapshot } from './snapshot.js'
+import type { Mark, KnownLoss, Pending, Queued, Snapshot } from './snapshot.js'
 
 /** Makes a request the pending one. */
 export const stage = (pending: Pending) => patchQueue({ pending })
@@ -37,8 +37,9 @@ export function mayBeLost({ outbox, pending, trail }: Snapshot, until = Infinity
   return lazily(current => patchQueue({ outbox: current.outbox.map(mark) }))
 }
 
-export const evicting = ({ outbox }: Snapshot, { key }: Queued, eviction: Queued['eviction']) =>
-  patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, eviction } : change)) })
+/** Stores what a queued change has found out or done so far. */
+export const amend = <Q extends Queued>({ outbox }: Snapshot, { key }: Q, fields: Partial<Q>) =>
+  patchQueue({ outbox: outbox.map(change => (change.key === key ? { ...change, ...fields } : change)) })
 
 /**
  * Records the progress of sendAgain(): with `position`, that version of its first message was sent. Without `position`,
@@ -59,15 +60,6 @@ export function copying({ outbox }: Snapshot, key: string | undefined, position?
 export function repeat({ redo }: Snapshot, changes: Queued[], place: 'first' | 'last'): Patch {
   const others = redo.filter(old => !changes.some(({ key }) => key === old.key))
   return patchQueue({ redo: place === 'first' ? [...changes, ...others] : [...others, ...changes] })
-}
-
-/** A later purge of an account includes the earlier one. */
-export const owePurge = ({ purges = [] }: Snapshot, purge: Purge) =>
-  patchQueue({ purges: [...purges.filter(({ did }) => did !== purge.did), purge] })
-
-export function settlePurge({ purges = [] }: Snapshot, done: Purge): Patch {
-  const rest = purges.filter(purge => purge !== done)
-  return patchQueue({ purges: rest.length > 0 ? rest : undefined })
 }
 
 /** The device has detected that the server has lost entries. */

@@ -3,7 +3,7 @@ import type { Member, Request } from '../api/api.js'
 import type { ErrorData } from '../base/errors.js'
 import type { DeviceKey, Group } from '../mls/engine.js'
 import type { Loss } from '../mls/header.js'
-import type { AsOf, Change, Sending } from '../model/changes.js'
+import type { AsOf, Change, Sending, Tracked } from '../model/changes.js'
 import type { Covered, StoredMessage } from '../model/internal.js'
 import type { ConversationInfo } from '../model/types.js'
 import type { SignedEpoch } from '../protection/bookmark.js'
@@ -18,7 +18,7 @@ import type { Rename } from './renames.js'
 import type { Review, Stamp } from './review.js'
 
 /** `forRejoined` is set if the server has the message, but a device that has rejoined after a restore could not read it. */
-type Resend = { kind: 'resend'; id: string; position: number; forRejoined?: boolean }
+type Resend = Tracked & { kind: 'resend'; position: number; forRejoined?: boolean }
 
 /** A change in the outbox. `key` is random; for a message, it is the id in its header. */
 export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
@@ -41,18 +41,14 @@ export type Queued = ((Change & { allowMissing?: boolean }) | Resend) & {
   shareable?: true
   /** For an addition, the roster's time when the user asked for it, and the accounts that the state had then. */
   asOf?: AsOf
+  /** The accounts that earlier steps could not add. */
+  leftOut?: LeftOut[]
 }
+
+export type LeftOut = { did: string; error: ErrorData }
 
 /** A message that the server does not have. `error` is set once it has failed, and `editOf` if it was an edit. */
 export type Outgoing = Extract<Queued, { kind: 'send' }> & { error?: ErrorData; editOf?: string }
-
-/** The user has asked to delete the messages of `did` when the timeline had this number of `rows`. */
-export interface Purge {
-  did: string
-  rows: number
-  /** Whether the user has also removed the account, which can still write until the removal is done. */
-  removes: boolean
-}
 
 /** A request that the server may or may not have stored. */
 export interface Pending {
@@ -264,15 +260,13 @@ export interface Queue {
   redo: readonly Queued[]
   pending?: Pending
   /** The outcomes of the latest changes. */
-  finished: readonly { id: string; error?: ErrorData; messageId?: string }[]
+  finished: readonly { id: string; error?: ErrorData; messageId?: string; leftOut?: LeftOut[] }[]
   /** The messages of post() that could not be sent, until the user retries or discards them. */
   failed: readonly Outgoing[]
   /** The latest new names of unsent messages and their files, oldest first. */
   renames?: readonly Rename[]
   /** The latest loss that this device has detected, and whether it must still tell the others. */
   loss?: KnownLoss
-  /** The requests to delete all messages of an account. The outbox is too small for their deletions. */
-  purges?: readonly Purge[]
   /** The accounts that this device has added, until it has shared the history with them. */
   owedShare?: string[]
   /** The members for whom this device checks whether a share has given them all the messages that this device has. */

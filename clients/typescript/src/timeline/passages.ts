@@ -4,7 +4,7 @@ import type { Member } from '../api/api.js'
 import { backoff } from '../base/async.js'
 import { hasCode, toError } from '../base/errors.js'
 import type { History } from '../messages/history.js'
-import { MAX_ADDED_AT_ONCE } from '../send/replacement.js'
+import { MAX_ADDED } from '../model/batches.js'
 import { linkState, predecessorOf, successorOf } from '../state/chain.js'
 import type { Item } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
@@ -206,7 +206,7 @@ export class Passages {
   #isFilledAtOnce(history: History): boolean {
     const earlier = history.chain()[1]?.state.stored
     if (!earlier || earlier.outbox.some(({ kind }) => kind === 'replace')) return false
-    return earlier.info.members.length <= MAX_ADDED_AT_ONCE && history.state.stored.info.members.length > 1
+    return earlier.info.members.length <= MAX_ADDED && history.state.stored.info.members.length > 1
   }
 
   /** Returns the record that a successor has yet to take over. */

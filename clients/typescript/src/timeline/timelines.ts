@@ -11,17 +11,15 @@ import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
 import { nextSetting } from '../state/queue.js'
 import { currentName, hasUnsentFiles } from '../state/renames.js'
-import type { Item, Purge } from '../state/snapshot.js'
+import type { Item } from '../state/snapshot.js'
 import { MAX_LEAD_MS } from '../messages/timers.js'
 import { carryOver, eraseRest, isSameAction, notFound, plan } from './actions.js'
 import { Cursors } from './cursors.js'
 import { hideDisproved } from './disproved.js'
-import { toPurge } from './former.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
 import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
-import { MAIN } from '../messages/rows.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
 import { summarizeOffer } from '../catchup/resend.js'
 import { isShared } from '../catchup/share/choose.js'
@@ -81,11 +79,16 @@ export class Timelines {
     return Object.fromEntries(Object.entries(QUERIES).map(([name, query]) => [name, bind(query)])) as Queries
   }
 
-  /** Returns the id of the message. With `named`, the app has chosen `id`, and may use it again. */
-  async post(convoId: string, id: string, message: Composed, named: boolean): Promise<string> {
+  /**
+   * Returns the id of the message. With `named`, the app has chosen `changeId`, and may use it again. With
+   * `supersedes`, it takes the place of that message, unless a queued change already does.
+   */
+  async post(convoId: string, changeId: string, message: Composed, named: boolean, supersedes?: string) {
     const { state } = this.#history(convoId)
     const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
-    await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }) })
+    const id = state.current.outbox.find(other => supersedes && other.supersedes === supersedes)?.id ?? changeId
+    const anew = supersedes !== undefined && { supersedes, messageId, next: [{ kind: 'supersede' as const }] }
+    await this.outboxOf(convoId).add({ kind: 'send', id, ...message, ...(named && { messageId }), ...anew })
     // If an earlier message had this change id, that message was sent instead, so its id is returned.
     return state.current.finished.find(change => change.id === id)?.messageId ?? currentName(state.current, messageId)
   }
@@ -143,16 +146,6 @@ export class Timelines {
       const isClosed = message?.row.edits?.some(edit => edit.queued === undefined)
       return !!(hasReadAll || isClosed || message?.change) && message !== undefined && hasAllSince(history, message)
     })
-  }
-
-  countRows(convoId: string): Promise<number> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => history.rows.count(MAIN))
-  }
-
-  toPurge(convoId: string, purge: Purge): Promise<string[]> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => toPurge(history, purge))
   }
 
   invitees(convoId: string): Promise<string[]> {

@@ -47,10 +47,7 @@ function useOffer(chat: Conversation, entry?: MessageEntry) {
       throw new Error(t('Somebody has just joined. Check who gets it, and try again.'), { cause })
     })
   const postAnew = async () => {
-    for (const id of anew) {
-      await chat.postAnew(id)
-      await chat.skipSendAgain([id])
-    }
+    for (const id of anew) await chat.postAnew(id)
   }
   const note = hasCopies
     ? t('A copy causes no notification.')

@@ -15,7 +15,6 @@ export async function removeMember(
   did: string,
   onConfirmed: () => void,
 ): Promise<void> {
-  const count = chat.info.admins.includes(me.did) ? (await chat.messagesOf(did)).length : 0
   const remove = (deleteMessages = false) => {
     onConfirmed()
     return chat.remove(did, { deleteMessages })
@@ -26,15 +25,9 @@ export async function removeMember(
       ? t('They keep the messages that they have, but receive no new ones.')
       : t('This works only if no admin has been here for a year. An active member then becomes the admin.'),
     action: t('Remove'),
-    instead:
-      count > 0
-        ? [
-            t('Remove, and delete {count, plural, one {their message} other {their # messages}} for everybody', {
-              count,
-            }),
-            () => void remove(true).catch(toast),
-          ]
-        : undefined,
+    instead: chat.info.admins.includes(me.did)
+      ? [t('Remove, and delete all their messages for everybody'), () => void remove(true).catch(toast)]
+      : undefined,
   })
   if (confirmed) await remove()
 }
@@ -46,10 +39,8 @@ export async function deleteMessages(
   did: string,
   onConfirmed: () => void,
 ): Promise<void> {
-  const count = (await chat.messagesOf(did)).length
-  if (count === 0) throw new Error(t('Their messages are deleted already.'))
   const title = t('Delete the messages of {name}?', { name: nameOf(did) })
-  const text = t('{count, plural, one {# message is} other {# messages are}} deleted for everybody.', { count })
+  const text = t('All their messages and reactions are deleted for everybody. You cannot undo this.')
   if (!(await confirm({ title, text, action: t('Delete') }))) return
   onConfirmed()
   await chat.deleteMessagesOf(did)

@@ -160,7 +160,7 @@ export class Organizer extends Writer {
       )
       await actionsFor(page, other).click()
       await page.getByRole('menuitem', { name: 'Remove from group' }).click()
-      await button(page, `Remove, and delete their ${String(spam.length)} messages for everybody`).click()
+      await button(page, 'Remove, and delete all their messages for everybody').click()
       await actionsFor(page, other).waitFor({ state: 'detached' })
       end()
     })

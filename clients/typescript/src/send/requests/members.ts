@@ -48,7 +48,7 @@ export class MemberRequests {
     await serverList.refresh()
     if (!serverList.admins.includes(change.did) || both(serverList.admins, serverList.present).length > 0)
       throw new CatbirdError('NotAuthorized', `only an admin can remove ${change.did}`)
-    await state.update(queue.evicting(state.current, change, 'started'))
+    await state.update(queue.amend(state.current, change, { eviction: 'started' }))
   }
 
   /** Prepares a change of the roles or the profile. Returns false if it has to wait. */
