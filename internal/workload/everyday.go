@@ -45,8 +45,6 @@ func EverydayAccounts(conversations, members int) []string {
 // presence tracks which accounts have the app open. Each opening closes the app that has been open longest.
 type presence struct {
 	convos map[string]*convo // by id; never changes
-	// hasUpdates is false if the server is of release 0.6, and so lacks getUpdates.
-	hasUpdates bool
 
 	mu   sync.Mutex
 	open []*app // oldest first
@@ -66,9 +64,6 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 			e.chat.accounts[did].received[c.ID] = c.ledger.position().seq
 		}
 	}
-	if err := e.probeUpdates(ctx); err != nil {
-		return err
-	}
 	err := e.forEachAccount(ctx, func(ctx context.Context, did string) error {
 		a := e.chat.accounts[did]
 		listed, err := a.as.GetConvos(ctx, pageSize, "")
@@ -87,7 +82,7 @@ func (e *Engine) openFirstApps(ctx context.Context) error {
 	for i, did := range e.cfg.DIDs {
 		a := e.chat.accounts[did]
 		if p.away = append(p.away, a); i%backupsOneIn == 0 {
-			a.backup = &backup{convos: a.toBackUp(p.hasUpdates)}
+			a.backup = &backup{convos: a.toBackUp()}
 		}
 	}
 	e.chat.begin(ctx)

@@ -8,10 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 )
 
 // appConcurrency is how many requests the TypeScript client makes at once in the background.
@@ -45,27 +42,10 @@ func (e *Engine) startApp(ctx context.Context, rng *rand.Rand, a *account) (*app
 
 // requestOpening makes the requests with which the chat app starts, and fetches what the account has missed.
 func (e *Engine) requestOpening(ctx context.Context, p *app) error {
-	hasUpdates := e.chat.presence.hasUpdates
-	if !hasUpdates {
-		if _, err := p.as.GetDeviceDetails(ctx); err != nil {
-			return err
-		}
-	}
 	if err := e.connectApp(ctx, p); err != nil {
 		return err
 	}
-	if hasUpdates {
-		if err := e.fetchUpdates(ctx, p); catbird.NameOf(err) != conversation.MethodNotFound { // a cluster may be upgrading
-			return err
-		}
-	}
-	var requests errgroup.Group
-	requests.Go(func() error { return e.catchUp(ctx, p) })
-	requests.Go(func() error {
-		_, err := p.as.GetDeviceState(ctx)
-		return err
-	})
-	return requests.Wait()
+	return e.fetchUpdates(ctx, p)
 }
 
 // connectApp subscribes, and handles events until the app or the engine is closed.
@@ -105,22 +85,6 @@ func (e *Engine) receiveInApp(p *app, event *catbird.Event) {
 			e.markInApp(p, event.ConvoID, m.Seq)
 		}
 	}
-}
-
-// catchUp lists the conversations, and reads those that have new entries, as the app of release 0.6 does.
-func (e *Engine) catchUp(ctx context.Context, p *app) error {
-	listed, err := p.as.GetConvos(ctx, pageSize, "")
-	if err != nil {
-		return err
-	}
-	var requests errgroup.Group
-	requests.SetLimit(appConcurrency)
-	for _, view := range listed.Conversations {
-		if c, since := e.chat.presence.convos[view.ID], p.account.position(view.ID); c != nil && view.Accepted && view.LastSeq > since {
-			requests.Go(func() error { return e.fetchMissed(ctx, p, c, since, view.MembersTag, nil) })
-		}
-	}
-	return requests.Wait()
 }
 
 // fetchMissed reads a conversation's log to its end, starting with page unless that is nil. The user then opens the

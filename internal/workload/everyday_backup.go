@@ -6,7 +6,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	catbird "catbird/clients/go"
@@ -40,38 +39,33 @@ type backedUp struct {
 // leaveApp updates the account's backup if it has one, as the chat app does when its user leaves, and closes the app.
 func (e *Engine) leaveApp(p *app) {
 	defer p.close()
-	isCurrent := e.chat.presence.hasUpdates
-	if p.account.backup == nil || !isCurrent && rand.IntN(openingsPerSession) > 0 { // release 0.6 backs up once an hour
+	if p.account.backup == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(e.chat.lasting, e.cfg.Timeout)
 	defer cancel()
 	now := time.Now()
 	o := Operation{Op: BackUp, DID: p.as.DID(), Due: now, Sent: now}
-	if o.Err = p.account.backup.update(ctx, p.as, p.account.toBackUp(isCurrent), isCurrent); e.chat.lasting.Err() == nil {
+	if o.Err = p.account.backup.update(ctx, p.as, p.account.toBackUp()); e.chat.lasting.Err() == nil {
 		e.finish(&o)
 	}
 }
 
 // toBackUp returns what the backup of each conversation must have, without its uploads. The app uploads a closing again
-// when the members change. The app of release 0.6 also does so after every new entry.
-func (a *account) toBackUp(keepsClosings bool) map[string]backedUp {
+// when the members change.
+func (a *account) toBackUp() map[string]backedUp {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	convos := make(map[string]backedUp, len(a.received))
 	for id, seq := range a.received {
-		c := backedUp{seq: seq, closing: a.listings[id].membersTag}
-		if !keepsClosings {
-			c.closing = strconv.FormatInt(seq, 10)
-		}
-		convos[id] = c
+		convos[id] = backedUp{seq: seq, closing: a.listings[id].membersTag}
 	}
 	return convos
 }
 
-// update uploads the parts that have changed or that the server lacks, and then the manifest. With packs, the newest
-// parts of all conversations share one upload.
-func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[string]backedUp, packs bool) error {
+// update uploads the parts that have changed or that the server lacks, and then the manifest. The newest parts
+// of all conversations share one upload.
+func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[string]backedUp) error {
 	stored, err := as.GetBackups(ctx, backupID)
 	if err != nil {
 		return err
@@ -89,9 +83,7 @@ func (b *backup) update(ctx context.Context, as *catbird.Caller, convos map[stri
 		isLost := slices.ContainsFunc(c.uploads[:], func(id string) bool {
 			return id != "" && (len(stored.Backups) == 0 || !slices.Contains(stored.Backups[0].Uploads, id))
 		})
-		if isOutdated := isLost || c.seq != known.seq; isOutdated && !packs {
-			c.uploads[0], err = upload(newestBytes)
-		} else if isOutdated && pack == "" {
+		if (isLost || c.seq != known.seq) && pack == "" {
 			pack, err = upload(newestBytes * len(convos))
 		}
 		if err == nil && (isLost || c.closing != known.closing) {

@@ -24,7 +24,7 @@ type pushKeys struct {
 	auth    [16]byte
 }
 
-// pushed is the data of a push. A server of release 0.6 sends only the Notification.
+// pushed is the data of a push.
 type pushed struct {
 	catbird.Notification
 	At         int64    `json:"at"`
@@ -54,7 +54,7 @@ func (e *Engine) subscribeToPush(ctx context.Context, a *account) (err error) {
 	return a.as.PutPushSubscription(ctx, catbird.PushSubscription{
 		Endpoint: e.cfg.PushService + "/" + a.as.DID(), P256DH: encode(k.private.PublicKey().Bytes()), Auth: encode(k.auth[:]),
 		ServerKey: serverKey, URL: "https://chat.example.org/#/c/{convoId}",
-		MaxSize: conversation.MaxPushSize, // release 0.6 ignores it
+		MaxSize: conversation.MaxPushSize,
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 )
 
 // openingsPerSession is how often a daily user opens the app at the peak, during the hour that a session lasts.
@@ -21,20 +20,8 @@ type listing struct {
 	entryAt    time.Time // when the entry with this seq was created
 }
 
-// probeUpdates checks whether the server has getUpdates. If not, the load simulates the app of release 0.6.
-func (e *Engine) probeUpdates(ctx context.Context) error {
-	_, err := e.chat.accounts[e.cfg.DIDs[0]].as.GetUpdates(ctx, catbird.GetUpdates{})
-	if e.chat.presence.hasUpdates = err == nil; catbird.NameOf(err) == conversation.MethodNotFound {
-		return nil
-	}
-	return err
-}
-
 // installApp gives an app the session that it would have kept if the load had run for a long time.
 func (e *Engine) installApp(ctx context.Context, a *account) (err error) {
-	if !e.chat.presence.hasUpdates {
-		return nil
-	}
 	if a.kept, err = e.newSession(a, rand.Int()); err != nil {
 		return err
 	}
@@ -45,7 +32,7 @@ func (e *Engine) installApp(ctx context.Context, a *account) (err error) {
 
 // appSession returns the session with which an app starts. The session has no open connections.
 func (e *Engine) appSession(rng *rand.Rand, a *account) (s session, err error) {
-	if !e.chat.presence.hasUpdates || rng.IntN(openingsPerSession) == 0 {
+	if rng.IntN(openingsPerSession) == 0 {
 		if s, err = e.newSession(a, rng.Int()); err != nil {
 			return s, err
 		}

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// pushesPerSession is how many pushes of release 0.6 the TypeScript client answers with one session.
-	pushesPerSession = 10
 	// pushesPerHour is how many pushes the daily user gets at the peak, during the hour that a session lasts. A run is
 	// shorter than an hour.
 	pushesPerHour = 80
@@ -117,9 +115,6 @@ func (e *Engine) runWorker(ctx context.Context, a *account) {
 // answerPush makes the requests that a worker needs to show a message and to check its other notifications. It skips a
 // request if the push has the answer.
 func (e *Engine) answerPush(ctx context.Context, a *account, p *pushed) error {
-	if p.At == 0 {
-		return e.answerBarePush(ctx, a, p.ConvoID)
-	}
 	w := &a.worker
 	w.pushes++
 	position := max(a.position(p.ConvoID), w.checkpoints[p.ConvoID])
@@ -160,22 +155,6 @@ func (e *Engine) continuesFrom(position int64, p *pushed) bool {
 		first.Epoch--
 	}
 	return c.ledger.epochStart(first.Epoch) <= position
-}
-
-// answerBarePush does what the worker of release 0.6 did: it reads what the conversation has received since the app
-// last ran, and asks about the other notifications.
-func (e *Engine) answerBarePush(ctx context.Context, a *account, convo string) error {
-	w := &a.worker
-	if w.pushes%pushesPerSession == 0 {
-		if err := e.renewWorker(ctx, a); err != nil {
-			return err
-		}
-	}
-	w.pushes++
-	if err := peek(ctx, w.as, convo, a.position(convo)); err != nil || len(w.shown) == 0 {
-		return err
-	}
-	return w.closeOutdated(ctx)
 }
 
 // renewWorker gives a worker a new session.

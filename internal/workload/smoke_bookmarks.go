@@ -19,7 +19,7 @@ func (s *script) readPublicState(ctx context.Context) error {
 	return checkEqual("error", catbird.NameOf(err), conversation.PublicStateNotFound)
 }
 
-// storeBookmark stores a bookmark and reads it back. The step is optional, because older token files and servers lack
+// storeBookmark stores a bookmark and reads it back. The step is optional, because older token files lack
 // these methods.
 func (s *script) storeBookmark(ctx context.Context) error {
 	var got catbird.Bookmark

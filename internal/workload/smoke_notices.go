@@ -10,7 +10,7 @@ import (
 	"catbird/conversation"
 )
 
-// storeNotice stores a notice and reads it back. The step is optional, because older token files and servers lack these
+// storeNotice stores a notice and reads it back. The step is optional, because older token files lack these
 // methods.
 func (s *script) storeNotice(ctx context.Context) error {
 	const kind = string(conversation.NoticeDeletion)

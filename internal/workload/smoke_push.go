@@ -13,7 +13,7 @@ import (
 	"catbird/conversation"
 )
 
-// mute mutes and unmutes the conversation. The step is optional, because older token files and servers lack these
+// mute mutes and unmutes the conversation. The step is optional, because older token files lack these
 // methods.
 func (s *script) mute(ctx context.Context) error {
 	err := s.alice.MuteConvo(ctx, s.id)

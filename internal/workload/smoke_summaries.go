@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	catbird "catbird/clients/go"
-	"catbird/conversation"
 )
 
 func (s *script) readSummaries(ctx context.Context) error {
@@ -21,8 +20,7 @@ func (s *script) readSummaries(ctx context.Context) error {
 
 func (s *script) readUpdates(ctx context.Context) error {
 	updates, err := s.bob.GetUpdates(ctx, catbird.GetUpdates{Known: []catbird.KnownConvo{{ConvoID: "0", LastSeq: 1}}})
-	// Release 0.6 lacks getUpdates.
-	if errors.Is(err, errMissingToken) || catbird.NameOf(err) == conversation.MethodNotFound {
+	if errors.Is(err, errMissingToken) { // older token files lack it
 		return fmt.Errorf("%w: %w", errOptional, err)
 	}
 	return cmp.Or(err, checkEqual("unlisted conversations", len(updates.Unlisted), 1), checkEqual("the state of bob's device", updates.DeviceState != nil, true))

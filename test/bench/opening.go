@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -24,8 +23,12 @@ const (
 )
 
 // openingWithNews measures how long an account takes to fetch one new message in each of its conversations, with the
-// default rate limit. The baseline makes the requests of release 0.6, at the server of Base if that is set.
+// default rate limit. It compares that time with the last release.
 func (s *suite) openingWithNews(ctx context.Context) ([]result, error) {
+	release, baseDir, err := s.baseline(ctx)
+	if err != nil {
+		return nil, err
+	}
 	postgres, err := servers.StartPostgresWith("fsync=off")
 	if err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
@@ -39,15 +42,15 @@ func (s *suite) openingWithNews(ctx context.Context) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	ours, err := s.timeOpening(ctx, postgres.URL(), "", known, fetchWithUpdates)
+	ours, err := s.timeOpening(ctx, postgres.URL(), "", known)
 	if err != nil {
 		return nil, err
 	}
-	base, err := s.timeOpening(ctx, postgres.URL(), s.baseDir, known, fetchOneByOne)
+	base, err := s.timeOpening(ctx, postgres.URL(), baseDir, known)
 	ratio := ours.Seconds() / base.Seconds()
 	return []result{{
 		Name: "time to fetch the news of 2,000 conversations", Catbird: ours.Round(time.Millisecond).String(), Baseline: base.Round(time.Millisecond).String(),
-		Ratio: ratio, Target: "<= 0.1 x", Valid: true, Missed: ratio > .1, Notes: "baseline: the requests of release 0.6",
+		Ratio: ratio, Target: "<= 1.5 x", Valid: true, Missed: ratio > 1.5, Notes: "baseline: " + release,
 	}}, err
 }
 
@@ -76,11 +79,8 @@ func fillWithNews(ctx context.Context, as *catbird.Caller) ([]catbird.KnownConvo
 	return known, work.Wait()
 }
 
-// fetchNews fetches the new messages of the known conversations, and returns the number of entries received.
-type fetchNews func(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (int, error)
-
-// timeOpening starts the server in dir on the database at url, and returns how long fetch takes there.
-func (s *suite) timeOpening(ctx context.Context, url, dir string, known []catbird.KnownConvo, fetch fetchNews) (_ time.Duration, err error) {
+// timeOpening starts the server in dir on the database at url, and returns how long fetchNews takes there.
+func (s *suite) timeOpening(ctx context.Context, url, dir string, known []catbird.KnownConvo) (_ time.Duration, err error) {
 	node, stop, err := s.startServer(ctx, url, dir, rateLimit())
 	if err != nil {
 		return 0, err
@@ -92,14 +92,15 @@ func (s *suite) timeOpening(ctx context.Context, url, dir string, known []catbir
 	}
 	defer api.Close()
 	start := time.Now()
-	entries, err := fetch(ctx, api.As(openingReader), known)
+	entries, err := fetchNews(ctx, api.As(openingReader), known)
 	if want := 2 * len(known); err == nil && entries != want { // each page repeats the last known entry
 		err = fmt.Errorf("received %d entries, want %d", entries, want)
 	}
 	return time.Since(start), err
 }
 
-func fetchWithUpdates(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (entries int, err error) {
+// fetchNews fetches the new messages of the known conversations, and returns the number of entries received.
+func fetchNews(ctx context.Context, as *catbird.Caller, known []catbird.KnownConvo) (entries int, err error) {
 	for cursor := ""; ; {
 		in := catbird.GetUpdates{Cursor: cursor, Known: slices.DeleteFunc(slices.Clone(known), func(k catbird.KnownConvo) bool { return k.ConvoID <= cursor })}
 		if len(in.Known) > openingPage {
@@ -111,27 +112,6 @@ func fetchWithUpdates(ctx context.Context, as *catbird.Caller, known []catbird.K
 		}
 		if cursor = page.Cursor; err != nil || cursor == "" {
 			return entries, err
-		}
-	}
-}
-
-func fetchOneByOne(ctx context.Context, as *catbird.Caller, _ []catbird.KnownConvo) (int, error) {
-	var entries atomic.Int64
-	var work errgroup.Group
-	work.SetLimit(4)
-	for cursor := ""; ; {
-		listed, err := as.GetConvos(ctx, 100, cursor)
-		for i := range listed.Conversations {
-			in := catbird.GetMessages{ConvoID: listed.Conversations[i].ID, SinceSeq: new(int64(0)), KeepUnread: true, Deleted: true}
-			work.Go(func() error {
-				page, err := as.GetMessages(ctx, in)
-				entries.Add(int64(len(page.Messages)))
-				return err
-			})
-		}
-		if cursor = listed.Cursor; err != nil || cursor == "" {
-			err = errors.Join(err, work.Wait())
-			return int(entries.Load()), err
 		}
 	}
 }
