@@ -31,7 +31,7 @@ func (s *Server) openBlobs(ctx context.Context, log *slog.Logger, interval time.
 		s.transfers = newTransfers(dir, max(1, s.cfg.Limits.MaxConnections/4), s.cfg.Server.CORSOrigins)
 	}
 	guard := guardConfig(&s.cfg, store, s.store, log)
-	guard.Interval, guard.Excluded = interval, s.excluded
+	guard.Interval, guard.Excluded, guard.OnOwned = interval, s.excluded, s.wake.expiredFiles.Fire
 	s.files = files.New(guard)
 	s.blobs = s.files
 	return nil

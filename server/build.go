@@ -18,6 +18,8 @@ import (
 	"catbird/persistence/redis"
 	"catbird/router"
 	"catbird/router/admin"
+	"catbird/server/erasure"
+	"catbird/server/rollback"
 	"catbird/server/telemetry"
 )
 
@@ -63,12 +65,14 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if s.cleaner, err = newCleaner(s.store, s.policy().Retention, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
-	s.cleaner.delay = o.CleanupDelay
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
 	if err := s.buildEvictor(); err != nil {
 		return err
 	}
-	s.eraser = s.newEraser()
+	s.eraser = erasure.New(erasure.Config{
+		Store: s.eventStore, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.policy().Retention,
+		Released: s.releaseErased, Logger: s.cleaner.log,
+	})
 	if err := s.buildRecord(o.Store != nil); err != nil {
 		return err
 	}
@@ -80,14 +84,20 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	if err := s.buildModerator(o); err != nil {
+	if err := s.buildModerator(); err != nil {
 		return err
 	}
 	if err := s.buildStorageMonitor(); err != nil {
 		return err
 	}
 	s.diagnosis = newDiagnosis(s, log)
-	s.buildRollback()
+	s.rollback = rollback.New(rollback.Config{
+		Node: s.cfg.Cluster.NodeName, Enabled: bool(s.cfg.Actors.Enable), Store: s.store,
+		Flags: s.cluster.Dispatcher.Flags, SetFlags: s.cluster.SetFlags, Logger: s.log,
+	})
+	if err := s.buildJobs(o); err != nil {
+		return err
+	}
 	node := adminNode{s}
 	s.admin = admin.New(admin.Config{
 		Flags: s.rollback, Actors: node, Cluster: node, Store: store, CheckDatabase: s.checkDatabase, Logger: log,

@@ -3,10 +3,8 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,7 +35,6 @@ const (
 	cleanupSlice    = 400 * time.Millisecond
 	cleanupBehind   = 2 * cleanupInterval
 	cleanupInterval = time.Minute
-	cleanupTimeout  = 30 * time.Second
 )
 
 // cleanupStore deletes expired rows.
@@ -55,7 +52,6 @@ type cleaner struct {
 	removed   *prometheus.CounterVec
 	backlog   prometheus.Gauge
 	batch     int
-	delay     time.Duration // of the first run
 }
 
 func newCleaner(store cleanupStore, messages, commits time.Duration, log *slog.Logger, reg prometheus.Registerer) (*cleaner, error) {
@@ -88,21 +84,26 @@ func newCleaner(store cleanupStore, messages, commits time.Duration, log *slog.L
 	return c, nil
 }
 
-// run deletes expired rows until ctx is done.
-func (c *cleaner) run(ctx context.Context) {
-	wait := c.delay + rand.N(cleanupInterval) // jitter, for nodes that start at the same time
-	for {
-		t := time.NewTimer(wait)
-		select {
-		case <-ctx.Done():
-			t.Stop()
-			return
-		case <-t.C:
-		}
-		start := time.Now()
-		removed := c.deleteBatch(ctx)
-		wait = c.adapt(removed, time.Since(start))
+// step deletes one batch of each kind, and returns the pause before the next.
+func (c *cleaner) step(ctx context.Context) (time.Duration, error) {
+	start := time.Now()
+	removed, err := c.store.DeleteExpired(ctx, c.retention, c.batch)
+	switch {
+	case err != nil:
+		c.runs.WithLabelValues("error").Inc()
+		c.batch = cleanupBatch
+		return cleanupInterval, fmt.Errorf("cleanup failed: %w", err)
+	case removed.Busy:
+		c.runs.WithLabelValues("busy").Inc()
+		removed = persistence.CleanupCounts{} // the node that is working reports the backlog
+	default:
+		c.runs.WithLabelValues("ok").Inc()
 	}
+	c.backlog.Set(removed.Backlog.Seconds())
+	if n := c.count(removed); n > 0 {
+		c.log.Debug("deleted expired rows", "rows", n, "more", removed.More)
+	}
+	return c.adapt(removed, time.Since(start)), nil
 }
 
 // adapt sets the size of the next batch, and returns the pause before it.
@@ -120,35 +121,6 @@ func (c *cleaner) adapt(removed persistence.CleanupCounts, took time.Duration) t
 		return 0
 	}
 	return took
-}
-
-// deleteBatch deletes one batch of each kind and returns the counts, which are empty after an error.
-func (c *cleaner) deleteBatch(ctx context.Context) persistence.CleanupCounts {
-	call, cancel := context.WithTimeout(ctx, cleanupTimeout)
-	defer cancel()
-	removed, err := c.store.DeleteExpired(call, c.retention, c.batch)
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return persistence.CleanupCounts{}
-	case errors.Is(err, persistence.ErrUnavailable):
-		c.runs.WithLabelValues("error").Inc()
-		c.log.Debug("cleanup postponed: the database is unreachable", "error", err)
-		return persistence.CleanupCounts{}
-	case err != nil:
-		c.runs.WithLabelValues("error").Inc()
-		c.log.Warn("cleanup failed", "error", err)
-		return persistence.CleanupCounts{}
-	case removed.Busy:
-		c.runs.WithLabelValues("busy").Inc()
-		c.backlog.Set(0) // the node that is working reports it
-		return persistence.CleanupCounts{}
-	}
-	c.runs.WithLabelValues("ok").Inc()
-	c.backlog.Set(removed.Backlog.Seconds())
-	if n := c.count(removed); n > 0 {
-		c.log.Debug("deleted expired rows", "rows", n, "more", removed.More)
-	}
-	return removed
 }
 
 func (c *cleaner) count(r persistence.CleanupCounts) (total int64) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,12 +18,11 @@ const (
 	// fileRetry is the time after which the bytes of an expired upload are deleted again, in case a node
 	// has failed or a PUT has arrived in between.
 	fileRetry = 10 * time.Minute
-	// filePause is the shortest time between two runs, however many requests delete files.
-	filePause = 200 * time.Millisecond
-	// One node looks for files without a record once a day. Each asks for its turn at least once an hour.
-	sweepPoll     = time.Hour
-	sweepInterval = 24 * time.Hour
-	sweepTimeout  = 6 * time.Hour
+	// fileTimeout limits a batch, so that it ends before another node takes its uploads.
+	fileTimeout = fileRetry / 2
+	// filePause is the time between two full batches.
+	filePause    = 200 * time.Millisecond
+	sweepTimeout = 6 * time.Hour
 )
 
 // fileCleaner deletes the bytes of expired uploads. Every node runs one, and the database gives each of them
@@ -33,47 +30,29 @@ const (
 type fileCleaner struct {
 	store   persistence.Uploads
 	blobs   blob.Store
-	log     *slog.Logger
 	removed prometheus.Counter
-	failed  prometheus.Counter
-	wakeups chan struct{}
 }
 
 func newFileCleaner(store persistence.Uploads, blobs blob.Store, c *cleaner) *fileCleaner {
-	return &fileCleaner{
-		store: store, blobs: blobs, log: c.log, wakeups: make(chan struct{}, 1),
-		removed: c.removed.WithLabelValues("files"), failed: c.runs.WithLabelValues("error"),
-	}
+	return &fileCleaner{store: store, blobs: blobs, removed: c.removed.WithLabelValues("files")}
 }
 
-// wake starts a run soon. It does not block.
-func (c *fileCleaner) wake() {
-	select {
-	case c.wakeups <- struct{}{}:
-	default:
+// ownsFiles reports whether the store for files belongs to the database. Until it does, deletions wait.
+func (s *Server) ownsFiles() bool { return s.fileStatus().State == files.Owned }
+
+// deleteFileBatch deletes the bytes of some expired uploads, and returns the pause before the next batch.
+func (s *Server) deleteFileBatch(ctx context.Context) (time.Duration, error) {
+	more, err := s.fileCleaner.deleteExpired(ctx, s.files.Hold)
+	if more && err == nil {
+		return filePause, nil
 	}
+	return cleanupInterval, err
 }
 
-// run deletes the bytes of expired uploads until ctx is done. Their records wait while the store is not owned.
-func (c *fileCleaner) run(ctx context.Context, guard *files.Guard) {
-	for awaitOwned(ctx, guard) {
-		more, err := c.deleteExpired(ctx, guard.Hold)
-		c.report(ctx, err)
-		if !pauseFor(ctx, filePause, nil) || (!more || err != nil) && !pauseFor(ctx, cleanupInterval, c.wakeups) {
-			return
-		}
-	}
-}
-
-// runSweeps deletes files without a record until ctx is done.
-func (c *fileCleaner) runSweeps(ctx context.Context, guard *files.Guard, jobs persistence.Jobs) {
-	for pauseFor(ctx, rand.N(sweepPoll), nil) && awaitOwned(ctx, guard) {
-		taken, err := jobs.TakeTurn(ctx, "sweep files", sweepInterval)
-		if taken {
-			_, err = c.sweep(ctx, guard, 0)
-		}
-		c.report(ctx, err)
-	}
+// sweepFiles deletes files without a record, unless there are too many.
+func (s *Server) sweepFiles(ctx context.Context) error {
+	_, err := s.fileCleaner.sweep(ctx, s.files, 0)
+	return err
 }
 
 func (c *fileCleaner) sweep(ctx context.Context, guard *files.Guard, confirmed int64) (files.Sweep, error) {
@@ -84,50 +63,12 @@ func (c *fileCleaner) sweep(ctx context.Context, guard *files.Guard, confirmed i
 	return result, err
 }
 
-// awaitOwned waits until the store belongs to the database. It returns false if ctx is done first.
-func awaitOwned(ctx context.Context, guard *files.Guard) bool {
-	for {
-		changed := guard.Changed()
-		if guard.Status().State == files.Owned {
-			return true
-		}
-		select {
-		case <-ctx.Done():
-			return false
-		case <-changed:
-		}
-	}
-}
-
-// pauseFor waits for d or for a wakeup. It returns false if ctx is done first.
-func pauseFor(ctx context.Context, d time.Duration, wakeups <-chan struct{}) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-wakeups:
-	case <-time.After(d):
-	}
-	return true
-}
-
-func (c *fileCleaner) report(ctx context.Context, err error) {
-	if err == nil || ctx.Err() != nil {
-		return
-	}
-	c.failed.Inc()
-	level := slog.LevelWarn
-	if errors.Is(err, persistence.ErrUnavailable) {
-		level = slog.LevelDebug
-	}
-	c.log.Log(ctx, level, "cleanup of files failed", "error", err)
-}
-
 // holdFunc is [files.Guard.Hold].
 type holdFunc func(context.Context, []persistence.ExpiredUpload) (due []persistence.ExpiredUpload, err error)
 
 // deleteExpired deletes one batch. A record goes only after its bytes, and only if they cannot arrive again.
 func (c *fileCleaner) deleteExpired(ctx context.Context, hold holdFunc) (more bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, fileRetry/2)
+	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
 	uploads, err := c.store.TakeExpiredUploads(ctx, fileRetry, fileBatch)
 	if err != nil {

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,20 +59,13 @@ func TestCleanupPauses(t *testing.T) {
 			}
 		}}
 		c := newTestCleaner(t, f)
-		ctx, cancel := context.WithTimeout(t.Context(), 6*cleanupInterval)
-		defer cancel()
-		start := time.Now()
-		c.run(ctx)
-		if first := f.calls[0].Sub(start); first >= cleanupInterval {
-			t.Errorf("the first batch was deleted after %v, want less than %v", first, cleanupInterval)
-		}
-		want := []time.Duration{2 * took, 2 * took, cleanupInterval, cleanupInterval, cleanupInterval}
-		for i, d := range want {
-			if got := f.calls[i+1].Sub(f.calls[i]); got != d {
-				t.Errorf("pause %d was %v, want %v", i+1, got, d)
+		for i, want := range []time.Duration{took, took, cleanupInterval, cleanupInterval, cleanupInterval, cleanupInterval} {
+			// The runbook searches the log for this text.
+			if pause, err := c.step(t.Context()); pause != want || (i >= 4) != strings.HasPrefix(fmt.Sprint(err), "cleanup failed") {
+				t.Errorf("batch %d: got the pause %v and the error %v, want %v", i+1, pause, err, want)
 			}
 		}
-		for outcome, n := range map[string]float64{"ok": 3, "busy": 1} {
+		for outcome, n := range map[string]float64{"ok": 3, "busy": 1, "error": 2} {
 			if got := testutil.ToFloat64(c.runs.WithLabelValues(outcome)); got != n {
 				t.Errorf("%v batches with outcome %s, want %v", got, outcome, n)
 			}
@@ -85,7 +80,6 @@ func TestCleanupPauses(t *testing.T) {
 func TestCleanupAdaptsToTheBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rows, perRow = 1_000_000, 50 * time.Microsecond
-		ctx, cancel := context.WithCancel(t.Context())
 		f := &fakeCleanupStore{}
 		c := newTestCleaner(t, f)
 		left, largest, backlog := rows, 0, 0.0
@@ -94,12 +88,19 @@ func TestCleanupAdaptsToTheBacklog(t *testing.T) {
 			ctxwait.Sleep(t.Context(), time.Duration(n)*perRow)
 			largest, backlog = max(largest, n), testutil.ToFloat64(c.backlog)
 			if left -= n; left == 0 {
-				cancel()
 				return persistence.CleanupCounts{Messages: int64(n)}, nil
 			}
 			return persistence.CleanupCounts{Messages: int64(n), More: true, Backlog: time.Hour}, nil
 		}
-		c.run(ctx)
+		for left > 0 {
+			pause, err := c.step(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if left > 0 {
+				ctxwait.Sleep(t.Context(), pause)
+			}
+		}
 		if took := time.Since(f.calls[0]); took != rows*perRow {
 			t.Errorf("the cleanup took %v, want %v", took, rows*perRow)
 		}
@@ -114,20 +115,10 @@ func TestCleanupAdaptsToTheBacklog(t *testing.T) {
 
 func TestCleanupRetention(t *testing.T) {
 	f := &fakeCleanupStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{}, nil }}
-	newTestCleaner(t, f).deleteBatch(t.Context())
+	if _, err := newTestCleaner(t, f).step(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	if f.retention.Commits != time.Hour || f.retention.Requests < 24*time.Hour || f.retention.Welcomes == 0 || f.retention.PendingWelcomes != 200*24*time.Hour || f.retention.Sessions == 0 {
 		t.Errorf("retention = %+v", f.retention)
 	}
-}
-
-func TestCleanupStopsWhenCanceled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := &fakeCleanupStore{respond: func(int) (persistence.CleanupCounts, error) { return persistence.CleanupCounts{More: true}, nil }}
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		c := newTestCleaner(t, f)
-		go func() { c.run(ctx); close(done) }()
-		cancel()
-		<-done
-	})
 }

@@ -94,6 +94,9 @@ func (d *diagnosis) Settings() map[string]string {
 	return shown
 }
 
+// Jobs implements [admin.Diagnosis].
+func (d *diagnosis) Jobs() []admin.Job { return d.node.jobs.List() }
+
 // LogLevel implements [admin.Diagnosis].
 func (d *diagnosis) LogLevel() admin.LogLevel {
 	if d.levels == nil {

@@ -87,7 +87,7 @@ func (a adminFiles) Take(ctx context.Context, force bool) error {
 		return err
 	}
 	_, err := a.s.files.Take(ctx, force)
-	a.s.fileCleaner.wake()
+	a.s.wake.expiredFiles.Fire()
 	if err == nil {
 		a.s.record.Sync(ctx, recordLoadTimeout)
 	}

@@ -81,7 +81,7 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 		Quotas:           s.moderator.quotas,
 		Traffic:          &s.diagnosis.counter,
 		Files: router.Files{
-			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.fileCleaner.wake,
+			Store: s.blobs, MaxBytes: s.cfg.Attachments.MaxUploadBytes, Quota: s.cfg.Attachments.QuotaBytes, Deleted: s.wake.expiredFiles.Fire,
 			Ready: s.files.AllowUpload, BackupQuota: s.cfg.Attachments.HistoryQuotaBytes,
 			Total: s.cfg.Attachments.TotalBytes, CheckRoom: s.checkUpload,
 		},

@@ -27,6 +27,7 @@ var metricSections = []metricSection{
 	{"Client requests", "http_|auth_token|delivery_|replay_"},
 	{"Actors", "actor_|journal_"},
 	{"Database", "db_pool_|integrity_|file_store_|storage_|restore_|housekeeping_"},
+	{"Background jobs", "background_job_"},
 	{"Node", "node_|session_|handoff_|catbird_"},
 	{"Events", "events_"},
 	{"Web Push", "web_push_"},

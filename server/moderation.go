@@ -1,13 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
-	"time"
 
 	"github.com/bluesky-social/indigo/atproto/syntax"
 
@@ -27,7 +24,6 @@ var errNoLookups = errors.New("a node with DEV_TOKENS looks up no accounts")
 // moderator holds the parts of a node that apply bans and quotas, and deliver reports.
 type moderator struct {
 	store    Store
-	interval time.Duration
 	log      *slog.Logger
 	gate     *moderation.Gate
 	quotas   *moderation.Quotas
@@ -35,13 +31,13 @@ type moderator struct {
 	resolver *auth.DIDResolver // nil with DEV_TOKENS
 }
 
-func (s *Server) buildModerator(o Options) error {
+func (s *Server) buildModerator() error {
 	c := s.cfg.Moderation
 	allowed, err := c.Allowed()
 	if err != nil {
 		return err
 	}
-	m := &moderator{store: s.store, interval: cmp.Or(o.ModerationInterval, moderation.Interval), log: s.log}
+	m := &moderator{store: s.store, log: s.log}
 	policy := moderation.Policy{Private: c.IsPrivate(), Allowed: allowed, Contact: c.OperatorContact()}
 	m.gate = moderation.NewGate(recordingStore{s.store, s.record}, policy, func() { s.events.EndRefused(m.gate.Check) })
 	m.gate.Restore = s.record.Compare
@@ -54,6 +50,10 @@ func (s *Server) buildModerator(o Options) error {
 		if m.webhook, err = push.NewWebhook(c.WebhookURL.Reveal(), c.WebhookSecret.Reveal()); err != nil {
 			return fmt.Errorf("REPORT_WEBHOOK_SECRET: %w", err)
 		}
+		s.hooks.Add("report webhook", 0, func(context.Context) error {
+			m.webhook.Close()
+			return nil
+		})
 	}
 	s.moderator = m
 	return nil
@@ -114,19 +114,6 @@ func (m *moderator) findHandle(ctx context.Context, did string) (string, error) 
 	return m.resolver.FindHandle(ctx, did)
 }
 
-// run does the background work until ctx is done. Each kind has its own goroutine, so that a slow
-// count or webhook delays no ban.
-func (m *moderator) run(ctx context.Context) {
-	var running sync.WaitGroup
-	repeat := func(interval time.Duration, name string, work func(context.Context) error) {
-		running.Go(func() { moderation.Repeat(ctx, interval, m.log, name, work) })
-	}
-	repeat(m.interval, "read bans", m.gate.Refresh)
-	repeat(m.interval, "update quotas", m.quotas.Update)
-	repeat(cleanupInterval, "delete old reports", func(ctx context.Context) error { return moderation.DeleteOldReports(ctx, m.store) })
-	if m.webhook != nil {
-		defer m.webhook.Close()
-		repeat(m.interval, "deliver reports", moderation.Courier{Store: m.store, Post: m.webhook.Post, Retry: reportRetryRounds * m.interval}.Deliver)
-	}
-	running.Wait()
+func (m *moderator) deleteOldReports(ctx context.Context) error {
+	return moderation.DeleteOldReports(ctx, m.store)
 }

@@ -6,20 +6,14 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/events/push"
 	"catbird/events/push/webpush"
-	"catbird/internal/ctxwait"
 	"catbird/router"
 	"catbird/router/auth"
 )
-
-// subscriptionPoll is how often a node looks for the first subscription. It is below the time that a
-// message waits for its notification.
-const subscriptionPoll = 3 * time.Second
 
 // pushState is a node's push notifications.
 type pushState struct {
@@ -121,25 +115,9 @@ func (s *Server) beginPush(ctx context.Context) {
 	if s.cfg.Push.URL != "" {
 		s.beginPushRecovery(ctx)
 	}
-	if s.cfg.Push.Web {
-		s.lookForSubscriptions(ctx)
-	}
-}
-
-// awaitSubscriptions returns when a device has subscribed at any node.
-func (s *Server) awaitSubscriptions(ctx context.Context) {
-	for bool(s.cfg.Push.Web) && !s.push.subscribed.Load() && ctx.Err() == nil {
-		ctxwait.Sleep(ctx, subscriptionPoll)
-		s.lookForSubscriptions(ctx)
-	}
-}
-
-func (s *Server) lookForSubscriptions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.RequestTimeout)
 	defer cancel()
-	if found, _ := s.store.HasPushSubscriptions(ctx); found { // the health check reports a failing database
-		s.noteSubscription(ctx)
-	}
+	_ = s.readVersions(ctx) // finds the first subscription; after a failure, the job tries again
 }
 
 func (s *Server) noteSubscription(ctx context.Context) {

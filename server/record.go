@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"catbird/internal/ctxwait"
 	"catbird/persistence"
 	"catbird/persistence/blob"
 	"catbird/persistence/postgres"
@@ -25,6 +24,8 @@ const (
 	recordLoadTimeout = 5 * time.Second
 	recordSaveTimeout = 2 * time.Second
 )
+
+var errExcluded = errors.New("the cluster uses another database")
 
 // buildRecord chooses where the record of bans and erasures is kept. It uses DATA_DIR if that is writable, and also the
 // bucket if there is one. If it can use neither, it uses Redis.
@@ -60,7 +61,7 @@ func (s *Server) buildRecord(sharedStore bool) error {
 	s.recorded = len(places) > 0
 	s.record = decisions.New(decisions.Config{
 		Store: s.store, Places: places, Tenure: tenure, Embedded: s.cfg.Embedded(), Optional: sharedStore,
-		Changed: s.eraser.Wake, Excluded: s.excluded, Logger: s.log,
+		Changed: s.decisionsChanged, Excluded: s.excluded, Logger: s.log,
 	})
 	return nil
 }
@@ -71,21 +72,24 @@ func (s *Server) excluded() bool { return !s.cluster.Admitted() }
 // loadBans reads the record and the bans, so that the node serves no request without them. It runs after the node's
 // admission, because a node with the wrong database must not mix its decisions with those of the cluster.
 func (s *Server) loadBans(ctx context.Context) error {
-	for wait, limit := minBackoff, recordLoadTimeout; ; wait = min(2*wait, maxBackoff) {
-		if !s.excluded() {
-			s.record.Sync(ctx, limit)
-			limit = min(2*limit, time.Minute) // for a large record in a slow bucket
-			err := cmp.Or(s.record.CheckLoaded(ctx), s.moderator.keepPrivate(ctx, s.cfg.Moderation), s.moderator.gate.Refresh(ctx))
-			if s.recordUnread.Store(errors.Is(err, decisions.ErrUnread)); err != nil {
-				s.log.Warn("cannot read the bans: trying again", "wait", wait, "error", err)
-			} else if !s.excluded() {
-				return nil
-			}
+	limit := recordLoadTimeout
+	return retry(ctx, func() error {
+		if s.excluded() {
+			return errExcluded
 		}
-		if !ctxwait.Sleep(ctx, wait) {
-			return context.Cause(ctx)
+		s.record.Sync(ctx, limit)
+		limit = min(2*limit, time.Minute) // for a large record in a slow bucket
+		err := cmp.Or(s.record.CheckLoaded(ctx), s.moderator.keepPrivate(ctx, s.cfg.Moderation), s.moderator.gate.Refresh(ctx))
+		s.recordUnread.Store(errors.Is(err, decisions.ErrUnread))
+		if err == nil && s.excluded() {
+			return errExcluded
 		}
-	}
+		return err
+	}, func(err error, wait time.Duration) {
+		if !errors.Is(err, errExcluded) { // the cluster logs that
+			s.log.Warn("cannot read the bans: trying again", "wait", wait, "error", err)
+		}
+	})
 }
 
 // adminDecisions gives the admin API access to the decisions of other databases.
@@ -126,8 +130,20 @@ func (s *Server) withReserve(p decisions.Place) decisions.Place {
 
 // erasureRequested starts an erasure that the database has stored, and records it.
 func (s *Server) erasureRequested() {
-	s.eraser.Wake()
+	s.wake.erasures.Fire()
 	s.record.Sync(context.Background(), recordSaveTimeout)
+}
+
+// releaseErased deletes what an erasure leaves outside the database. The key in Redis also expires by
+// itself within minutes, so an outage of Redis does not delay the erasure.
+func (s *Server) releaseErased(ctx context.Context, account string) {
+	s.wake.expiredFiles.Fire()
+	if s.redis == nil || account == "" {
+		return
+	}
+	if err := (redis.UsedTokens{Client: s.redis, Label: s.cfg.Cluster.Label}).Forget(ctx, account); err != nil {
+		s.log.Debug("the count of an erased account's tokens stays until it expires", "error", err)
+	}
 }
 
 // recordingStore adds each change of the bans or the allowed accounts to the record of bans and erasures before the

@@ -22,29 +22,16 @@ const (
 	filesAreGone     = "most files that the database lists are missing: check S3_BUCKET and DATA_DIR, and run catbird-server import-files"
 )
 
-// sampleFiles notices that a restore or a move has left the files behind, until ctx is done.
-func (s *Server) sampleFiles(ctx context.Context) {
-	for {
-		interval := sampleInterval
-		if s.sample(ctx); s.filesGone.Load() {
-			interval = resampleInterval
-		}
-		if !pauseFor(ctx, interval, nil) {
-			return
-		}
-	}
-}
-
-func (s *Server) sample(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, sampleInterval)
-	defer cancel()
+// sampleFiles notices that a restore or a move has left the files behind. It returns the pause before the next sample.
+func (s *Server) sampleFiles(ctx context.Context) (time.Duration, error) {
 	checked, missing, err := filecopy.Sample(ctx, s.store, s.blobs, sampledFiles)
-	if err != nil { // the health check reports an outage of the database or the bucket
-		return
-	}
-	if gone := 2*missing > checked; !s.filesGone.Swap(gone) && gone {
+	if gone := 2*missing > checked; err == nil && !s.filesGone.Swap(gone) && gone {
 		s.log.Error(filesAreGone, "checked", checked, "missing", missing)
 	}
+	if s.filesGone.Load() {
+		return resampleInterval, err
+	}
+	return sampleInterval, err
 }
 
 // restoreKinds are the values of the label kind, in the order of [Server.restoreProblems].
@@ -104,7 +91,7 @@ func (c checkedFiles) Integrity(ctx context.Context, since time.Time) (persisten
 		err = explainFileError(err)
 	}
 	if err == nil && c.node.filesGone.Load() { // so that /health agrees with the check
-		c.node.sample(ctx)
+		_, _ = c.node.sampleFiles(ctx) // after a failure, the job tries again
 	}
 	return found, err
 }

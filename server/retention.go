@@ -8,9 +8,7 @@ import (
 	"catbird/internal/disk"
 	"catbird/persistence"
 	"catbird/persistence/sqlite"
-	"catbird/router/moderation"
 	"catbird/server/eviction"
-	"catbird/server/files"
 )
 
 // withLongRetention returns the store if its default retention is a year, and otherwise nil.
@@ -49,16 +47,10 @@ func (s *Server) buildEvictor() error {
 	return nil
 }
 
-func (s *Server) runEvictor(ctx context.Context) {
-	if s.evictor != nil {
-		moderation.Repeat(ctx, s.moderator.interval, s.log, "evict old messages and files", s.evictor.MakeRoom)
-	}
-}
-
 // deleteExpiredFiles deletes the files of all expired uploads. While the store for files does not belong to this
 // database, it deletes nothing and returns false.
 func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
-	if s.files == nil || s.files.Status().State != files.Owned {
+	if !s.ownsFiles() {
 		return false, nil
 	}
 	for more := true; more && err == nil; {
@@ -70,7 +62,9 @@ func (s *Server) deleteExpiredFiles(ctx context.Context) (ok bool, err error) {
 // checkUpload returns QuotaExceeded if the disk has no room for a file, even after evicting old files.
 func (s *Server) checkUpload(ctx context.Context, u persistence.NewUpload) error {
 	if s.evictor != nil {
-		s.fileCleaner.report(ctx, s.evictor.MakeRoomFor(ctx, u))
+		if err := s.evictor.MakeRoomFor(ctx, u); err != nil && ctx.Err() == nil {
+			s.cleaner.log.Warn("cannot evict files for an upload", "error", err)
+		}
 	}
 	return s.storage.checkUpload(u.Size)
 }

@@ -24,6 +24,7 @@ import (
 	"catbird/server/erasure"
 	"catbird/server/eviction"
 	"catbird/server/files"
+	"catbird/server/jobs"
 	"catbird/server/rollback"
 	"catbird/server/telemetry"
 )
@@ -83,6 +84,8 @@ type Server struct {
 	recorded    bool // the record has a place
 	moderator   *moderator
 	rollback    *rollback.Keeper
+	jobs        *jobs.Runner
+	wake        signals
 	probe       *dbProbe
 	storage     *storageMonitor
 	diagnosis   *diagnosis
@@ -94,7 +97,7 @@ type Server struct {
 	internal *listener
 	site     siteState
 
-	noMessageRecords atomic.Bool // see awaitNoMessageRecords
+	noMessageRecords atomic.Bool // see findMessageRecords
 	recordUnread     atomic.Bool // see loadBans
 	filesGone        atomic.Bool // see sampleFiles
 

@@ -5,16 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v7"
+
+	"catbird/cluster/membership"
 	"catbird/internal/ctxwait"
 	"catbird/persistence/postgres"
-	"catbird/server/rebalance"
 )
 
 const (
@@ -82,25 +83,10 @@ func (s *Server) start(ctx context.Context) error {
 			}
 			return
 		}
-		background.Go(func() { s.awaitNoMessageRecords(run) })
-		background.Go(func() { s.awaitSubscriptions(run) })
-		background.Go(func() { s.moderator.run(run) })
-		background.Go(func() { s.storage.run(run, s.moderator.interval) })
-		if s.files != nil {
-			background.Go(func() { s.files.Run(run) })
-			background.Go(func() { s.fileCleaner.run(run, s.files) })
-			background.Go(func() { s.fileCleaner.runSweeps(run, s.files, s.store) })
+		s.jobs.Run(run)
+		if err := s.rollback.Save(context.WithoutCancel(run)); err != nil {
+			s.log.Warn("the node stops before it has stored the rollback", "error", err)
 		}
-		background.Go(func() { s.rollback.Run(run, s.moderator.interval) })
-		if s.redis != nil {
-			background.Go(func() { rebalance.Run(run, s.events, s.cluster.CompareSubscriptions, s.log) })
-		}
-		background.Go(func() { s.runEvictor(run) })
-		background.Go(func() { s.eraser.Run(run) })
-		background.Go(func() { s.eraser.RunSweeps(run) })
-		background.Go(func() { s.record.Run(run, s.moderator.interval) })
-		background.Go(func() { s.sampleFiles(run) })
-		s.cleaner.run(run)
 	})
 	return nil
 }
@@ -146,29 +132,43 @@ func (s *Server) openPort(ctx context.Context, name, variable, host string, port
 // migrateWithRetry migrates the database. It retries while the database is unreachable, and
 // fails when ctx is done or the database is set up wrongly.
 func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error {
-	wait := minBackoff
-	for attempt := 1; ; attempt++ {
+	attempts := 0
+	err := retry(ctx, func() error {
+		attempts++
 		err := store.Prepare(ctx)
-		if err == nil {
-			log.Info("database ready", "attempts", attempt)
-			return nil
+		if _, ok := errors.AsType[*postgres.SetupError](err); ok {
+			return backoff.Permanent(err)
 		}
-		var setup *postgres.SetupError
-		if errors.As(err, &setup) {
-			return fmt.Errorf("DATABASE_URL: %w", setup)
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		}
-		pause := wait/2 + rand.N(wait/2) // so that nodes do not retry at the same time
-		log.Error("database not ready: trying again", "attempt", attempt, "wait", pause, "error", err)
-		wait = min(2*wait, maxBackoff)
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		}
+		return err
+	}, func(err error, wait time.Duration) {
+		log.Error("database not ready: trying again", "attempt", attempts, "wait", wait, "error", err)
+	})
+	if setup, ok := errors.AsType[*postgres.SetupError](err); ok {
+		return fmt.Errorf("DATABASE_URL: %w", setup)
 	}
+	if err == nil {
+		log.Info("database ready", "attempts", attempts)
+	}
+	return err
+}
+
+// loadRollback applies a rollback that the database or another node has. It retries until ctx is done.
+func (s *Server) loadRollback(ctx context.Context) error {
+	return retry(ctx, func() error {
+		// Ask the other nodes before reading the database. In the other order, a node could store its rollback between
+		// the two steps, and neither step would find it.
+		return s.rollback.Load(ctx, s.peerStatuses(ctx, func(m membership.Member) bool { return !m.ActorsEnabled }))
+	}, func(err error, wait time.Duration) {
+		s.log.Warn("cannot read whether actors were rolled back: trying again", "wait", wait, "error", err)
+	})
+}
+
+// retry repeats a step of the start until it succeeds, its error is permanent, or ctx is done. The pauses are random,
+// so that nodes do not retry at the same time.
+func retry(ctx context.Context, step func() error, failed backoff.Notify) error {
+	// A pause is within a third of its mean, which is three quarters of its limit.
+	pauses := &backoff.ExponentialBackOff{InitialInterval: minBackoff * 3 / 4, MaxInterval: maxBackoff * 3 / 4, Multiplier: 2, RandomizationFactor: 1.0 / 3}
+	_, err := backoff.Retry(ctx, func() (struct{}, error) { return struct{}{}, step() },
+		backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0), backoff.WithNotify(failed))
+	return err
 }

@@ -7,7 +7,6 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -78,21 +77,14 @@ func (s *Server) buildStorageMonitor() error {
 	return nil
 }
 
-// run measures the storage until ctx is done.
-func (m *storageMonitor) run(ctx context.Context, interval time.Duration) {
-	for {
-		limited, cancel := context.WithTimeout(ctx, cleanupTimeout)
-		if stored, err := m.uploads.UploadBytes(limited); err == nil { // the health check reports a failing database
-			m.stored.Store(stored)
-		}
-		cancel()
-		m.check(ctx)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(interval):
-		}
+// measure updates the size of all uploads, and checks the limits.
+func (m *storageMonitor) measure(ctx context.Context) error {
+	stored, err := m.uploads.UploadBytes(ctx)
+	if err == nil {
+		m.stored.Store(stored)
 	}
+	m.check(ctx)
+	return err
 }
 
 // check measures the disk, and returns the problems of all limits.

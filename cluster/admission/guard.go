@@ -18,6 +18,8 @@ import (
 const (
 	// checkInterval is how often a Guard reads the sessions. Changes of the members wake it at once.
 	checkInterval = 100 * time.Millisecond
+	// calmInterval replaces checkInterval while this node is connected, and all members use its database.
+	calmInterval = time.Second
 	// settleTime is how long gossip takes to spread a change. A disagreement is logged after this
 	// time, and a new node is refused.
 	settleTime = time.Second
@@ -108,8 +110,6 @@ func (g *Guard) SetDatabase(id uint64) {
 func (g *Guard) Run(ctx context.Context) {
 	changes, cancel := g.cfg.Members.Subscribe()
 	defer cancel()
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
 	g.mu.Lock()
 	g.running = true
 	g.mu.Unlock()
@@ -119,9 +119,20 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changes:
-		case <-tick.C:
+		case <-time.After(g.interval()):
 		}
 	}
+}
+
+// interval returns how long Run waits for a change of the members. The sessions decide nothing while the members agree.
+func (g *Guard) interval() time.Duration {
+	view := g.cfg.Members.View()
+	own := view.Self().Database
+	differs := func(m membership.Member) bool { return m.Database.ID != own.ID }
+	if g.Admitted() && own.Connected && !slices.ContainsFunc(view.Members(), differs) {
+		return calmInterval
+	}
+	return checkInterval
 }
 
 // Admitted reports whether this node may serve.

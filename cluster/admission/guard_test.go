@@ -39,6 +39,7 @@ type node struct {
 	stop         func()
 	disconnected bool
 	rechecks     atomic.Int64
+	polls        atomic.Int64
 }
 
 func (n *node) View() *membership.View {
@@ -56,6 +57,7 @@ func (n *node) SetDatabase(d membership.Database) {
 }
 
 func (n *node) Trusted() bool {
+	n.polls.Add(1)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return !n.disconnected
@@ -219,7 +221,7 @@ func TestAdmission(t *testing.T) {
 		"a node with the new primary waits for nodes that read from a standby": func(w *world) {
 			w.start(original, "a", "b")
 			w.connect(0, "b")
-			w.wait(checkInterval)
+			w.wait(calmInterval)
 			w.nodes["b"].stop() // b does not receive the following changes, as if gossip were delayed
 			w.wait(0)
 			w.connect(other, "a")
@@ -243,6 +245,19 @@ func TestAdmission(t *testing.T) {
 			w.wait(2 * failoverTime)
 			w.connect(0, "a", "b")
 			w.wantAdmitted("a b")
+		},
+		"a node polls slowly only while the members agree": func(w *world) {
+			polls := func() int64 {
+				before := w.nodes["a"].polls.Load()
+				w.wait(10 * time.Second)
+				return w.nodes["a"].polls.Load() - before
+			}
+			w.start(original, "a", "b")
+			calm := polls()
+			w.start(other, "c")
+			if disputed := polls(); calm > 10 || disputed < 100 {
+				w.t.Errorf("%d polls in ten seconds, and %d during a dispute", calm, disputed)
+			}
 		},
 		"a node starts only after the nodes before 0.6 have left": func(w *world) {
 			w.startRelease("last", "0.6.0", original)

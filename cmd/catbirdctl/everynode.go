@@ -84,7 +84,7 @@ func isTooOld(err error) bool {
 }
 
 func tooOld(m admin.Member) string {
-	return fmt.Sprintf("%s runs version %s, and needs 0.7 for this.", m.Name, m.Version)
+	return fmt.Sprintf("%s runs version %s, which is too old for this.", m.Name, m.Version)
 }
 
 // failures joins the errors of the nodes. A node that is too old or has died does not count as a failure.

@@ -64,6 +64,7 @@ type cli struct {
 
 	Top      topCmd      `cmd:"" help:"Show the busiest conversations and accounts of the cluster, live, with their rates, owners and queues."`
 	Settings settingsCmd `cmd:"" help:"Show the settings that apply on each node now, without secrets."`
+	Jobs     jobsCmd     `cmd:"" help:"List the background jobs of each node, with their last run and its result."`
 	LogLevel logLevelCmd `cmd:"" name:"log-level" help:"Show the log level of each node, or change it for a while."`
 	Debug    debugCmd    `cmd:"" help:"Write an archive for a bug report, with each node's state, settings, metrics and profiles, and without secrets."`
 

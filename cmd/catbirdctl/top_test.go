@@ -143,7 +143,7 @@ func TestOldAndDeadNodesGetALine(t *testing.T) {
 			code, out, stderr := runTool(t, append(c.args, "--node="+node)...)
 			namesDead := node == broken && !slices.Contains(c.args, "--only=old")
 			if all := out + stderr; code != wantCode || !strings.Contains(out, c.want) ||
-				!strings.Contains(all, "old runs version 0.6.0, and needs 0.7 for this.") || strings.Contains(all, "dead: the node at") != namesDead {
+				!strings.Contains(all, "old runs version 0.6.0, which is too old for this.") || strings.Contains(all, "dead: the node at") != namesDead {
 				t.Errorf("%v: exit code %d, want %d; stdout %q, stderr %q", c.args, code, wantCode, out, stderr)
 			}
 		}

@@ -23,10 +23,10 @@ func bansAreListedAndVersioned(_ *testing.T, f *fixture) {
 	expect := func(changed bool, want, what string) {
 		f.t.Helper()
 		equal(f, joinNames(f.listBans("", 10), func(b persistence.Ban) string { return b.Account[len(f.did("")):] + ":" + b.Reason }), want, what)
-		next, err := f.Store.BansVersion(f.ctx)
+		next, err := f.Store.Versions(f.ctx)
 		f.ok(err, "read the version")
-		equal(f, next != version, changed, what+": the version has changed")
-		version = next
+		equal(f, next.Bans != version, changed, what+": the version has changed")
+		version = next.Bans
 	}
 	expect(false, "", "at first")
 	f.ok(f.Store.Ban(f.ctx, lower, "spam"), "ban")

@@ -45,6 +45,9 @@ func decisionsFollowBansAndErasures(t *testing.T, f *fixture) {
 		before := version
 		version, err = f.Store.DecisionsVersion(f.ctx)
 		f.ok(err, what)
+		versions, err := f.Store.Versions(f.ctx)
+		f.ok(err, what)
+		equal(f, versions.Decisions, version, what+": the version among all versions")
 		bans, err := f.Store.ListBans(f.ctx, "", 10)
 		f.ok(err, what)
 		erasure, err := f.Store.FindErasure(f.ctx, account)

@@ -11,6 +11,9 @@ func rollbackEndsForOneNodeOrAll(_ *testing.T, f *fixture) {
 		f.ok(err, "read the rollback")
 		equal(f, got.At.UTC(), at, "the time of the rollback for "+node)
 		equal(f, got.Ended, ended, "the rollback has ended for "+node)
+		v, err := f.Store.Versions(f.ctx)
+		f.ok(err, "read the versions")
+		equal(f, v.Rollback.UTC(), at, "the time of the rollback in the versions")
 	}
 	first := time.Date(2026, 3, 1, 12, 0, 0, 123456000, time.UTC)
 	second := first.Add(-time.Microsecond) // as if it came from a clock that is behind

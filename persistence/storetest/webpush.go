@@ -53,9 +53,9 @@ func (f *fixture) expectTargets(did string, want ...persistence.PushSubscription
 func pushSubscriptions(_ *testing.T, f *fixture) {
 	expectAny := func(want bool) {
 		f.t.Helper()
-		found, err := f.Store.HasPushSubscriptions(f.ctx)
+		v, err := f.Store.Versions(f.ctx)
 		f.ok(err, "look for subscriptions")
-		equal(f, found, want, "there are subscriptions")
+		equal(f, v.PushSubscribed, want, "there are subscriptions")
 	}
 	alice := f.accountWithDevices("alice", "phone")
 	first, second := f.subscription(alice, "phone", "first"), f.subscription(alice, "phone", "second")

@@ -36,7 +36,7 @@ type Config struct {
 	Files Files
 	// Decisions serves the routes for the bans and erasures of other databases.
 	Decisions Decisions
-	// Diagnosis serves the routes for traffic, settings, the log level and profiles.
+	// Diagnosis serves the routes for traffic, settings, jobs, the log level and profiles.
 	Diagnosis Diagnosis
 	// Drain makes the node leave the cluster without stopping it. It does not wait for the handoff, and
 	// may be called any number of times. Without force, it refuses to drain the last ready node.

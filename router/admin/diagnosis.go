@@ -35,6 +35,30 @@ type Readiness struct {
 	Checks map[string]bool `json:"checks"`
 }
 
+// Jobs is the response to GET /jobs.
+type Jobs struct {
+	Jobs []Job `json:"jobs"`
+}
+
+// Job is a background job of a node.
+type Job struct {
+	Name         string  `json:"name"`
+	EverySeconds float64 `json:"everySeconds"`
+	// OnePerCluster is true if only one node runs the job in each interval.
+	OnePerCluster bool `json:"onePerCluster"`
+	Running       bool `json:"running"`
+	// LastRun is nil if no run has ended on this node since it started.
+	LastRun *JobRun `json:"lastRun"`
+}
+
+// JobRun is a run of a [Job] that has ended.
+type JobRun struct {
+	StartedAt time.Time `json:"startedAt"`
+	Seconds   float64   `json:"seconds"`
+	// Error is "" if the run has succeeded.
+	Error string `json:"error,omitempty"`
+}
+
 // Diagnosis examines a running node. Its methods may be called from any goroutine. Errors meant for the operator are of
 // type *conversation.Error.
 type Diagnosis interface {
@@ -42,6 +66,7 @@ type Diagnosis interface {
 	Traffic(ctx context.Context, d time.Duration) (traffic.Report, error)
 	// Settings returns the settings that apply now, without secrets.
 	Settings() map[string]string
+	Jobs() []Job
 	LogLevel() LogLevel
 	// SetLogLevel applies a level for the duration d. With "", it returns to the configured level.
 	SetLogLevel(level string, d time.Duration) error
@@ -54,7 +79,7 @@ type Diagnosis interface {
 }
 
 // diagnosisPaths are the routes that work without the database.
-var diagnosisPaths = []string{"/traffic", "/settings", "/log-level", "/profiles/:name", "/readiness", "/metrics"}
+var diagnosisPaths = []string{"/traffic", "/settings", "/jobs", "/log-level", "/profiles/:name", "/readiness", "/metrics"}
 
 func parseDuration(text string, fallback, limit time.Duration) (time.Duration, error) {
 	if text == "" {
@@ -78,6 +103,10 @@ func (a *API) getTraffic(r *http.Request) (int, any, error) {
 
 func (a *API) getSettings(*http.Request) (int, any, error) {
 	return http.StatusOK, a.cfg.Diagnosis.Settings(), nil
+}
+
+func (a *API) getJobs(*http.Request) (int, any, error) {
+	return http.StatusOK, Jobs{a.cfg.Diagnosis.Jobs()}, nil
 }
 
 func (a *API) getLogLevel(*http.Request) (int, any, error) {
@@ -141,6 +170,11 @@ func (c *Client) Traffic(ctx context.Context, d time.Duration) (r traffic.Report
 // Settings returns the settings that apply on the node now, without secrets.
 func (c *Client) Settings(ctx context.Context) (s map[string]string, err error) {
 	return s, c.do(ctx, http.MethodGet, "/settings", nil, &s)
+}
+
+// Jobs returns the node's background jobs.
+func (c *Client) Jobs(ctx context.Context) (j Jobs, err error) {
+	return j, c.do(ctx, http.MethodGet, "/jobs", nil, &j)
 }
 
 // LogLevel returns the node's log level.

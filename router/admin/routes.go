@@ -58,6 +58,9 @@ func (a *API) newRoutes() http.Handler {
 	a.route(engine, "GET /traffic", a.getTraffic)
 	// The settings that apply now, by name, without secrets.
 	a.route(engine, "GET /settings", a.getSettings)
+	// The node's background `jobs`. Each has a `name`, its usual interval in `everySeconds`, and whether it is `running`
+	// and `onePerCluster`. Its `lastRun` on this node is `null`, or has `startedAt`, `seconds` and, if it failed, `error`.
+	a.route(engine, "GET /jobs", a.getJobs)
 	// The current `level` and the `configured` one. If they differ, `until` is when the configured level returns.
 	a.route(engine, "GET /log-level", a.getLogLevel)
 	// Applies the body's `level` for its `duration` (default `15m`, at most `24h`). An empty `level` restores the

@@ -9,12 +9,15 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"catbird/conversation"
 	"catbird/persistence"
 )
 
 const (
+	// Interval is how soon a node applies a change of the bans, and how often it reads the usage and the undelivered reports.
+	Interval = 5 * time.Second
 	// MaxBans is the number of bans that each node can keep in memory.
 	MaxBans  = 100_000
 	pageSize = 10_000
@@ -100,6 +103,18 @@ func (g *Gate) Admit(ctx context.Context, did string) error {
 // Refresh reads the bans and the allowed accounts if they have changed. It reads the version of each list before the
 // list itself. If a list changes between two pages, the next Refresh therefore reads it again.
 func (g *Gate) Refresh(ctx context.Context) error { return g.refreshAfter(ctx, math.MaxInt64) }
+
+// IsCurrent reports whether the Gate has the lists of these versions, and locks no account out. A lock can end without
+// a change of the versions. IsCurrent does not block, and returns false during a Refresh.
+func (g *Gate) IsCurrent(v persistence.Versions) bool {
+	select {
+	case g.refreshing <- struct{}{}:
+		defer func() { <-g.refreshing }()
+		return g.version == v.Bans && g.allowedVersion == v.Decisions && len(*g.locked.Load()) == 0
+	default:
+		return false
+	}
+}
 
 // refreshAfter is like Refresh, but does nothing if another Refresh has succeeded that began after g.begun was number.
 // It checks that after it has waited for any running Refresh.

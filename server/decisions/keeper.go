@@ -2,10 +2,14 @@ package decisions
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"catbird/persistence"
 )
@@ -15,7 +19,6 @@ const (
 	rereadInterval = 10 * time.Minute
 	// volatileInterval is the same for Redis, which is emptied more often.
 	volatileInterval = 15 * time.Second
-	syncTimeout      = time.Minute
 	// maxErasing is the number of unfinished erasures whose accounts are locked out.
 	maxErasing = 100_000
 )
@@ -216,41 +219,69 @@ func (k *Keeper) setUnapplied(p *place, n int) {
 	p.unapplied = n
 }
 
+// IsCurrent reports whether Compare would change nothing and lock nobody out, if the database has this version.
+func (k *Keeper) IsCurrent(ctx context.Context, version persistence.DecisionsVersion) bool {
+	select {
+	case k.comparing <- struct{}{}:
+	default:
+		return false
+	}
+	k.mu.Lock()
+	current, location := k.version == version && k.settled && len(k.lockedOut()) == 0, k.location
+	k.mu.Unlock()
+	k.comparing.release()
+	if !current || k.cfg.Embedded {
+		return current
+	}
+	at, err := k.cfg.Store.Locate(ctx) // a copy of the database has the same version
+	return err == nil && at == location
+}
+
 // Sync brings all places and the database into agreement, for at most limit. [Keeper.Problems] has its failures.
 func (k *Keeper) Sync(ctx context.Context, limit time.Duration) {
-	var running sync.WaitGroup
-	for _, p := range k.places {
-		running.Go(func() { k.sync(ctx, p, limit) })
-	}
-	running.Wait()
-}
-
-// Run syncs each place after each interval, until ctx is done.
-func (k *Keeper) Run(ctx context.Context, interval time.Duration) {
-	var running sync.WaitGroup
-	for _, p := range k.places {
-		running.Go(func() {
-			for ctx.Err() == nil {
-				k.sync(ctx, p, syncTimeout)
-				select {
-				case <-ctx.Done():
-				case <-time.After(interval):
-				}
-			}
-		})
-	}
-	running.Wait()
-}
-
-func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
-	ctx, cancel := context.WithTimeout(running, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if k.excluded() || p.syncing.acquire(ctx) != nil {
-		return
+	_ = Group{k, k.places}.Sync(ctx)
+}
+
+// Group is some places of a Keeper, which are synced together.
+type Group struct {
+	keeper *Keeper
+	places []*place
+}
+
+// Group returns the places in the bucket, or the others, so that a slow bucket does not delay those.
+func (k *Keeper) Group(inBucket bool) Group {
+	return Group{k, slices.DeleteFunc(slices.Clone(k.places), func(p *place) bool { return p.inBucket != inBucket })}
+}
+
+// IsEmpty reports whether the group has no place.
+func (g Group) IsEmpty() bool { return len(g.places) == 0 }
+
+// IsDue reports whether Sync has work to do, as of the latest [Keeper.Compare].
+func (g Group) IsDue() bool {
+	return !g.keeper.excluded() && slices.ContainsFunc(g.places, g.keeper.isDue)
+}
+
+// Sync brings the places and the database into agreement.
+func (g Group) Sync(ctx context.Context) error {
+	var running errgroup.Group
+	for _, p := range g.places {
+		running.Go(func() error { return g.keeper.sync(ctx, p) })
+	}
+	return running.Wait()
+}
+
+func (k *Keeper) sync(ctx context.Context, p *place) error {
+	if k.excluded() {
+		return nil
+	}
+	if err := p.syncing.acquire(ctx); err != nil {
+		return err
 	}
 	defer p.syncing.release()
-	if _, err := k.Compare(ctx); err != nil || !k.isDue(p) { // the health check reports an outage
-		return
+	if _, err := k.Compare(ctx); err != nil || !k.isDue(p) {
+		return err
 	}
 	revision, err := k.exchange(ctx, p)
 	if err == nil && p.Own() {
@@ -262,13 +293,14 @@ func (k *Keeper) sync(running context.Context, p *place, limit time.Duration) {
 	k.saveLocation(ctx)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if running.Err() != nil {
-		return
+	if errors.Is(ctx.Err(), context.Canceled) { // unlike a timeout, this is no failure of the place
+		return err
 	}
 	if err != nil && p.failure == nil {
 		k.cfg.Logger.Error("cannot keep the record of bans and erasures", "record", p.Name, "error", err)
 	}
 	p.revision, p.synced, p.failure = revision, time.Now(), err
+	return err
 }
 
 func (k *Keeper) isDue(p *place) bool {

@@ -36,8 +36,9 @@ type Place struct {
 	// durable reports whether the place keeps the record through a restart. It is nil if the place always does.
 	durable func(ctx context.Context) (bool, error)
 	// beside adds to the record of brought decisions. It may be nil.
-	beside func(ctx context.Context, more Set) error
-	others *section // nil unless the place has the records of other databases
+	beside   func(ctx context.Context, more Set) error
+	others   *section // nil unless the place has the records of other databases
+	inBucket bool
 	// of returns the place for a tenure. It is nil if the place is the same for all.
 	of func(tenure string) Place
 }
@@ -117,7 +118,9 @@ func InBucket(bucket *files.Guard) []Place {
 		lineage, err := bucket.Lineage(ctx)
 		return lineage.Terms, err
 	}
-	return []Place{ofOthers(name, s, terms), {
+	others := ofOthers(name, s, terms)
+	others.inBucket = true
+	return []Place{others, {
 		Name:   name,
 		Remedy: "if this database replaces the bucket's owner after a restore, run catbirdctl files take",
 		Read:   section{shelf: s, names: terms, named: true}.readInto,
@@ -132,7 +135,8 @@ func InBucket(bucket *files.Guard) []Place {
 			state := bucket.Status().State
 			return state == files.Owned || state == files.Resuming || state == files.Contested
 		},
-		beside: addTo(s, broughtName),
+		beside:   addTo(s, broughtName),
+		inBucket: true,
 		refuses: func() bool {
 			state := bucket.Status().State
 			return state == files.Foreign || state == files.Unusable

@@ -4,29 +4,18 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
+	"catbird/internal/ctxwait"
 	"catbird/persistence"
 )
 
-// One node looks for abandoned conversations about once an hour, more often if the retention is shorter.
-// It pauses between its transactions.
-const (
-	sweepInterval = time.Hour
-	sweepPause    = 20 * time.Millisecond
-)
+// sweepPause is the time between two transactions of a sweep.
+const sweepPause = 20 * time.Millisecond
 
-// RunSweeps deletes conversations that everybody has left, until ctx is done.
-func (e *Eraser) RunSweeps(ctx context.Context) {
-	interval := min(max(cmp.Or(e.cfg.Retention, sweepInterval), pollInterval), sweepInterval)
-	for pause(ctx, interval/2+rand.N(interval/2)) {
-		taken, err := e.cfg.Store.TakeTurn(ctx, "abandoned conversations", interval/2)
-		if taken {
-			err = e.Sweep(ctx)
-		}
-		e.report(ctx, "abandoned conversations", err)
-	}
+// SweepInterval returns how often one node should call Sweep: once an hour, or more often if the retention is shorter.
+func (e *Eraser) SweepInterval() time.Duration {
+	return min(max(cmp.Or(e.cfg.Retention, time.Hour), time.Minute), time.Hour)
 }
 
 // Sweep deletes all conversations whose last member left more than the retention ago. One that cannot be
@@ -44,26 +33,16 @@ func (e *Eraser) Sweep(ctx context.Context) error {
 				failure = fmt.Errorf("delete conversation %s: %w", id, err)
 			}
 		}
-		if after = next; after.Convo == "" || !pause(ctx, sweepPause) {
+		if after = next; after.Convo == "" || !ctxwait.Sleep(ctx, sweepPause) {
 			return cmp.Or(failure, ctx.Err())
 		}
 	}
 }
 
 func (e *Eraser) purge(ctx context.Context, p persistence.Purge) (err error) {
-	for more := true; more && err == nil && pause(ctx, sweepPause); {
+	for more := true; more && err == nil && ctxwait.Sleep(ctx, sweepPause); {
 		more, err = e.cfg.Store.PurgeConvo(ctx, p)
 	}
 	e.cfg.Released(ctx, "")
 	return err
-}
-
-// pause waits for d. It returns false if ctx is done first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

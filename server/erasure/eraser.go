@@ -3,7 +3,6 @@ package erasure
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -19,7 +18,10 @@ const (
 	stepTimeout = 45 * time.Second
 	// stepsPerTurn keeps a large account from delaying the others.
 	stepsPerTurn = 200
-	pollInterval = time.Minute
+	// TurnTimeout is the longest time that [Eraser.Step] can take.
+	TurnTimeout = (stepsPerTurn + 1) * stepTimeout
+	// PollInterval is how often a node looks for erasures that another node has left unfinished.
+	PollInterval = time.Minute
 	// The numbers of conversations and of rows that one step handles.
 	convoBatch = 50
 	rowBatch   = 1000
@@ -40,42 +42,22 @@ type Config struct {
 	Retention time.Duration
 	// Released is called when files may have expired, with the account that was erased or "".
 	Released func(ctx context.Context, account string)
-	// Failed is called for each failure of background work.
-	Failed func()
-	Logger *slog.Logger
+	Logger   *slog.Logger
 }
 
 // Eraser carries out erasures. Every node runs one.
-type Eraser struct {
-	cfg     Config
-	wakeups chan struct{}
-}
+type Eraser struct{ cfg Config }
 
 // New returns an Eraser.
-func New(cfg Config) *Eraser { return &Eraser{cfg: cfg, wakeups: make(chan struct{}, 1)} }
+func New(cfg Config) *Eraser { return &Eraser{cfg: cfg} }
 
-// Wake makes Run look for erasures soon. It does not block.
-func (e *Eraser) Wake() {
-	select {
-	case e.wakeups <- struct{}{}:
-	default:
+// Step gives one erasure its turn, and returns the pause before the next call.
+func (e *Eraser) Step(ctx context.Context) (time.Duration, error) {
+	found, err := e.Work(ctx, stepsPerTurn)
+	if found {
+		return 0, err
 	}
-}
-
-// Run carries out erasures until ctx is done.
-func (e *Eraser) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		found, err := e.Work(ctx, stepsPerTurn)
-		e.report(ctx, "account", err)
-		if found {
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-e.wakeups:
-		case <-time.After(pollInterval):
-		}
-	}
+	return PollInterval, err
 }
 
 // Work takes one erasure through at most the given number of steps, and reports whether there was one.
@@ -127,16 +109,4 @@ func (e *Eraser) advance(ctx context.Context, job *persistence.Erasure, lease ti
 	}
 	e.cfg.Logger.Info("account erased", "requested_at", job.RequestedAt)
 	return false, nil
-}
-
-func (e *Eraser) report(ctx context.Context, task string, err error) {
-	if err == nil || ctx.Err() != nil {
-		return
-	}
-	e.cfg.Failed()
-	level := slog.LevelWarn
-	if errors.Is(err, persistence.ErrUnavailable) {
-		level = slog.LevelDebug
-	}
-	e.cfg.Logger.Log(ctx, level, "erasure failed", "task", task, "error", err)
 }

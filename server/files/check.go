@@ -9,9 +9,10 @@ import (
 	"catbird/persistence/blob"
 )
 
-// Waits are counted in rounds of Run and not in time, so that an outage or a frozen process does not shorten them.
+// Waits are counted in rounds of Step and not in time, so that an outage or a frozen process does not shorten them.
 const (
-	defaultInterval = 15 * time.Second
+	// DefaultInterval is the default of [Config.Interval].
+	DefaultInterval = 15 * time.Second
 	// renewRounds is how often the owner raises the counter, and how often a node probes the bucket.
 	renewRounds = 4
 	// quietRounds is how long the marker must be unchanged before a restarted database resumes.
@@ -19,6 +20,8 @@ const (
 	// takeRounds is how long a takeover watches the bucket: longer than a running owner is ever silent.
 	takeRounds   = renewRounds + 2
 	checkTimeout = 2 * time.Minute
+	// RoundTimeout limits [Guard.Step], which may have to wait for another check.
+	RoundTimeout = 2 * checkTimeout
 )
 
 // occasion is why a check runs.
@@ -46,20 +49,17 @@ type history struct {
 	comparison comparison
 }
 
-// Run checks the store until ctx is done. The database must be prepared.
-func (g *Guard) Run(ctx context.Context) {
-	for {
-		wait := g.interval
-		// An error of the store is in the status, and other parts of the node report one of the database.
-		if status, err := g.check(ctx, round); err != nil || status.State == Unusable {
-			wait /= 5
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+// Step does one round of checks, and returns the pause before the next. The database must be prepared.
+func (g *Guard) Step(ctx context.Context) (time.Duration, error) {
+	status, err := g.check(ctx, round)
+	pause := g.interval
+	if err != nil || status.State == Unusable {
+		pause /= 5
 	}
+	if status.Failure != "" {
+		err = errors.New(status.Failure)
+	}
+	return pause, err
 }
 
 // takeTurn waits until no other check runs. The caller calls done afterward.
@@ -216,11 +216,10 @@ func (g *Guard) publish(status Status, marked bool, failure error) {
 	g.mu.Lock()
 	old := g.status
 	g.status, g.marked = status, marked
-	if status.State != old.State {
-		close(g.changed)
-		g.changed = make(chan struct{})
-	}
 	g.mu.Unlock()
+	if status.State == Owned && old.State != Owned && g.onOwned != nil {
+		g.onOwned()
+	}
 	switch {
 	case status.Failure == old.Failure:
 	case status.Failure == "":

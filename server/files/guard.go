@@ -31,6 +31,8 @@ type Config struct {
 	Service string
 	// Excluded reports whether the node's cluster uses another database. The Guard then changes nothing. It may be nil.
 	Excluded func() bool
+	// OnOwned is called when the state becomes [Owned]. It may be nil, and must not block.
+	OnOwned func()
 	// Interval is the time between two checks. 0 selects 15 seconds. All nodes of a bucket must use the same one.
 	Interval time.Duration
 	Logger   *slog.Logger
@@ -48,6 +50,7 @@ type Guard struct {
 	db       Database
 	inodes   *Inodes // nil unless store is a directory beside the database
 	excluded func() bool
+	onOwned  func()
 	service  string
 	interval time.Duration
 	log      *slog.Logger
@@ -57,10 +60,9 @@ type Guard struct {
 	turn    chan struct{}
 	history history
 
-	mu      sync.Mutex
-	status  Status
-	marked  bool // the latest check has found or written a marker
-	changed chan struct{}
+	mu     sync.Mutex
+	status Status
+	marked bool // the latest check has found or written a marker
 }
 
 var _ blob.Store = (*Guard)(nil)
@@ -68,8 +70,8 @@ var _ blob.Store = (*Guard)(nil)
 // New returns a Guard without using the store or the database.
 func New(cfg Config) *Guard {
 	g := &Guard{
-		store: cfg.Store, db: cfg.Database, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, defaultInterval), log: cfg.Logger,
-		now: time.Now, turn: make(chan struct{}, 1), status: Status{State: Checking}, changed: make(chan struct{}),
+		store: cfg.Store, db: cfg.Database, excluded: cfg.Excluded, interval: cmp.Or(cfg.Interval, DefaultInterval), log: cfg.Logger,
+		now: time.Now, turn: make(chan struct{}, 1), status: Status{State: Checking}, onOwned: cfg.OnOwned,
 	}
 	if g.bucket, _ = cfg.Store.(*blob.S3); g.bucket != nil {
 		g.service = cfg.Service
@@ -84,13 +86,6 @@ func (g *Guard) Status() Status {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.status
-}
-
-// Changed returns a channel that is closed at the next change of the state.
-func (g *Guard) Changed() <-chan struct{} {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.changed
 }
 
 // AllowUpload returns an error unless clients may add objects. It relies on the latest check, unless another node

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"catbird/cluster"
-	"catbird/internal/ctxwait"
 )
 
 const (
-	interval = time.Second
+	// Interval is how often a node calls [Balancer.Run].
+	Interval = time.Second
 	// In each interval, a node moves 1/movedOneIn of its subscriptions.
 	movedOneIn = 200
 	// newFor is how long a node counts as new.
@@ -34,31 +34,44 @@ type Hub interface {
 	Move(n int, within time.Duration)
 }
 
-// Run moves subscriptions until ctx is done. compare is [cluster.Cluster.CompareSubscriptions].
-func Run(ctx context.Context, hub Hub, compare func(own int) map[cluster.Incarnation]int, log *slog.Logger) {
-	var readySince map[cluster.Incarnation]time.Time
-	for wasMoving := false; ctxwait.Sleep(ctx, interval); {
-		own := hub.Subscriptions()
-		others := compare(own)
-		since := make(map[cluster.Incarnation]time.Time, len(others))
-		total, fewest := own, own // fewest becomes the lowest count among the new nodes
-		for node, n := range others {
-			first, known := readySince[node]
-			if !known {
-				first = time.Now()
-			}
-			since[node], total = first, total+n
-			if time.Since(first) < newFor {
-				fewest = min(fewest, n)
-			}
+// Balancer moves the subscriptions of one node.
+type Balancer struct {
+	hub     Hub
+	compare func(own int) map[cluster.Incarnation]int
+	log     *slog.Logger
+
+	readySince map[cluster.Incarnation]time.Time
+	moving     bool
+}
+
+// New returns a Balancer. compare is [cluster.Cluster.CompareSubscriptions].
+func New(hub Hub, compare func(own int) map[cluster.Incarnation]int, log *slog.Logger) *Balancer {
+	return &Balancer{hub: hub, compare: compare, log: log}
+}
+
+// Run moves the subscriptions of one [Interval]. It never fails, and must not run concurrently with itself.
+func (b *Balancer) Run(context.Context) error {
+	own := b.hub.Subscriptions()
+	others := b.compare(own)
+	since := make(map[cluster.Incarnation]time.Time, len(others))
+	total, fewest := own, own // fewest becomes the lowest count among the new nodes
+	for node, n := range others {
+		first, known := b.readySince[node]
+		if !known {
+			first = time.Now()
 		}
-		readySince = since
-		moving := own-fewest > max(minGap, own/gapOneIn) && own > total/(len(others)+1)
-		if moving && !wasMoving {
-			log.Info("moving subscriptions to a new node", "subscriptions", own, "new_node_subscriptions", fewest)
-		}
-		if wasMoving = moving; moving {
-			hub.Move(own/movedOneIn, interval)
+		since[node], total = first, total+n
+		if time.Since(first) < newFor {
+			fewest = min(fewest, n)
 		}
 	}
+	b.readySince = since
+	moving := own-fewest > max(minGap, own/gapOneIn) && own > total/(len(others)+1)
+	if moving && !b.moving {
+		b.log.Info("moving subscriptions to a new node", "subscriptions", own, "new_node_subscriptions", fewest)
+	}
+	if b.moving = moving; moving {
+		b.hub.Move(own/movedOneIn, Interval)
+	}
+	return nil
 }

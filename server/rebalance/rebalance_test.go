@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"catbird/cluster"
+	"catbird/internal/ctxwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -65,7 +66,12 @@ func (s *simulation) start(ctx context.Context, counts ...int) {
 	for _, count := range counts {
 		n := node{s, len(s.counts)}
 		s.counts = append(s.counts, count)
-		go Run(ctx, n, n.compare, slog.New(slog.DiscardHandler))
+		b := New(n, n.compare, slog.New(slog.DiscardHandler))
+		go func() {
+			for ctxwait.Sleep(ctx, Interval) {
+				_ = b.Run(ctx) // never fails
+			}
+		}()
 	}
 }
 
@@ -105,7 +111,7 @@ func TestMovingEndsIfTheNewNodeGetsNoClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &simulation{balanced: 2}
 		s.start(t.Context(), 8000, 8000, 0)
-		_, moved := s.after(newFor + interval)
+		_, moved := s.after(newFor + Interval)
 		if _, later := s.after(time.Hour); moved == 0 || later != moved {
 			t.Errorf("%d subscriptions have moved in ten minutes, and %d more afterwards", moved, later-moved)
 		}

@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"catbird/cluster/dispatch"
-	"catbird/internal/ctxwait"
 	"catbird/persistence"
 	"catbird/router/admin"
 )
@@ -54,7 +53,7 @@ type Keeper struct {
 	endUnsaved bool       // the rollback has ended for this node, but the database does not record that yet
 }
 
-// New returns a Keeper. Call Load before the node serves, and then Run.
+// New returns a Keeper. Call Load before the node serves, and then Sync regularly.
 func New(cfg Config) *Keeper { return &Keeper{cfg: cfg} }
 
 // Flags returns the flags and the rollback. It does not block.
@@ -120,20 +119,31 @@ func (k *Keeper) Load(ctx context.Context, peers []admin.Status) error {
 	return nil
 }
 
-// Run stores what is unsaved, and applies a rollback that this node has missed, until ctx is done.
-func (k *Keeper) Run(ctx context.Context, interval time.Duration) {
-	for running := true; running; {
-		running = ctxwait.Sleep(ctx, interval)
-		k.mu.Lock()
-		err := k.save(context.WithoutCancel(ctx)) // also once more when the node stops
-		if err == nil && running {
-			err = k.read(ctx, false)
-		}
-		k.mu.Unlock()
-		if ctx.Err() == nil {
-			k.report(err)
-		}
+// IsCurrent reports whether Sync has nothing to do, if the rollback in the database has the time at. It does not block.
+func (k *Keeper) IsCurrent(at time.Time) bool {
+	if !k.mu.TryLock() {
+		return false
 	}
+	defer k.mu.Unlock()
+	r := k.current.Load()
+	return r == nil && at.IsZero() || r != nil && r.At.Equal(at) && !r.Unsaved && !k.endUnsaved
+}
+
+// Sync stores what is unsaved, and applies a rollback that this node has missed.
+func (k *Keeper) Sync(ctx context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err := k.save(ctx); err != nil {
+		return err
+	}
+	return k.read(ctx, false)
+}
+
+// Save stores what is unsaved. Call it when the node stops.
+func (k *Keeper) Save(ctx context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.save(ctx)
 }
 
 // read applies the rollback of the database, unless this node has one that is not stored yet.

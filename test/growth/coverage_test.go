@@ -27,15 +27,14 @@ func matches(t *testing.T, file, pattern string) (found []string) {
 func TestStepsCoverEveryRouteAndJob(t *testing.T) {
 	names := slices.Concat(
 		matches(t, "router/admin/routes.go", `a\.route\(engine, "([^"]+)"`),
-		matches(t, "server/start.go", `\bs\.([\w.]+)\(run\b`),
-		matches(t, "server/moderation.go", `\brepeat\([\w.]+, "([^"]+)"`),
+		matches(t, "server/background.go", `\bName: "(\w+)"`),
 	)
 	for _, m := range router.Describe().Methods {
 		names = append(names, m.Name)
 	}
 	for _, name := range names {
 		covers := func(s step) bool { return s.name == name || strings.HasPrefix(s.name, name+": ") }
-		if !slices.ContainsFunc(steps, covers) && name != "moderator.run" { // moderator.run only runs the jobs in moderation.go
+		if !slices.ContainsFunc(steps, covers) && name != "move_subscriptions" { // which uses no database
 			t.Errorf("%s has no step", name)
 		}
 	}

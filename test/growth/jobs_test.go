@@ -51,11 +51,17 @@ func again(name string, start func(*world) func(context.Context) error) step {
 	}}
 }
 
+func compareRecord(w *world) func(context.Context) error {
+	keeper := decisions.New(decisions.Config{Store: w.store, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
+	return func(ctx context.Context) error { return errorOf(keeper.Compare(ctx)) }
+}
+
 // jobSteps do what the jobs of a node do in one round. Their names are those in package server.
 var jobSteps = []step{
 	call("join", 0, func(ctx context.Context, w *world) error { return w.store.Prepare(ctx) }),
-	call("awaitNoMessageRecords", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasMessageRecords(ctx)) }),
-	call("rollback.Run", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Rollback(ctx, "test")) }),
+	call("read_versions", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Versions(ctx)) }),
+	call("find_message_records", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasMessageRecords(ctx)) }),
+	call("apply_rollback", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.Rollback(ctx, "test")) }),
 	claim("session", 0, func(ctx context.Context, w *world, session string) error {
 		return errors.Join(w.store.RenewSession(ctx, session), errorOf(w.store.LiveSessions(ctx)), errorOf(w.store.ReleaseRequests(ctx, session)))
 	}),
@@ -95,13 +101,13 @@ var jobSteps = []step{
 		return err
 	}),
 
-	call("cleaner.run: sweep", data|members|convos, func(ctx context.Context, w *world) error { return w.cleanUp(ctx, 0) }),
-	{"cleaner.run", members, func(w *world) {
+	call("delete_expired_rows: sweep", data|members|convos, func(ctx context.Context, w *world) error { return w.cleanUp(ctx, 0) }),
+	{"delete_expired_rows", members, func(w *world) {
 		check(w.T, w.sendDirectly(w.Context(), idle, time.Minute, 1))
 		check(w.T, w.sendDirectly(w.Context(), idle, 2*week, 0))
 		w.measure(func(ctx context.Context) error { return w.cleanUp(ctx, time.Hour) })
 	}},
-	{"cleaner.run: with an absent device", convos, func(w *world) {
+	{"delete_expired_rows: with an absent device", convos, func(w *world) {
 		w.age(bob)
 		w.measure(func(ctx context.Context) error { return w.cleanUp(ctx, time.Hour) })
 	}},
@@ -113,7 +119,7 @@ var jobSteps = []step{
 			w.Fatal("the device has not returned")
 		}
 	}},
-	call("runEvictor", 0, func(ctx context.Context, w *world) error {
+	call("evict_old_data", 0, func(ctx context.Context, w *world) error {
 		db, embedded := w.store.(*sqlite.Store)
 		if !embedded { // PostgreSQL evicts nothing
 			return errorOf(w.store.UploadBytes(ctx))
@@ -121,15 +127,15 @@ var jobSteps = []step{
 		_, _, err := db.StoredBytes(ctx)
 		return errors.Join(err, errorOf(db.UploadBytes(ctx)), errorOf(db.Room(ctx)), errorOf(db.DailyBackupBytes(ctx)), errorOf(db.EvictMessages(ctx, "", 1)))
 	}),
-	call("eraser.Run: one window of a log", members, func(ctx context.Context, w *world) error {
+	call("erase_accounts: one window of a log", members, func(ctx context.Context, w *world) error {
 		from := int64(100 + 20*w.round)
 		return errors.Join(w.store.EraseMessages(ctx, persistence.SentRange{Convo: live, Sender: bob, From: from, To: from + 20}),
 			w.store.ForgetMember(ctx, live, w.did(newcomer)))
 	}),
-	call("eraser.RunSweeps", 0, func(ctx context.Context, w *world) error {
+	call("delete_abandoned_conversations", 0, func(ctx context.Context, w *world) error {
 		return erasure.New(erasure.Config{Store: w.store, Retention: week, Released: func(context.Context, string) {}}).Sweep(ctx)
 	}),
-	call("eraser.RunSweeps: one batch of a log", 0, func(ctx context.Context, w *world) error {
+	call("delete_abandoned_conversations: one batch of a log", 0, func(ctx context.Context, w *world) error {
 		more, err := w.store.PurgeConvo(ctx, persistence.Purge{Convo: abandoned, Limit: 40})
 		if !more {
 			return errors.Join(errors.New("nothing is left to purge"), err)
@@ -137,39 +143,37 @@ var jobSteps = []step{
 		return err
 	}),
 
-	again("read bans", func(w *world) func(context.Context) error {
+	again("read_bans", func(w *world) func(context.Context) error {
 		return moderation.NewGate(w.store, moderation.Policy{}, func() {}).Refresh
 	}),
-	again("record.Run", func(w *world) func(context.Context) error {
-		keeper := decisions.New(decisions.Config{Store: w.store, Changed: func() {}, Logger: slog.New(slog.DiscardHandler)})
-		return func(ctx context.Context) error { return errorOf(keeper.Compare(ctx)) }
-	}),
-	call("update quotas", 0, func(ctx context.Context, w *world) error {
+	again("keep_record", compareRecord),
+	again("keep_record_in_bucket", compareRecord),
+	call("update_quotas", 0, func(ctx context.Context, w *world) error {
 		quotas := moderation.NewQuotas(w.store, 0, 1<<30)
 		quotas.Wrote(alice, 2<<20)
 		return quotas.Update(ctx)
 	}),
-	call("update quotas: count an account", data|convos, func(ctx context.Context, w *world) error { return errorOf(w.store.CountUsage(ctx, alice)) }),
-	call("delete old reports", 0, func(ctx context.Context, w *world) error { return moderation.DeleteOldReports(ctx, w.store) }),
-	call("deliver reports", 0, func(ctx context.Context, w *world) error {
+	call("update_quotas: count an account", data|convos, func(ctx context.Context, w *world) error { return errorOf(w.store.CountUsage(ctx, alice)) }),
+	call("delete_old_reports", 0, func(ctx context.Context, w *world) error { return moderation.DeleteOldReports(ctx, w.store) }),
+	call("deliver_reports", 0, func(ctx context.Context, w *world) error {
 		return moderation.Courier{Store: w.store, Retry: time.Hour, Post: func(context.Context, string, any) error { return nil }}.Deliver(ctx)
 	}),
 
-	call("storage.run", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.UploadBytes(ctx)) }),
-	call("files.Run", 0, func(ctx context.Context, w *world) error {
+	call("measure_storage", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.UploadBytes(ctx)) }),
+	call("check_files", 0, func(ctx context.Context, w *world) error {
 		return errors.Join(errorOf(w.store.Locate(ctx)), errorOf(w.store.FileClaims(ctx, "store")))
 	}),
-	call("fileCleaner.run", 0, func(ctx context.Context, w *world) error {
+	call("delete_expired_files", 0, func(ctx context.Context, w *world) error {
 		return errors.Join(errorOf(w.store.TakeExpiredUploads(ctx, time.Hour, 100)), w.store.ForgetUploads(ctx, []string{w.id(0)}))
 	}),
-	call("fileCleaner.runSweeps", data, func(ctx context.Context, w *world) error {
+	call("sweep_files", data, func(ctx context.Context, w *world) error {
 		ids := make([]string, w.others) // the bucket has a file for each upload
 		for i := range ids {
 			ids[i] = otherID(uint32(i + 1))
 		}
 		return errorOf(w.store.UnknownUploads(ctx, ids))
 	}),
-	call("sampleFiles", 0, func(ctx context.Context, w *world) error {
+	call("sample_files", 0, func(ctx context.Context, w *world) error {
 		_, _, err := filecopy.Sample(ctx, w.store, nil, 10)
 		return err
 	}),

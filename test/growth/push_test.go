@@ -15,7 +15,6 @@ var pushSteps = []step{
 	as(alice, "putPushSubscription", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error {
 		return a.PutPushSubscription(ctx, must(harness.NewPushSubscription(ctx, a, "https://localhost:1/")))
 	}),
-	call("awaitSubscriptions", 0, func(ctx context.Context, w *world) error { return errorOf(w.store.HasPushSubscriptions(ctx)) }),
 	call("push: subscriptions", 0, func(ctx context.Context, w *world) error {
 		return errorOf(w.store.PushTargets(ctx, []string{alice, bob}))
 	}),

@@ -357,6 +357,7 @@ var adminSteps = []step{
 	route("GET /actors", 0, "/actors", ""),
 	route("GET /traffic", 0, "/traffic?duration=1ms", ""),
 	route("GET /settings", 0, "/settings", ""),
+	route("GET /jobs", 0, "/jobs", ""),
 	route("GET /log-level", 0, "/log-level", ""),
 	call("PUT /log-level", 0, func(ctx context.Context, w *world) error {
 		return wantInvalid(errorOf(w.admin.SetLogLevel(ctx, "loud", 1)))

@@ -66,6 +66,7 @@ var injectionPoints = []injectionPoint{
 	{"GET /actors", inQuery("/actors?cursor=%s"), acceptAny}, // any text is a valid cursor
 	{"GET /traffic", inQuery("/traffic?duration=%s"), nil},
 	{"GET /settings", inQuery("/settings?%s"), acceptAny},
+	{"GET /jobs", inQuery("/jobs?%s"), acceptAny},
 	{"GET /log-level", inQuery("/log-level?%s"), acceptAny},
 	{"PUT /log-level", inJSON("/log-level", `{"level":%s}`), nil},
 	{"GET /profiles/{name}", inPath("/profiles/%s"), nil},
