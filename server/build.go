@@ -171,7 +171,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		},
 		Redis: s.redis, Label: c.Label, Credentials: s.credentials, HandoffConcurrency: c.HandoffConcurrency,
 		OnExcluded: s.events.Reset, RecheckDatabase: s.recheckDatabase,
-		Monitor: verdict.Config{Settings: s.cfg.Shared(), Accepts: acceptedSecrets(s.cfg.Cluster), AskSettings: s.askSettings},
+		Monitor: verdict.Config{Settings: s.cfg.Shared(), Accepts: acceptedSecrets(s.cfg.Cluster)},
 		Gossip: membership.Config{
 			BindHost: c.GossipHost, BindPort: c.GossipPort, Advertise: c.GossipAdvertise, Join: c.GossipJoin, Keys: keys,
 		},

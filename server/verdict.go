@@ -2,11 +2,9 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"catbird/cluster/verdict"
 	"catbird/conversation"
@@ -82,18 +80,4 @@ func acceptedSecrets(c config.Cluster) map[string][]string {
 		}
 	}
 	return accepted
-}
-
-// askSettings asks a node of release 0.6 for the settings of [config.Config.Shared]. That release shows only
-// MESSAGE_RETENTION.
-func (s *Server) askSettings(ctx context.Context, node, address string) (map[string]string, error) {
-	c, err := admin.NewClient(admin.ClientConfig{Credentials: s.credentials, Timeout: statusTimeout}, node, "https://"+address)
-	if err != nil {
-		return nil, fmt.Errorf("the address of node %s: %w", node, err)
-	}
-	service, err := c.Service(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return map[string]string{"MESSAGE_RETENTION": config.RetentionInWords(time.Duration(service.RetentionSeconds) * time.Second)}, nil
 }

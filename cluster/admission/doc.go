@@ -20,6 +20,6 @@
 //	    |         |    ^
 //	    +-----> Refused
 //
-// A starting node is also not admitted while a member serves with a release before 0.6. A node that
+// A starting node is also not admitted while a member serves with a release before 0.7. A node that
 // has served stays admitted, and reports that member in its log and its metrics.
 package admission

@@ -76,7 +76,7 @@ type Guard struct {
 	served    bool      // this node has been admitted before
 	since     time.Time // when this node was last admitted, or its database began to lose the ranking
 	others    string    // the members with another database
-	outdated  string    // the members of a release before 0.6
+	outdated  string    // the members of a release before 0.7
 	changedAt time.Time // when others or problem last changed; zero once that change is logged
 	disputed  []uint64  // the other databases that members announce
 	rechecked time.Time // when Recheck was last called
@@ -178,7 +178,7 @@ func (g *Guard) update() {
 // survey is what this node knows about the databases of the members.
 type survey struct {
 	groups   map[uint64]*group
-	outdated []string // the members of a release before 0.6
+	outdated []string // the members of a release before 0.7
 	others   []string // all members with another database
 }
 

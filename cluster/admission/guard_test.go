@@ -259,9 +259,9 @@ func TestAdmission(t *testing.T) {
 				w.t.Errorf("%d polls in ten seconds, and %d during a dispute", calm, disputed)
 			}
 		},
-		"a node starts only after the nodes before 0.6 have left": func(w *world) {
-			w.startRelease("last", "0.6.0", original)
-			w.startRelease("old", "0.5.1-next.3", original)
+		"a node starts only after the nodes before 0.7 have left": func(w *world) {
+			w.startRelease("last", "0.7.0", original)
+			w.startRelease("old", "0.6.1-next.3", original)
 			w.startRelease("older", "custom", 0)
 			w.start(original, "a")
 			w.wait(2 * failoverTime)
@@ -271,9 +271,9 @@ func TestAdmission(t *testing.T) {
 			w.remove("old", "older")
 			w.wantAdmitted("a")
 		},
-		"a node before 0.6 displaces nobody": func(w *world) {
+		"a node before 0.7 displaces nobody": func(w *world) {
 			w.start(original, "a")
-			w.startRelease("old", "0.5.0", original)
+			w.startRelease("old", "0.6.0", original)
 			w.wantAdmitted("a")
 			if g := w.nodes["a"].guard; g.UpgradeProblem() != "" || testutil.ToFloat64(g.metrics.outdated) != 1 {
 				w.t.Error("node a must count the old node, and keep serving")

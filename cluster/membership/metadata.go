@@ -28,8 +28,7 @@ const (
 	tagDatabase = 8 // a Database
 
 	flagUnconfirmed = 1 << 1
-	flagHTTP        = 1 << 2 // always set: a node of release 0.6 calls no member without it
-	flagActors      = 1 << 3
+	flagActors      = 1 << 3 // release 0.7 also sets the bit below, and ignores it
 
 	maxName     = 128
 	maxAddress  = 255
@@ -55,7 +54,7 @@ func (i incarnation) encode() []byte {
 	b := make([]byte, 1, 128)
 	b[0] = metadataMarker
 	field := func(tag byte, v ...byte) { b = append(append(b, tag, byte(len(v))), v...) }
-	flags := byte(flagHTTP)
+	var flags byte
 	if i.ActorsEnabled {
 		flags |= flagActors
 	}

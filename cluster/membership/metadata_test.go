@@ -58,7 +58,7 @@ func TestMetadataRoundTrip(t *testing.T) {
 func TestFlagsKeepTheirBits(t *testing.T) {
 	t.Parallel()
 	inc := incarnation{Member: Member{Name: "a", Started: time.Now(), State: Ready, ActorsEnabled: true}}
-	if meta := inc.encode(); !bytes.Contains(meta, []byte{tagState, 1, byte(Ready), tagFlags, 1, 0b1100}) {
+	if meta := inc.encode(); !bytes.Contains(meta, []byte{tagState, 1, byte(Ready), tagFlags, 1, 0b1000}) {
 		t.Errorf("the flags have changed in the metadata %x", meta)
 	}
 }

@@ -122,11 +122,7 @@ func differences(nodes []Node) (found []Finding) {
 		})
 	}
 	if text := describeGroups(nodes, func(n Node) string { return n.Version }); text != "" {
-		f := Finding{Kind: Versions, Text: "The versions differ: " + text + ".", Advice: "Unless this is a canary, finish the upgrade."}
-		if silent := filter(nodes, func(n Node) bool { return !n.Reports }); len(silent) > 0 {
-			f.Text += " Pauses and most settings are not checked on " + names(silent) + "."
-		}
-		found = append(found, f)
+		found = append(found, Finding{Kind: Versions, Text: "The versions differ: " + text + ".", Advice: "Unless this is a canary, finish the upgrade."})
 	}
 	return found
 }

@@ -84,11 +84,10 @@ func TestDiagnose(t *testing.T) {
 		"the oldest is wrong": {
 			[]Node{node("x", otherKey, misses("a", "b")), node("a", misses("x")), node("b", misses("x"))}, "isolated x", "serves apart from a, b: it has another CLUSTER_SECRET",
 		},
-		"of two, the waiting one":  {[]Node{node("x", joining, misses("a")), node("a", misses("x"))}, "isolated x", "cannot reach their gossip port."},
-		"of two, the younger one":  {[]Node{node("a", misses("x")), node("x", misses("a"))}, "isolated x", ""},
-		"a wrong node beside 0.6":  {[]Node{node("a", silent), node("b", silent), node("x", misses("a", "b"))}, "isolated x", "or has another"},
-		"a wrong node of 0.6":      {[]Node{node("x", silent), node("a", misses("x")), node("b", silent)}, "isolated x", "apart from a, b"},
-		"paused and not in gossip": {[]Node{node("a", misses("b")), node("b", misses("a"), func(n *Node) { n.PausedPercent = 75 })}, "paused b", "75%"},
+		"of two, the waiting one":       {[]Node{node("x", joining, misses("a")), node("a", misses("x"))}, "isolated x", "cannot reach their gossip port."},
+		"of two, the younger one":       {[]Node{node("a", misses("x")), node("x", misses("a"))}, "isolated x", ""},
+		"a wrong node without a report": {[]Node{node("x", silent), node("a", misses("x")), node("b", misses("x"))}, "isolated x", "or has another"},
+		"paused and not in gossip":      {[]Node{node("a", misses("b")), node("b", misses("a"), func(n *Node) { n.PausedPercent = 75 })}, "paused b", "75%"},
 
 		"the oldest has other settings": {[]Node{node("x", shortLived), a, b}, "settings x", `"2 hours", but "30 days" on a, b`},
 		"another secret":                {[]Node{a, node("x", otherKey)}, "settings x", "CLUSTER_SECRET is not the same as on a."},
@@ -102,7 +101,7 @@ func TestDiagnose(t *testing.T) {
 		"a setting of a later release": {nodes: []Node{a, node("x", func(n *Node) { n.Settings["NEW"] = "1" })}},
 
 		"flags":    {[]Node{a, node("b", func(n *Node) { n.RolloutPercent = 5 })}, "flags", "actors serve 5% on b"},
-		"versions": {[]Node{a, node("b", func(n *Node) { n.Version, n.Reports = "0.6.0", false })}, "versions", "not checked on b"},
+		"versions": {[]Node{a, node("b", func(n *Node) { n.Version = "0.8.0" })}, "versions", "0.8.0 on b"},
 	} {
 		var got []string
 		var text string
@@ -129,7 +128,7 @@ func TestDeaths(t *testing.T) {
 		"a shutdown since":   {[]Node{node("a", first, ended), node("a", second, stopped), node("a", third)}, 0},
 		"drained and killed": {[]Node{node("a", first, leaving, ended), node("a", second)}, 0},
 		"a lost session":     {[]Node{node("a", first, ended), node("a", second, ended), node("a", second)}, 1},
-		"release 0.6":        {[]Node{node("a", silent, ended), node("a", first)}, 0},
+		"before its report":  {[]Node{node("a", silent, ended), node("a", first)}, 0},
 	} {
 		for i := range test.sessions {
 			test.sessions[i].ID = strconv.Itoa(i)

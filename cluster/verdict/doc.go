@@ -3,8 +3,7 @@
 // Each node's [Monitor] saves a [Report] in the row of its session, and reads the reports of the other nodes. Because
 // the reports are in the database, they also arrive from a node that has another secret, is cut off by a network
 // partition, or has died. [Diagnose] turns the reports into findings. It is a pure function, so all nodes agree, and
-// the admin API and the metrics show the same findings. A node of release 0.6 saves no report, so the Monitor describes
-// it with data from its session, from gossip and from its admin API.
+// the admin API and the metrics show the same findings.
 //
 // Reports affect a node's behavior in only one way: a starting node that has met no other node in gossip waits while an
 // older node has a live session ([Monitor.AwaitOthers]). A node that has become ready never waits again.

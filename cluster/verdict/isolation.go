@@ -15,7 +15,7 @@ func (n Node) sees(other Node) bool {
 	return n.Reports && !unseen
 }
 
-// meets reports whether n and other see each other in gossip. If other saves no report, only n's report counts.
+// meets reports whether n and other see each other in gossip. If other has saved no report, only n's report counts.
 func (n Node) meets(other Node) bool { return n.sees(other) && (other.sees(n) || !other.Reports) }
 
 // mainGroup returns the live nodes that count as the cluster. Each node forms a group with the nodes that it meets in
@@ -28,15 +28,8 @@ func mainGroup(live []Node) (main []Node) {
 	joined := func(group []Node) int {
 		return len(filter(group, func(n Node) bool { return !n.is(membership.Joining) }))
 	}
-	// If several nodes save no report and no reporting node sees them, they probably see each other.
-	silent := filter(live, func(n Node) bool {
-		return !n.Reports && !slices.ContainsFunc(live, func(other Node) bool { return other.sees(n) })
-	})
 	for _, n := range live {
 		group := filter(live, n.meets)
-		if contains(silent, n.Node) {
-			group = silent
-		}
 		if len(group) == len(live) {
 			return group
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -35,7 +34,7 @@ type Members interface {
 	Subscribe() (changes <-chan struct{}, cancel func())
 }
 
-// Config configures a Monitor. All fields but AskSettings and Registerer are required.
+// Config configures a Monitor. All fields but Registerer are required.
 type Config struct {
 	Store   persistence.Nodes
 	Members Members
@@ -46,11 +45,9 @@ type Config struct {
 	// Settings is this node's [Report.Settings].
 	Settings map[string]string
 	// Accepts is this node's [Report.Accepts].
-	Accepts map[string][]string
-	// AskSettings requests the settings of a member that saves no report, as far as its admin API provides them.
-	AskSettings func(ctx context.Context, node, address string) (map[string]string, error)
-	Logger      *slog.Logger
-	Registerer  prometheus.Registerer // if nil, the metrics are not exported
+	Accepts    map[string][]string
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer // if nil, the metrics are not exported
 }
 
 // Monitor saves this node's report, and reads those of all nodes. Its methods are safe for concurrent use.
@@ -61,9 +58,8 @@ type Monitor struct {
 	process string // see Report.Process
 
 	mu         sync.Mutex
-	records    []Node                       // nil before the first read
-	asked      map[string]map[string]string // the results of AskSettings, by session
-	absences   map[string]absence           // by session
+	records    []Node             // nil before the first read
+	absences   map[string]absence // by session
 	state      membership.State
 	stateSince time.Time
 	met        bool   // whether this node has ever seen another node in gossip
@@ -110,7 +106,6 @@ func (m *Monitor) Run(ctx context.Context) {
 		case <-timer.C:
 			nodes, _ := m.read(ctx) // after a failure, the previous records stay
 			m.save(ctx)
-			m.askSettings(ctx, nodes)
 			timer.Reset(max(minInterval, time.Duration(len(nodes))*intervalPerNode))
 		}
 	}
@@ -174,37 +169,9 @@ func (m *Monitor) nodesLocked() []Node {
 			n.Member = true
 			n.setMember(member)
 		}
-		if !n.Reports {
-			n.Settings = m.asked[n.ID]
-		}
 		nodes = append(nodes, n)
 	}
 	return nodes
-}
-
-// askSettings requests the settings of each member without a report, once for each session.
-func (m *Monitor) askSettings(ctx context.Context, nodes []Node) {
-	ctx, cancel := context.WithTimeout(ctx, minInterval)
-	defer cancel()
-	asked := map[string]map[string]string{}
-	for _, n := range nodes {
-		switch {
-		case n.Reports || n.Ended:
-		case n.Settings != nil:
-			asked[n.ID] = n.Settings
-		case n.is(membership.Ready) && m.cfg.AskSettings != nil:
-			settings, err := m.cfg.AskSettings(ctx, n.Node, n.Address)
-			if err != nil {
-				m.log.Debug("settings of a node not received", "node", n.Node, "error", err)
-				continue
-			}
-			asked[n.ID] = map[string]string{"LEASE_TTL": n.TTL.String()}
-			maps.Copy(asked[n.ID], settings)
-		}
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.asked = asked
 }
 
 // save stores this node's report if it has changed.

@@ -42,7 +42,7 @@ const Hidden = "#"
 type Node struct {
 	persistence.NodeRecord
 	Report
-	// Reports is false if the node has saved no report. Report is then filled from gossip and the node's admin API.
+	// Reports is false if the node has saved no report yet. Report then has only what gossip shows.
 	Reports bool
 	// Member is true if the node is a gossip member of the node that runs the Monitor.
 	Member bool

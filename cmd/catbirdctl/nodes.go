@@ -27,7 +27,7 @@ func (c nodesCmd) Run(ctx context.Context, t *tool) error {
 		return err
 	}
 	for {
-		v, err := node.Survey(ctx)
+		v, err := node.Cluster(ctx)
 		if err != nil {
 			return err
 		}

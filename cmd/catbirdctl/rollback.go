@@ -9,19 +9,12 @@ import (
 	"catbird/router/admin"
 )
 
-// rollbackWarnings says in which cases a restart would still undo a rollback.
-func rollbackWarnings(done []nodeFlags) (warnings []string) {
-	for _, f := range done {
-		if f.Rollback == nil {
-			warnings = append(warnings, "the release of "+f.Node+" forgets a rollback when it restarts: also set ENABLE_ACTOR_SYSTEM=false there")
-		}
+// rollbackWarnings warns if a restart of all nodes would still undo a rollback.
+func rollbackWarnings(done []nodeFlags) []string {
+	if len(done) == 0 || slices.ContainsFunc(done, func(f nodeFlags) bool { return f.Rollback != nil && !f.Rollback.Unsaved }) {
+		return nil
 	}
-	stored := func(f nodeFlags) bool { return f.Rollback != nil && !f.Rollback.Unsaved }
-	if len(warnings) < len(done) && !slices.ContainsFunc(done, stored) {
-		warnings = append(warnings, "actors are off, but the database has not stored the rollback yet. "+
-			"Until it has, keep a node running, or set ENABLE_ACTOR_SYSTEM=false")
-	}
-	return warnings
+	return []string{"actors are off, but the database has not stored the rollback yet. Until it has, keep a node running, or set ENABLE_ACTOR_SYSTEM=false"}
 }
 
 // writeRollbacks writes a line for each node that has a rollback.

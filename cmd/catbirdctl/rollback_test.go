@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -262,22 +261,18 @@ func TestRollbackStaysWithTheEmbeddedDatabase(t *testing.T) {
 	restart(true, true, "turned on by the setting after a rollback")
 }
 
-func TestRollbackPassesAFailedNodeAndNamesAnOldOne(t *testing.T) {
-	old := startFakeNode(t, "c", func(w http.ResponseWriter, r *http.Request) { // as in release 0.6
-		if body, err := io.ReadAll(r.Body); err != nil || string(body) != `{"actorSystem":false}` {
-			t.Errorf("the body is %s, %v: that release refuses other fields", body, err)
-		}
-		_, _ = io.WriteString(w, `{"actorSystem":false,"rolloutPercent":100}`)
+func TestRollbackPassesAFailedNode(t *testing.T) {
+	working := startFakeNode(t, "c", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(admin.Flags{RolloutPercent: 100, Rollback: &admin.Rollback{At: time.Now()}})
 	})
 	failing := startFakeNode(t, "b", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
 	entry := startFakeNode(t, "a", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(admin.ClusterView{Node: "a", Members: []admin.Member{
-			{Name: "b", Address: strings.TrimPrefix(failing, "https://")}, {Name: "c", Address: strings.TrimPrefix(old, "https://")},
+			{Name: "b", Address: strings.TrimPrefix(failing, "https://")}, {Name: "c", Address: strings.TrimPrefix(working, "https://")},
 		}})
 	})
 	code, out, stderr := runTool(t, append(strings.Fields(turnOff), "--node="+entry)...)
-	if code != exitFailure || !strings.Contains(out, "c     off") || !strings.Contains(stderr, "flags changed on 1 of 2 nodes: node b") ||
-		!strings.Contains(stderr, "the release of c forgets a rollback") {
+	if code != exitFailure || !strings.Contains(out, "c     off") || !strings.Contains(stderr, "flags changed on 1 of 2 nodes: node b") {
 		t.Errorf("exit code %d, printed:\n%s%s", code, out, stderr)
 	}
 }

@@ -98,7 +98,7 @@ func TestTopFindsTheHotAndTheStuckConversation(t *testing.T) {
 	}
 }
 
-// mixedCluster returns the URL of a node whose cluster also has a node of release 0.6, and optionally a dead one.
+// mixedCluster returns the URL of a node whose cluster also has a node that lacks most routes, and optionally a dead one.
 func mixedCluster(t *testing.T, withDead bool, responses map[string]string) string {
 	t.Helper()
 	old := startFakeNode(t, "old", func(w http.ResponseWriter, r *http.Request) {
@@ -107,7 +107,7 @@ func mixedCluster(t *testing.T, withDead bool, responses map[string]string) stri
 		}
 		_, _ = io.WriteString(w, `{"error":"MethodNotFound","message":"there is no such method"}`)
 	})
-	members := []admin.Member{{Name: "new"}, {Name: "old", Version: "0.6.0", Address: strings.TrimPrefix(old, "https://")}}
+	members := []admin.Member{{Name: "new"}, {Name: "old", Version: "0.7.0", Address: strings.TrimPrefix(old, "https://")}}
 	if withDead {
 		dead := startFakeNode(t, "dead", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 		members = append(members, admin.Member{Name: "dead", Address: strings.TrimPrefix(dead, "https://")})
@@ -143,7 +143,7 @@ func TestOldAndDeadNodesGetALine(t *testing.T) {
 			code, out, stderr := runTool(t, append(c.args, "--node="+node)...)
 			namesDead := node == broken && !slices.Contains(c.args, "--only=old")
 			if all := out + stderr; code != wantCode || !strings.Contains(out, c.want) ||
-				!strings.Contains(all, "old runs version 0.6.0, which is too old for this.") || strings.Contains(all, "dead: the node at") != namesDead {
+				!strings.Contains(all, "old runs version 0.7.0, which is too old for this.") || strings.Contains(all, "dead: the node at") != namesDead {
 				t.Errorf("%v: exit code %d, want %d; stdout %q, stderr %q", c.args, code, wantCode, out, stderr)
 			}
 		}

@@ -808,7 +808,7 @@ tests:
     eval_time: 12m
     exp_samples:
     - {labels: '{alertname="CatbirdDatabaseMismatch"}', value: 1}
-- name: 'a node of a release before 0.6'
+- name: 'a node of a release before 0.7'
   interval: 30s
   input_series:
   - series: 'node_ready{job="catbird",instance="a"}'

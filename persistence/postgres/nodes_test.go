@@ -7,7 +7,7 @@ import (
 	"catbird/persistence"
 )
 
-// A node of release 0.6 neither saves nor deletes reports.
+// A node can die or stop before it has saved a report.
 func TestSessionWithoutReportShowsItsExpiry(t *testing.T) {
 	s, otherProcess := newStore(t)
 	for _, name := range []string{"died", "stopped"} {

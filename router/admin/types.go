@@ -25,7 +25,7 @@ type FlagChange struct {
 	ActorSystem    *bool `json:"actorSystem,omitempty"`
 	RolloutPercent *int  `json:"rolloutPercent,omitempty"`
 	// All is the time of a command that sends this change to all nodes, or zero. With it, ActorSystem also starts or
-	// ends a [Rollback]. It is sent as a parameter, because nodes of release 0.6 refuse unknown fields.
+	// ends a [Rollback]. It is sent as a parameter.
 	All time.Time `json:"-"`
 }
 

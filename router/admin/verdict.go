@@ -11,7 +11,6 @@ import (
 
 // Verdict is what is wrong with a cluster.
 type Verdict struct {
-	// Findings is nil in the response of a node of release 0.6.
 	Findings []Finding `json:"findings,omitzero"`
 	// Absent has the nodes of the same database that are not members, and those that have died.
 	Absent []Member `json:"absent,omitempty"`
@@ -75,35 +74,4 @@ func (a *API) deleteNode(r *http.Request) (int, any, error) {
 // Forget removes the finding that a node has died.
 func (c *Client) Forget(ctx context.Context, node string) (f Forgotten, err error) {
 	return f, c.do(ctx, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(node), nil, &f)
-}
-
-// maxSurveyed bounds the members that Survey asks, because each of them asks all others.
-const maxSurveyed = 8
-
-// Survey is [Client.Cluster] for a cluster that may be in an upgrade. A node of release 0.6 has no verdict, so Survey
-// then returns the view of another member, if it finds one with a verdict.
-func (c *Client) Survey(ctx context.Context) (ClusterView, error) {
-	v, err := c.Cluster(ctx)
-	self := slices.IndexFunc(v.Members, func(m Member) bool { return m.Name == v.Node })
-	if err != nil || v.Findings != nil || self < 0 {
-		return v, err
-	}
-	var others []Member
-	for _, m := range v.Members {
-		switch {
-		case m.Name == v.Node || m.Checks == nil:
-		case m.Version == v.Members[self].Version: // ask these last, but do ask: different builds without a version number look the same
-			others = append(others, m)
-		default:
-			others = slices.Insert(others, 0, m)
-		}
-	}
-	for _, m := range others[:min(len(others), maxSurveyed)] {
-		if other, err := c.ForNode(m.Name, m.Address); err == nil {
-			if newer, err := other.Cluster(ctx); err == nil && newer.Findings != nil {
-				return newer, nil
-			}
-		}
-	}
-	return v, nil
 }

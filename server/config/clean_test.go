@@ -45,7 +45,7 @@ func TestWholeLineAsAValue(t *testing.T) {
 	})
 }
 
-// During a rolling upgrade, nodes of release 0.6 use the same values.
+// During a rolling upgrade, nodes of the last release use the same values.
 func TestSharedSecretsKeepTheirKeys(t *testing.T) {
 	const stored = validSecret + "\n"
 	c, err := loadVars(map[string]string{"CLUSTER_SECRET": stored, "DEV_TOKENS": "true", "JWT_SECRET": stored})

@@ -26,7 +26,7 @@ func (c *Config) Shared() map[string]string {
 		"LEASE_TTL": c.Cluster.LeaseTTL, "LEGACY_SERVER": c.Database.LegacyServer,
 		"REDIS_URL": Secret(redis[strings.LastIndex(redis, "@")+1:]), // each node can have its own user and options
 
-		"MESSAGE_RETENTION": RetentionInWords(c.Policy.Retention()), "COMMIT_RETENTION": RetentionInWords(c.Policy.CommitRetention),
+		"MESSAGE_RETENTION": retentionInWords(c.Policy.Retention()), "COMMIT_RETENTION": retentionInWords(c.Policy.CommitRetention),
 		"MAX_MEMBERS": c.Policy.MaxMembers, "REMOVE_POLICY": c.Policy.RemovePolicy,
 
 		"SERVICE_DID": c.Auth.ServiceDID, "SERVICE_DOMAIN": c.Site.Domain, "PUBLIC_URL": c.Server.PublicURL, "CORS_ORIGINS": c.Server.CORSOrigins,
@@ -71,8 +71,8 @@ func sharedText(name string, value any, hidden bool) string {
 	return fmt.Sprintf("#%x", sum[:3]) // enough to detect a difference, and too little to identify a secret
 }
 
-// RetentionInWords returns a retention as [Config.Shared] has it.
-func RetentionInWords(d time.Duration) string {
+// retentionInWords returns a retention as [Config.Shared] has it.
+func retentionInWords(d time.Duration) string {
 	if d <= 0 {
 		return "forever"
 	}

@@ -11,9 +11,9 @@ import (
 // checkCluster returns the findings of the cluster's verdict, and the problems that the nodes report in their health
 // checks. entry is the status of the node that the tool is connected to. serving reports whether any node is ready.
 func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (found []Finding, serving bool) {
-	v, err := node.Survey(ctx)
+	v, err := node.Cluster(ctx)
 	if err == nil && slices.ContainsFunc(v.Members, func(m admin.Member) bool { return m.Checks == nil }) {
-		v, err = node.Survey(ctx) // try once more, because each node gets only a second to respond
+		v, err = node.Cluster(ctx) // try once more, because each node gets only a second to respond
 	}
 	if err != nil {
 		return []Finding{problem("cluster", "The nodes cannot be listed: %v.", err).advise("The log may say why: {log}")}, false
@@ -24,10 +24,6 @@ func checkCluster(ctx context.Context, node *admin.Client, entry admin.Status) (
 			state = Problem
 		}
 		found = append(found, Finding{Check: "cluster", State: state, Text: f.Text, Advice: f.Advice, topic: f.Kind + " " + f.Node})
-	}
-	if v.Findings == nil {
-		found = append(found, note("cluster", "Release %s cannot find nodes that have died, are isolated or paused, or have other settings.", entry.Version).
-			advise("Upgrade a node, and run this command on it."))
 	}
 	found = append(found, checkRollback(v.Members)...)
 	ready := 0

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -37,7 +36,6 @@ const (
 	RoundStarted EventKind = "round"     // Text lists the faults
 	FaultBegins  EventKind = "begin"     // before the call of Begin
 	FaultEnded   EventKind = "end"       // Text is an error that other faults may have caused
-	Restarted    EventKind = "restarted" // a node of an earlier release, after a failover
 	Recovered    EventKind = "recovered" // after a round
 	Failed       EventKind = "failed"    // see [Injector.Failures]
 )
@@ -119,27 +117,7 @@ func (i *Injector) run(ctx context.Context, r Round) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind.isFailover() }) {
-		if err := i.restartOtherPrograms(context.WithoutCancel(ctx)); err != nil {
-			return err
-		}
-	}
 	i.awaitRecovery(ctx, windows)
-	return nil
-}
-
-// restartOtherPrograms restarts the nodes of [Config.Programs]. Up to release 0.6, a node stays
-// connected to the old server after a failover, until its operator restarts it.
-func (i *Injector) restartOtherPrograms(ctx context.Context) error {
-	for name := range i.cluster.programs {
-		i.event(Event{What: Restarted, Text: fmt.Sprintf("restarting %s, whose release does not follow a failover", name)})
-		if _, err := i.cluster.Kill(name); err != nil { // its shutdown would fail, too
-			return err
-		}
-		if err := i.cluster.Start(ctx, name); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -24,7 +24,7 @@ func TestVerdictDuringAnUpgrade(t *testing.T) {
 		var got []string
 		for began := time.Now(); time.Since(began) < 30*time.Second; ctxwait.Sleep(t.Context(), 500*time.Millisecond) {
 			got = nil
-			for _, f := range must(operator.Survey(t.Context())).Findings {
+			for _, f := range must(operator.Cluster(t.Context())).Findings {
 				if f.Problem {
 					got = append(got, f.Kind+" "+f.Node)
 				}
@@ -39,7 +39,7 @@ func TestVerdictDuringAnUpgrade(t *testing.T) {
 	wrong := c.Launch(t, harness.NodeConfig{Name: "wrong", Program: current, Env: []string{wrongSecret}})
 	must(c.Start(t.Context(), harness.NodeConfig{Name: "new", Program: current}))
 	must(c.Start(t.Context(), harness.NodeConfig{Name: "short", Env: []string{"MESSAGE_RETENTION=2h"}}))
-	must(c.Start(t.Context(), harness.NodeConfig{Name: "apart", Env: []string{"GOSSIP_JOIN="}}))
+	c.Launch(t, harness.NodeConfig{Name: "apart", Env: []string{"GOSSIP_JOIN="}})
 	must(c.Stop(t.Context(), "b"))
 	must(c.Kill("c"))
 	expect("died c", "isolated apart", "isolated wrong", "settings short")

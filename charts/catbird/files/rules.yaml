@@ -440,7 +440,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: A Catbird node runs a release that is too old for its cluster
-      description: A node of {{ $labels.job }} runs a release before 0.6. Newer nodes do not start until it has stopped.
+      description: A node of {{ $labels.job }} runs a release before 0.7. Newer nodes do not start until it has stopped.
       runbook_url: docs/runbooks.md#catbirdnodeoutdated
   - alert: CatbirdHandoffSlow
     expr: handoff_running{job=~".*catbird.*"} == 1

@@ -560,7 +560,7 @@ spec:
         severity: critical
     - alert: CatbirdNodeOutdated
       annotations:
-        description: A node of {{ $labels.job }} runs a release before 0.6. Newer
+        description: A node of {{ $labels.job }} runs a release before 0.7. Newer
           nodes do not start until it has stopped.
         runbook_url: docs/runbooks.md#catbirdnodeoutdated
         summary: A Catbird node runs a release that is too old for its cluster

@@ -99,8 +99,7 @@ func tableNames() (names []string) {
 	return names
 }
 
-// beginSQL closes the target to nodes. Releases up to 21f0b9e do not read catbird_transfer. The
-// renamed column stops them, because every node reads the list of migrations before it serves.
+// beginSQL closes the target to nodes.
 const beginSQL = `
 CREATE TABLE catbird_transfer (
 	source      text PRIMARY KEY,
@@ -108,8 +107,7 @@ CREATE TABLE catbird_transfer (
 	finished_at timestamptz
 );
 INSERT INTO catbird_transfer (source) VALUES ('');
-DELETE FROM ` + stampKeyTable + `;
-ALTER TABLE catbird_goose_version RENAME version_id TO hidden_by_catbird_transfer`
+DELETE FROM ` + stampKeyTable
 
 // begin migrates the target and closes it to nodes.
 func (r *run) begin(ctx context.Context) error {
@@ -140,9 +138,7 @@ func (r *run) recordSource(ctx context.Context) error {
 	})
 }
 
-const finishSQL = `
-UPDATE catbird_transfer SET finished_at = now();
-ALTER TABLE catbird_goose_version RENAME hidden_by_catbird_transfer TO version_id`
+const finishSQL = `UPDATE catbird_transfer SET finished_at = now()`
 
 // removalsSinceSQL gives the copied removals the start of their record, which is the time of a migration.
 const removalsSinceSQL = `UPDATE catbird_goose_version SET tstamp = @since::timestamptz WHERE version_id = 14`

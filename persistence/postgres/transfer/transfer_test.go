@@ -113,9 +113,6 @@ func TestResume(t *testing.T) {
 	if copied != 201 || prepareNode(t, cfg) == nil {
 		t.Errorf("copied %d rows, want 201 and a target that nodes refuse", copied)
 	}
-	if _, err := connectTarget(t, cfg).Exec(t.Context(), `SELECT version_id FROM catbird_goose_version`); err == nil {
-		t.Error("nodes of earlier releases can read the list of migrations, and would serve")
-	}
 	copied += interrupt(t, cfg, Verifying, seedRows).Copied
 	if copied != seedRows || prepareNode(t, cfg) == nil {
 		t.Errorf("copied %d rows, want %d and a target that nodes refuse", copied, seedRows)
