@@ -265,8 +265,6 @@ COMMENT ON TRIGGER catbird_remove_attachments ON conversations IS
 'Deletes the attachments of a conversation that is deleted.';
 COMMENT ON TRIGGER catbird_expire_proposals ON messages IS
 'Expires the proposals of an epoch when its commit is deleted.';
-COMMENT ON TRIGGER catbird_forget_push_size ON catbird_push_subscriptions IS
-'Resets `max_size` when a subscription is replaced, which a node of release 0.6 would not do.';
 COMMENT ON TRIGGER catbird_note_member ON members IS
 'Records a new member in `catbird_member_changes`. For a deleted member, it removes the DID from that table, and makes clients fetch the whole list.';
 COMMENT ON TRIGGER catbird_note_member_update ON members IS
