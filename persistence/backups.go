@@ -27,7 +27,7 @@ type Backup struct {
 	UpdatedAt  time.Time
 	Size       int64 // of the uploads; PutBackup ignores it
 	Manifest   []byte
-	Uploads    []string // distinct ids
+	Uploads    []string `db:"-"` // distinct ids
 }
 
 // BackupState is what a store has when it receives a revision of a backup.

@@ -55,9 +55,9 @@ type Notice struct {
 	Data      []byte
 	CreatedAt time.Time // set by the store
 	// PassedOnBy is the caller, if it stores or announces a deletion for Sender. Reads leave it empty.
-	PassedOnBy string
+	PassedOnBy string `db:"-"`
 	// Late says that no message will follow, although Sender could send one. Reads leave it false.
-	Late bool
+	Late bool `db:"-"`
 	// SentAt is the time of the deleted message, or zero. Those who have left since then may have that message.
 	SentAt time.Time
 }

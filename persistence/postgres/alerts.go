@@ -16,9 +16,6 @@ const (
 	// memberAsked is true if the app of m shows c as an invitation.
 	memberAsked = `(` + memberInvited + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, m.member_did)))`
 
-	muteSQL = `UPDATE members SET catbird_muted = @muted, catbird_except_mentions = @except, catbird_muted_at = now()
-WHERE convo_id = @convo AND member_did = @caller AND left_at IS NULL`
-
 	recentInvitationsSQL = `
 SELECT convo_id, @since::timestamptz, max(created_at) FROM (
 	SELECT convo_id, created_at FROM catbird_invitations WHERE created_at >= @since AND NOT ended
@@ -90,21 +87,6 @@ SELECT u.did, u.convo FROM unnest(@dids::text[], @convos::text[]) u (did, convo)
 	CROSS JOIN LATERAL (SELECT * FROM conversations c WHERE c.id = m.convo_id OFFSET 0) c
 ) IS NOT TRUE`
 )
-
-// Mute sets whether a member has muted a conversation.
-func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error {
-	var memberErr *error
-	err := s.pipeline(ctx, s.main, "mute a conversation", changes, func(b *pgx.Batch) {
-		memberErr = queueMembershipCheck(b, membershipSQL, convo, caller)
-		b.Queue(muteSQL, pgx.NamedArgs{
-			"convo": convo, "caller": caller, "muted": mode != persistence.Unmuted, "except": mode == persistence.MutedExceptMentions,
-		})
-	})
-	if err != nil {
-		return err
-	}
-	return *memberErr
-}
 
 // Invitees returns the members who were invited, or got their first message, within a window.
 func (s *Store) Invitees(ctx context.Context, windows []persistence.Window) ([]persistence.Invitee, error) {

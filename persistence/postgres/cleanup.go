@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/persistence/sqlstore"
 )
 
 // cleanupLock is the advisory lock that a node holds while it runs DeleteExpired.
@@ -108,18 +108,6 @@ func (c *cleanup) updateUnread(convos []string) error {
 	return err
 }
 
-const (
-	// With IN in place of an array, the planner may join a batch with the whole table.
-	deleteRequestsSQL = `DELETE FROM catbird_requests WHERE id = ANY(ARRAY(SELECT id FROM catbird_requests
-	WHERE created_at <= now() - make_interval(secs => $1) ORDER BY created_at LIMIT $2))`
-	deleteKeyPackageUsesSQL = `DELETE FROM catbird_key_package_uses WHERE id = ANY(ARRAY(SELECT id FROM catbird_key_package_uses
-	WHERE used_at <= now() - make_interval(secs => $1) ORDER BY used_at LIMIT $2))`
-	deleteSessionsSQL = `DELETE FROM catbird_sessions WHERE id IN (SELECT id FROM catbird_sessions
-	WHERE ended AND ended_at <= now() - make_interval(secs => $1) LIMIT $2)`
-	deleteReleaseRequestsSQL = `DELETE FROM catbird_wants WHERE (session, convo_id) IN (SELECT w.session, w.convo_id FROM catbird_wants w
-	WHERE (SELECT NOT s.ended FROM catbird_sessions s WHERE s.id = w.session) IS NOT TRUE LIMIT $1)`
-)
-
 // deleteWithoutLock deletes the expired rows that need no lock on a conversation.
 func (c *cleanup) deleteWithoutLock() error {
 	for _, kind := range []struct {
@@ -130,54 +118,23 @@ func (c *cleanup) deleteWithoutLock() error {
 	}{
 		{"delete key packages", c.st.deleteKeyPackages, []any{c.batch}, &c.counts.KeyPackages},
 		{
-			"delete hashes of key packages", deleteUsedKeyPackagesSQL,
-			[]any{pgx.NamedArgs{"seconds": conversation.MaxKeyPackageLife.Seconds(), "limit": c.batch}},
-			new(int64),
-		},
-		{
-			"delete records of invitations", deleteInvitationsSQL,
-			[]any{pgx.NamedArgs{"seconds": conversation.InvitationRecordLife.Seconds(), "limit": c.batch}},
-			new(int64),
-		},
-		{
-			"delete notices", deleteNoticesSQL,
-			[]any{pgx.NamedArgs{"seconds": conversation.DeletionNoticeLife.Seconds(), "limit": c.batch}},
-			new(int64),
-		},
-		{
-			"delete signing keys", deleteSigningKeysSQL,
-			[]any{pgx.NamedArgs{"seconds": persistence.SigningKeyLife.Seconds(), "limit": c.batch}},
-			new(int64),
-		},
-		{
-			"delete backups", deleteExpiredBackupsSQL,
-			[]any{pgx.NamedArgs{"seconds": conversation.BackupLife.Seconds(), "limit": c.batch}},
-			new(int64),
-		},
-		{"delete uses of key packages", deleteKeyPackageUsesSQL, []any{conversation.KeyPackageWindow.Seconds(), c.batch}, new(int64)},
-		{
 			"delete welcomes", deleteWelcomesSQL,
 			[]any{c.retention.Welcomes.Seconds(), c.retention.PendingWelcomes.Seconds(), c.batch},
 			&c.counts.Welcomes,
 		},
-		{"delete idempotency records", deleteRequestsSQL, []any{c.retention.Requests.Seconds(), c.batch}, &c.counts.Requests},
-		{"delete sessions", deleteSessionsSQL, []any{c.retention.Sessions.Seconds(), c.batch}, &c.counts.Sessions},
-		{"delete history requests", deleteExpiredHistoryRequestsSQL, []any{pgx.NamedArgs{"limit": c.batch}}, new(int64)},
-		{"delete links", deleteExpiredLinksSQL, []any{pgx.NamedArgs{"limit": c.batch}}, new(int64)},
-		{"delete release requests", deleteReleaseRequestsSQL, []any{c.batch}, &c.counts.ReleaseRequests},
-		{"delete access tokens", deleteExpiredAccessTokensSQL, []any{c.batch}, &c.counts.AccessTokens},
 		{"record absences", recordAbsencesSQL, []any{pgx.NamedArgs{"seconds": conversation.AbsentAfter.Seconds(), "limit": c.batch}}, new(int64)},
 	} {
-		err := c.sendWithRetry(kind.operation, func(b *pgx.Batch) {
-			b.Queue(kind.sql, kind.args...).Exec(func(tag pgconn.CommandTag) error {
-				*kind.count = tag.RowsAffected()
-				return nil
-			})
-		})
+		err := c.sendWithRetry(kind.operation, func(b *pgx.Batch) { b.Queue(kind.sql, kind.args...).Exec(countInto(kind.count)) })
 		if err != nil {
 			return err
 		}
 		c.setMoreIfFull(*kind.count)
+	}
+	for _, e := range sqlstore.Expiries(c.retention, c.batch, &c.counts) {
+		if err := c.sendWithRetry(e.Operation, func(b *pgx.Batch) { sharedSQL{c.s}.queue(b, e.Statement) }); err != nil {
+			return err
+		}
+		c.setMoreIfFull(*e.Changed)
 	}
 	return nil
 }

@@ -47,10 +47,6 @@ CROSS JOIN unnest(@dids::text[], @joined_seq::bigint[], @added_by::text[], @gone
 WHERE c.id = @convo AND ` + convoWritten + ` AND (c.catbird_replaces IS NULL OR NOT catbird_inherits_consent(c.id, j.did))
 ON CONFLICT DO NOTHING`
 
-const deleteInvitationsSQL = `
-DELETE FROM catbird_invitations WHERE ctid = ANY(ARRAY(SELECT ctid FROM catbird_invitations
-	WHERE created_at <= now() - make_interval(secs => @seconds) ORDER BY created_at LIMIT @limit))`
-
 // inviterOf returns the account that invites in a batch, or "".
 func inviterOf(wb *conversation.WriteBatch) string {
 	if invitations := wb.Invitations(); len(invitations) > 0 {

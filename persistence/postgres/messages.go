@@ -20,15 +20,18 @@ import (
 // from the start.
 const headSQL = `
 SELECT c.id, {legacy_rows} AS legacy, m.member_did IS NOT NULL AS known, m.left_at, coalesce(m.catbird_joined_seq, 0) AS first, m.joined_at,
-	CASE WHEN m.left_at IS NULL THEN {current_seq} ELSE coalesce(m.catbird_left_seq, greatest(
-		(SELECT g.seq FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NOT NULL AND g.created_at <= m.left_at
-			ORDER BY g.seq DESC LIMIT 1),
-		(SELECT coalesce(g.seq, 0) FROM messages g WHERE g.convo_id = c.id AND g.catbird_v IS NULL AND g.created_at <= m.left_at
-			ORDER BY coalesce(g.seq, 0) DESC LIMIT 1), 0)) END AS last,
+	CASE WHEN m.left_at IS NULL THEN {current_seq} ELSE ` + leftSeq + ` END AS last,
 	m.member_did IS NOT NULL AND m.left_at IS NULL AND {unread} > 0 AS unread,
 	` + memberLocked + ` AS locked, c.catbird_direct IS NOT NULL AS direct
 FROM conversations c LEFT JOIN members m ON m.convo_id = c.id AND m.member_did = $2
 WHERE c.id = $1`
+
+// leftSeq is the last seq that m, a former member, may read. The legacy server does not record it.
+const leftSeq = `coalesce(m.catbird_left_seq, greatest(
+	(SELECT g.seq FROM messages g WHERE g.convo_id = m.convo_id AND g.catbird_v IS NOT NULL AND g.created_at <= m.left_at
+		ORDER BY g.seq DESC LIMIT 1),
+	(SELECT coalesce(g.seq, 0) FROM messages g WHERE g.convo_id = m.convo_id AND g.catbird_v IS NULL AND g.created_at <= m.left_at
+		ORDER BY coalesce(g.seq, 0) DESC LIMIT 1), 0))`
 
 // messagesSQL returns a page of the log. It merges Catbird's rows and legacy rows, each from its
 // own index, in the order (place, created_at, id), where place is the seq or 0. It omits the

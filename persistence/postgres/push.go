@@ -9,35 +9,6 @@ import (
 	"catbird/persistence"
 )
 
-const savePushMarkSQL = `UPDATE catbird_sessions SET push_since = @since, push_expires_at = now() + @ttl::interval WHERE id = @session`
-
-// SavePushMark stores a mark in the row of its session.
-func (s *Store) SavePushMark(ctx context.Context, m persistence.PushMark, ttl time.Duration) error {
-	return s.changePushMark(ctx, "save the push mark", savePushMarkSQL, pgx.NamedArgs{"session": m.Session, "since": m.Since, "ttl": ttl})
-}
-
-const deletePushMarkSQL = `UPDATE catbird_sessions SET push_since = NULL, push_expires_at = NULL WHERE id = @session`
-
-// DeletePushMark deletes the mark of a session.
-func (s *Store) DeletePushMark(ctx context.Context, session string) error {
-	return s.changePushMark(ctx, "delete a push mark", deletePushMarkSQL, pgx.NamedArgs{"session": session})
-}
-
-func (s *Store) changePushMark(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
-	return s.pipeline(ctx, s.main, operation, changes, func(b *pgx.Batch) { b.Queue(sql, args) })
-}
-
-// takePushMarksSQL skips the marks that another node is taking.
-const takePushMarksSQL = `
-UPDATE catbird_sessions SET push_expires_at = now() + @ttl::interval
-WHERE id = ANY(ARRAY(SELECT id FROM catbird_sessions WHERE ended AND push_expires_at <= now() FOR UPDATE SKIP LOCKED))
-RETURNING id, push_since`
-
-// TakePushMarks returns and extends the expired marks of ended sessions.
-func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persistence.PushMark, error) {
-	return selectAll[persistence.PushMark](ctx, s, "take push marks", changes, takePushMarksSQL, pgx.NamedArgs{"ttl": ttl})
-}
-
 // pageEndSQL returns the last ID of a page of conversations. Pages go by ID, because an index by
 // time would have to be updated for every message.
 const pageEndSQL = `SELECT coalesce(max(id), '') FROM (SELECT id FROM conversations WHERE id > @after ORDER BY id LIMIT @limit) page`

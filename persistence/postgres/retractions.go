@@ -1,9 +1,6 @@
 package postgres
 
 import (
-	"context"
-	"time"
-
 	"github.com/jackc/pgx/v5"
 
 	"catbird/persistence"
@@ -20,10 +17,6 @@ WHERE c.id = @convo AND m.convo_id = @convo AND NOT ` + memberAsked + `
 		AND (m.left_at IS NULL OR g.seq <= m.catbird_left_seq)
 		AND (NOT ` + memberMuted + ` OR g.created_at <= m.catbird_muted_at OR m.member_did = ANY(@mentioned::text[]) AND ` + exceptsMentions + `)
 	LIMIT 1)`
-
-	takeRetractionsSQL = `
-UPDATE members SET catbird_retracted_at = NULL WHERE convo_id = @convo AND catbird_retracted_at <= now() - @age::interval
-RETURNING member_did`
 )
 
 // queueRetraction marks the members whose notification may show one of the messages ids. Queue it before the statement
@@ -34,16 +27,4 @@ func queueRetraction(b *pgx.Batch, d persistence.Deletion, ids []string) {
 			"convo": d.Convo, "caller": d.Caller, "mentioned": d.Mentioned, "ids": ids, "afterLeaving": persistence.RetractAfterLeaving,
 		})
 	}
-}
-
-// TakeRetractions returns and forgets the members whose notification may show a deleted message.
-func (s *Store) TakeRetractions(ctx context.Context, convo string, age time.Duration) (dids []string, err error) {
-	err = s.pipeline(ctx, s.main, "take retractions", changes, func(b *pgx.Batch) {
-		b.Queue(lockSQL, []string{convo}) // A deletion also locks the conversation before its members.
-		b.Queue(takeRetractionsSQL, pgx.NamedArgs{"convo": convo, "age": age}).Query(func(rows pgx.Rows) (err error) {
-			dids, err = pgx.CollectRows(rows, pgx.RowTo[string])
-			return err
-		})
-	})
-	return dids, err
 }

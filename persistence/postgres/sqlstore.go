@@ -12,12 +12,18 @@ import (
 	"catbird/persistence/sqlstore"
 )
 
-func (schema) newDialect() *sqlstore.Dialect {
+func (sch schema) newDialect() *sqlstore.Dialect {
 	return &sqlstore.Dialect{
 		Fragments: sqlstore.Fragments{
-			Registered: `(NOT d.removed)`,
-			Seq:        currentSeq,
-			Visible:    memberVisible("m.member_did"),
+			Registered:  `(NOT d.removed)`,
+			KeyPackages: sch.keyPackages,
+			NotLegacy:   `g.catbird_v IS NOT NULL`,
+			OfAccount:   `(m.member_did = @account OR strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = @account)`,
+			LeftSeq:     leftSeq,
+			Invited:     memberInvited,
+			Locked:      memberLocked,
+			Seq:         currentSeq,
+			Visible:     memberVisible("m.member_did"),
 		},
 		Placeholder: func(i int, value any) string { return fmt.Sprintf("$%d::%s", i+1, typeOf(value)) },
 	}
@@ -108,11 +114,16 @@ func (db sharedSQL) queue(b *pgx.Batch, statements ...sqlstore.Statement) {
 		case st.Result != nil:
 			q.Query(func(rows pgx.Rows) error { return scanInto(st.Result, rows) })
 		case st.Changed != nil:
-			q.Exec(func(tag pgconn.CommandTag) error {
-				*st.Changed = tag.RowsAffected()
-				return nil
-			})
+			q.Exec(countInto(st.Changed))
 		}
+	}
+}
+
+// countInto returns a function that stores the number of changed rows.
+func countInto(changed *int64) func(pgconn.CommandTag) error {
+	return func(tag pgconn.CommandTag) error {
+		*changed = tag.RowsAffected()
+		return nil
 	}
 }
 

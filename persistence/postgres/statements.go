@@ -40,7 +40,6 @@ type statements struct {
 	listDevices        string
 	presentDevices     string
 	findKeyPackages    string
-	reachable          string
 	deleteKeyPackages  string
 }
 
@@ -76,7 +75,6 @@ func newStatements(sch schema, legacy bool) *statements {
 		listDevices:        sch.listDevicesSQL(),
 		presentDevices:     sch.presentDevicesSQL(),
 		findKeyPackages:    sch.findKeyPackagesSQL(),
-		reachable:          fill(reachableSQL, "key_packages", sch.keyPackages),
 		deleteKeyPackages:  sch.deleteKeyPackagesSQL(),
 	}
 }

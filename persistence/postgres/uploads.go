@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -88,31 +87,6 @@ func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id s
 	return id, refusal
 }
 
-// UploadBytes returns the size of all uploads that are not deleted.
-func (s *Store) UploadBytes(ctx context.Context) (int64, error) {
-	rows, err := selectAll[struct{ Bytes int64 }](ctx, s, "read the size of all uploads", reads, uploadBytesSQL, pgx.NamedArgs{})
-	if err != nil {
-		return 0, err
-	}
-	return rows[0].Bytes, nil
-}
-
-const pendingUploadsSQL = `
-SELECT id, size, confirmed FROM catbird_uploads
-WHERE account = @account AND id = ANY(@ids::text[]) AND NOT confirmed AND NOT deleted AND expires_at > now()`
-
-// PendingUploads returns live uploads that are not confirmed.
-func (s *Store) PendingUploads(ctx context.Context, account string, ids []string) ([]persistence.Upload, error) {
-	return selectAll[persistence.Upload](ctx, s, "read pending uploads", reads, pendingUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
-}
-
-const confirmUploadsSQL = `UPDATE catbird_uploads SET confirmed = true WHERE account = @account AND id = ANY(@ids::text[])`
-
-// ConfirmUploads records that the bytes of uploads have arrived.
-func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string) error {
-	return s.changeUploads(ctx, "confirm uploads", confirmUploadsSQL, pgx.NamedArgs{"account": account, "ids": ids})
-}
-
 // findUploadSQL finds an upload that the caller may download. It determines what a former member may read with the same
 // SQL as a query for a page of the log.
 var findUploadSQL = strings.NewReplacer("$1", "@convo", "$2", "@caller").Replace(fill(`
@@ -136,55 +110,4 @@ func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (persi
 		return persistence.Upload{}, conversation.ErrUploadNotFound
 	}
 	return found[0], nil
-}
-
-const uploadsWithHashSQL = `
-WITH same AS MATERIALIZED (SELECT * FROM catbird_uploads WHERE convo_id = @convo AND sha256 = @sha256)
-SELECT id, size, confirmed FROM same WHERE attached AND NOT deleted AND expires_at > now() ORDER BY created_at DESC LIMIT @limit`
-
-// UploadsWithHash returns the uploads of a file.
-func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]persistence.Upload, error) {
-	return selectAll[persistence.Upload](ctx, s, "find uploads by their hash", reads, uploadsWithHashSQL,
-		pgx.NamedArgs{"convo": convo, "sha256": sha256, "limit": limit})
-}
-
-const deleteUploadSQL = `
-UPDATE catbird_uploads SET deleted = true, expires_at = created_at
-WHERE account = @account AND id = @id AND convo_id = @convo AND NOT attached AND NOT deleted`
-
-// DeleteUpload ends an upload that no message refers to.
-func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) error {
-	return s.changeUploads(ctx, "delete an upload", deleteUploadSQL, pgx.NamedArgs{"convo": convo, "account": account, "id": id})
-}
-
-const takeExpiredUploadsSQL = `
-UPDATE catbird_uploads SET deleted = true, expires_at = now() + @retry::interval
-WHERE id = ANY(ARRAY(SELECT id FROM catbird_uploads WHERE expires_at <= now() ORDER BY expires_at LIMIT @limit FOR UPDATE SKIP LOCKED))
-RETURNING id, writable_until <= now(), account = @held, created_at`
-
-// TakeExpiredUploads returns uploads whose bytes must be deleted.
-func (s *Store) TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) ([]persistence.ExpiredUpload, error) {
-	return selectAll[persistence.ExpiredUpload](ctx, s, "take expired uploads", reads, takeExpiredUploadsSQL,
-		pgx.NamedArgs{"retry": retry, "limit": limit, "held": persistence.HeldAccount})
-}
-
-// ForgetUploads deletes the records of deleted uploads.
-func (s *Store) ForgetUploads(ctx context.Context, ids []string) error {
-	return s.changeUploads(ctx, "forget uploads", `DELETE FROM catbird_uploads WHERE id = ANY(@ids::text[]) AND deleted`, pgx.NamedArgs{"ids": ids})
-}
-
-const unknownUploadsSQL = `SELECT i FROM unnest(@ids::text[]) i WHERE (SELECT true FROM catbird_uploads WHERE id = i) IS NULL`
-
-// UnknownUploads returns the ids that have no record.
-func (s *Store) UnknownUploads(ctx context.Context, ids []string) (unknown []string, err error) {
-	rows, err := selectAll[struct{ ID string }](ctx, s, "find unknown uploads", reads, unknownUploadsSQL, pgx.NamedArgs{"ids": ids})
-	for _, r := range rows {
-		unknown = append(unknown, r.ID)
-	}
-	return unknown, err
-}
-
-// changeUploads runs an idempotent statement.
-func (s *Store) changeUploads(ctx context.Context, operation, sql string, args pgx.NamedArgs) error {
-	return s.pipeline(ctx, s.main, operation, reads, func(b *pgx.Batch) { b.Queue(sql, args) })
 }

@@ -5,13 +5,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"catbird/conversation"
 	"catbird/persistence"
 )
 
 const (
-	insertPushKeySQL = `INSERT INTO catbird_push_key (id, public_key, private_key) VALUES (1, @public, @private) ON CONFLICT DO NOTHING`
-	pushKeySQL       = `SELECT public_key FROM catbird_push_key`
 
 	// putPushSubscriptionSQL writes nothing if the subscription is unchanged, as it is for most connects.
 	putPushSubscriptionSQL = `
@@ -33,13 +30,6 @@ SELECT EXISTS (SELECT FROM key), EXISTS (SELECT FROM device), EXISTS (SELECT FRO
 UPDATE catbird_push_subscriptions SET max_size = @max_size
 WHERE did = @did AND device = @device AND max_size <> @max_size AND EXISTS (SELECT FROM catbird_push_key WHERE public_key = @server_key)`
 
-	deletePushSubscriptionSQL = `
-DELETE FROM catbird_push_subscriptions WHERE account = @account AND did = @did AND device = @device AND @endpoint::text IN ('', endpoint)`
-
-	notePushEndedSQL = `
-UPDATE catbird_devices SET ended_push = @hash WHERE did = @did AND id = @device
-AND EXISTS (SELECT FROM catbird_push_subscriptions WHERE account = @account AND did = @did AND device = @device AND endpoint = @endpoint)`
-
 	deviceSeenAtSQL = `(SELECT d.last_seen_at FROM catbird_devices d WHERE d.did = s.did AND d.id = s.device)`
 	unansweredSQL   = `CASE WHEN s.seen_at IS NOT DISTINCT FROM ` + deviceSeenAtSQL + ` THEN s.unanswered ELSE 0 END`
 
@@ -58,15 +48,6 @@ WHERE (SELECT true FROM catbird_bans b WHERE b.account = s.account) IS NULL`
 
 	anyPushSubscriptionSQL = `SELECT true FROM catbird_push_subscriptions ORDER BY account LIMIT 1`
 )
-
-// EnsurePushKey returns the server's public key.
-func (s *Store) EnsurePushKey(ctx context.Context, fresh persistence.PushKey) (public []byte, err error) {
-	err = s.pipeline(ctx, s.main, "read the push key", changes, func(b *pgx.Batch) {
-		b.Queue(insertPushKeySQL, pgx.NamedArgs{"public": fresh.Public, "private": fresh.Private})
-		b.Queue(pushKeySQL).QueryRow(func(row pgx.Row) error { return row.Scan(&public) })
-	})
-	return public, err
-}
 
 // PutPushSubscription replaces the subscription of a device.
 func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubscription) (ended bool, err error) {
@@ -88,22 +69,6 @@ func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubsc
 		return false, persistence.ErrUnknownDevice
 	}
 	return ended, nil
-}
-
-// DeletePushSubscription deletes the subscription of a device.
-func (s *Store) DeletePushSubscription(ctx context.Context, did, device string) error {
-	return s.pipeline(ctx, s.main, "delete a push subscription", changes, func(b *pgx.Batch) {
-		b.Queue(deletePushSubscriptionSQL, pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device, "endpoint": ""})
-	})
-}
-
-// EndPushSubscription deletes a subscription that its push service has ended.
-func (s *Store) EndPushSubscription(ctx context.Context, did, device, endpoint string) error {
-	args := pgx.NamedArgs{"account": conversation.Account(did), "did": did, "device": device, "endpoint": endpoint, "hash": persistence.EndpointHash(endpoint)}
-	return s.pipeline(ctx, s.main, "end a push subscription", changes, func(b *pgx.Batch) {
-		b.Queue(notePushEndedSQL, args) // RemoveDevice also locks the device first
-		b.Queue(deletePushSubscriptionSQL, args)
-	})
 }
 
 // CountPushes adds to the unanswered pushes of devices.

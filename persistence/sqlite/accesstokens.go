@@ -52,19 +52,7 @@ func (s *Store) FindAccessTokens(ctx context.Context, hashes [][]byte) (tokens [
 	return tokens, err
 }
 
-// DeleteAccessTokens deletes one token of an account, or all of them.
-func (s *Store) DeleteAccessTokens(ctx context.Context, account string, hash []byte) (deleted []persistence.AccessToken, err error) {
-	err = s.write(ctx, "delete access tokens", func(c *conn) error {
-		deleted, err = deleteAccessTokens(c, `account = ?1 AND (?2 IS NULL OR hash = ?2)`, account, hash)
-		return err
-	})
-	return deleted, err
-}
-
 func deleteAccessTokens(c *conn, where string, args ...any) ([]persistence.AccessToken, error) {
 	return selectAll(c, func(t *persistence.AccessToken) []any { return []any{&t.Hash, &t.DID} },
 		`DELETE FROM catbird_access_tokens WHERE `+where+` RETURNING hash, did`, args...)
 }
-
-const deleteExpiredAccessTokens = `DELETE FROM catbird_access_tokens WHERE hash IN (
-		SELECT hash FROM catbird_access_tokens WHERE expires_at <= ?1 ORDER BY expires_at LIMIT ?2)`

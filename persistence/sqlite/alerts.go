@@ -49,7 +49,7 @@ var (
 		SELECT l.creator AS told, l.* FROM catbird_links l WHERE l.convo_id = ?1
 		UNION ALL SELECT a.account, l.* FROM catbird_links l CROSS JOIN catbird_link_admins a WHERE l.convo_id = ?1 AND ` + linkShared + `
 	) l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
-	WHERE +l.expires_at > ?7 AND ` + linkStands + ` AND ` + requestWaits + `
+	WHERE ` + linkLive + ` AND ` + requestWaits + `
 		AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = l.told AND b.blocked = r.account)
 	GROUP BY +l.told HAVING max(r.created_at BETWEEN ?2 AND ?3)`
 
@@ -70,18 +70,6 @@ var (
 		WHERE m.member_did = ?1 AND m.convo_id = ?2 AND m.left_at IS NULL AND NOT ` + memberMuted + `
 			AND CASE WHEN ` + memberAsked + ` THEN NOT ` + hiddenFromMember + ` ELSE ` + shownUnread + ` > 0 END)`
 )
-
-// Mute sets whether a member has muted a conversation.
-func (s *Store) Mute(ctx context.Context, convo, caller string, mode persistence.MuteMode) error {
-	return s.write(ctx, "mute a conversation", func(c *conn) error {
-		if err := checkActive(c, convo, caller); err != nil {
-			return err
-		}
-		_, err := c.exec(`UPDATE members SET catbird_muted = ?3, catbird_except_mentions = ?4, catbird_muted_at = ?5 WHERE convo_id = ?1 AND member_did = ?2`,
-			convo, caller, mode != persistence.Unmuted, mode == persistence.MutedExceptMentions, micros(time.Now()))
-		return err
-	})
-}
 
 // Invitees returns the members who were invited, or got their first message, within a window.
 func (s *Store) Invitees(ctx context.Context, windows []persistence.Window) (out []persistence.Invitee, err error) {

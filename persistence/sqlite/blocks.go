@@ -1,13 +1,5 @@
 package sqlite
 
-import (
-	"context"
-	"time"
-
-	"catbird/conversation"
-	"catbird/persistence"
-)
-
 // accountOf is [conversation.Account] in SQL.
 func accountOf(did string) string {
 	return `substr(` + did + `, 1, instr(` + did + ` || '#', '#') - 1)`
@@ -60,55 +52,4 @@ func checkVisible(c *conn, convo, caller string, refusal func() error) error {
 
 func isBlocked(c *conn, account, blocked string) (bool, error) {
 	return c.row(`SELECT 1 FROM catbird_blocks WHERE account = ?1 AND blocked = ?2`, account, blocked).found(new(int))
-}
-
-// Block adds an account to the blocks of the caller's account.
-func (s *Store) Block(ctx context.Context, caller, blocked string, limit int) ([]persistence.Invitation, error) {
-	return s.changeBlock(ctx, "block an account", caller, blocked, func(c *conn, account string) error {
-		if known, err := isBlocked(c, account, blocked); known || err != nil {
-			return err
-		}
-		added, err := c.exec(`INSERT INTO catbird_blocks (account, blocked, created_at)
-			SELECT ?1, ?2, ?3 WHERE (SELECT count(*) FROM catbird_blocks WHERE account = ?1) < ?4`, account, blocked, micros(time.Now()), limit)
-		if err == nil && added == 0 {
-			return conversation.ErrTooManyBlocks
-		}
-		return err
-	})
-}
-
-// Unblock removes an account from the blocks of the caller's account.
-func (s *Store) Unblock(ctx context.Context, caller, blocked string) ([]persistence.Invitation, error) {
-	return s.changeBlock(ctx, "unblock an account", caller, blocked, func(c *conn, account string) error {
-		_, err := c.exec(`DELETE FROM catbird_blocks WHERE account = ?1 AND blocked = ?2`, account, blocked)
-		return err
-	})
-}
-
-var selectInvitationsFrom = `
-	SELECT convo_id, member_did FROM members
-	WHERE member_did IN (SELECT did FROM catbird_devices WHERE account = ?1 UNION SELECT ?1 UNION SELECT ?2)
-		AND left_at IS NULL AND catbird_invited AND ` + accountOf("catbird_added_by") + ` = ?3`
-
-// changeBlock runs change, and returns the pending invitations from the account blocked.
-func (s *Store) changeBlock(ctx context.Context, operation, caller, blocked string, change func(c *conn, account string) error) ([]persistence.Invitation, error) {
-	var out []persistence.Invitation
-	account := conversation.Account(caller)
-	err := s.write(ctx, operation, func(c *conn) (err error) {
-		if err := change(c, account); err != nil {
-			return err
-		}
-		out, err = selectAll(c, func(i *persistence.Invitation) []any { return []any{&i.Convo, &i.DID} }, selectInvitationsFrom, account, caller, blocked)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-// ListBlocks returns a page of an account's blocks.
-func (s *Store) ListBlocks(ctx context.Context, account, after string, limit int) ([]persistence.Block, error) {
-	return queryAll(ctx, s, "list blocks", func(b *persistence.Block) []any { return []any{&b.DID, (*storedTime)(&b.CreatedAt)} },
-		`SELECT blocked, created_at FROM catbird_blocks WHERE account = ?1 AND blocked > ?2 ORDER BY blocked LIMIT ?3`, account, after, limit)
 }

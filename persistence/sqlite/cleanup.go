@@ -8,6 +8,7 @@ import (
 
 	"catbird/conversation"
 	"catbird/persistence"
+	"catbird/persistence/sqlstore"
 )
 
 // DeleteExpired deletes one batch of each kind of expired rows. Each kind has its own
@@ -31,11 +32,12 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 
 	var out persistence.CleanupCounts
 	var erased, tombstones int64
-	steps := []struct {
+	type step struct {
 		operation string
 		count     *int64
 		do        func(*conn) (int64, error)
-	}{
+	}
+	steps := []step{
 		// Messages are deleted only after they are included in the unread counts.
 		{"update unread counts", &out.UnreadUpdates, func(c *conn) (int64, error) { return updateUnclaimedUnread(c, batch) }},
 		{"erase disappearing messages", &erased, func(c *conn) (int64, error) { return eraseDisappeared(c, micros(now), batch) }},
@@ -56,20 +58,14 @@ func (s *Store) DeleteExpired(ctx context.Context, r persistence.Retention, batc
 			return sweepCommits(c, r.SweepInterval, before(r.Commits), batch)
 		}},
 		{"delete key packages", &out.KeyPackages, deleteRows(deleteKeyPackages, micros(now), before(r.Requests), batch)},
-		{"delete hashes of key packages", new(int64), deleteRows(deleteUsedKeyPackages, before(conversation.MaxKeyPackageLife), batch)},
-		{"delete records of invitations", new(int64), deleteRows(deleteInvitations, before(conversation.InvitationRecordLife), batch)},
-		{"delete notices", new(int64), deleteRows(deleteNotices, before(conversation.DeletionNoticeLife), batch)},
-		{"delete signing keys", new(int64), deleteRows(deleteSigningKeys, before(persistence.SigningKeyLife), batch)},
-		{"delete backups", new(int64), deleteRows(deleteExpiredBackups, before(conversation.BackupLife), batch)},
-		{"delete links", new(int64), deleteRows(deleteExpiredLinks, micros(now), batch)},
-		{"delete uses of key packages", new(int64), deleteRows(deleteKeyPackageUses, before(conversation.KeyPackageWindow), batch)},
 		{"delete welcomes", &out.Welcomes, deleteRows(deleteWelcomes, before(r.Welcomes), pending, batch)},
-		{"delete idempotency records", &out.Requests, deleteRows(deleteRequests, before(r.Requests), batch)},
-		{"delete ended sessions", &out.Sessions, deleteRows(deleteSessions, before(r.Sessions), batch)},
-		{"delete history requests", new(int64), deleteRows(deleteExpiredHistoryRequests, sql.Named("now", micros(now)), sql.Named("limit", batch))},
-		{"delete release requests", &out.ReleaseRequests, deleteRows(deleteReleaseRequests, batch)},
-		{"delete access tokens", &out.AccessTokens, deleteRows(deleteExpiredAccessTokens, micros(now), batch)},
 		{"record absences", new(int64), deleteRows(recordAbsences, before(conversation.AbsentAfter), batch)},
+	}
+	for _, e := range sqlstore.Expiries(r, batch, &out) {
+		steps = append(steps, step{e.Operation, e.Changed, func(c *conn) (int64, error) {
+			err := c.runStatement(e.Statement, now)
+			return *e.Changed, err
+		}})
 	}
 	for _, step := range steps {
 		err := s.write(ctx, step.operation, func(c *conn) (err error) {
@@ -110,21 +106,10 @@ const (
 	deleteKeyPackages = `DELETE FROM catbird_key_packages WHERE id IN (
 			SELECT id FROM catbird_key_packages WHERE expires_at <= ?1
 			UNION ALL SELECT id FROM catbird_key_packages WHERE consumed <> 0 AND consumed_at <= ?2 LIMIT ?3)`
-	deleteUsedKeyPackages = `DELETE FROM catbird_used_key_packages WHERE (did, hash) IN (
-			SELECT did, hash FROM catbird_used_key_packages WHERE deleted_at <= ?1 ORDER BY deleted_at LIMIT ?2)`
-	deleteKeyPackageUses = `DELETE FROM catbird_key_package_uses WHERE id IN (
-			SELECT id FROM catbird_key_package_uses WHERE used_at <= ?1 ORDER BY used_at LIMIT ?2)`
 	deleteWelcomes = `DELETE FROM welcome_messages WHERE id IN (
 			SELECT id FROM welcome_messages WHERE consumed <> 0 AND consumed_at <= ?1
 			UNION ALL SELECT id FROM welcome_messages WHERE consumed = 0 AND created_at <= ?2
 			UNION ALL SELECT id FROM welcome_messages WHERE catbird_past AND created_at <= ?2 LIMIT ?3)`
-	deleteRequests = `DELETE FROM catbird_requests WHERE id IN (
-			SELECT id FROM catbird_requests WHERE created_at <= ?1 ORDER BY created_at LIMIT ?2)`
-	deleteSessions = `DELETE FROM catbird_sessions WHERE id IN (
-			SELECT id FROM catbird_sessions WHERE ended = 1 AND ended_at <= ?1 LIMIT ?2)`
-	deleteReleaseRequests = `DELETE FROM catbird_wants WHERE (session, convo_id) IN (
-			SELECT w.session, w.convo_id FROM catbird_wants w
-			WHERE NOT EXISTS (SELECT 1 FROM catbird_sessions s WHERE s.id = w.session AND s.ended = 0) LIMIT ?1)`
 )
 
 func deleteRows(text string, args ...any) func(*conn) (int64, error) {

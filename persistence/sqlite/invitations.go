@@ -60,6 +60,3 @@ func insertInvitations(c *conn, wb *conversation.WriteBatch) error {
 	}
 	return nil
 }
-
-const deleteInvitations = `DELETE FROM catbird_invitations WHERE (invitee, convo_id, member_did, joined_seq) IN (
-	SELECT invitee, convo_id, member_did, joined_seq FROM catbird_invitations WHERE created_at <= ?1 ORDER BY created_at LIMIT ?2)`

@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"context"
 	"time"
 )
 
@@ -15,15 +14,4 @@ func readJob(c *conn, job string, interval time.Duration) (position string, due 
 func saveJob(c *conn, job, position string) error {
 	_, err := c.exec(`REPLACE INTO catbird_jobs (name, ran_at, position) VALUES (?1, ?2, ?3)`, job, micros(time.Now()), position)
 	return err
-}
-
-// TakeTurn reports whether the caller should run a job.
-func (s *Store) TakeTurn(ctx context.Context, job string, interval time.Duration) (due bool, err error) {
-	err = s.write(ctx, "take a turn", func(c *conn) (err error) {
-		if _, due, err = readJob(c, job, interval); err != nil || !due {
-			return err
-		}
-		return saveJob(c, job, "")
-	})
-	return due && err == nil, err
 }

@@ -7,39 +7,6 @@ import (
 	"catbird/persistence"
 )
 
-// SavePushMark stores a mark in the row of its session.
-func (s *Store) SavePushMark(ctx context.Context, m persistence.PushMark, ttl time.Duration) error {
-	return s.write(ctx, "save the push mark", func(c *conn) error {
-		_, err := c.exec(`UPDATE catbird_sessions SET push_since = ?2, push_expires_at = ?3 WHERE id = ?1`,
-			m.Session, micros(m.Since), micros(time.Now().Add(ttl)))
-		return err
-	})
-}
-
-// DeletePushMark deletes the mark of a session.
-func (s *Store) DeletePushMark(ctx context.Context, session string) error {
-	return s.write(ctx, "delete a push mark", func(c *conn) error {
-		_, err := c.exec(`UPDATE catbird_sessions SET push_since = NULL, push_expires_at = NULL WHERE id = ?1`, session)
-		return err
-	})
-}
-
-// TakePushMarks returns and extends the expired marks of ended sessions.
-func (s *Store) TakePushMarks(ctx context.Context, ttl time.Duration) ([]persistence.PushMark, error) {
-	var out []persistence.PushMark
-	err := s.write(ctx, "take push marks", func(c *conn) (err error) {
-		now := time.Now()
-		out, err = selectAll(c, func(m *persistence.PushMark) []any { return []any{&m.Session, (*storedTime)(&m.Since)} },
-			`UPDATE catbird_sessions SET push_expires_at = ?2 WHERE ended = 1 AND push_expires_at <= ?1 RETURNING id, push_since`,
-			micros(now), micros(now.Add(ttl)))
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // recentMessages reads the logs of only those conversations that have a message since ?3. Their IDs
 // are above ?1 and up to ?2.
 const recentMessages = `

@@ -1,15 +1,9 @@
 package sqlite
 
 import (
-	"context"
 	"time"
 
 	"catbird/persistence"
-)
-
-const (
-	selectRetractions = `SELECT member_did FROM members WHERE convo_id = ?1 AND catbird_retracted_at <= ?2`
-	forgetRetractions = `UPDATE members SET catbird_retracted_at = NULL WHERE convo_id = ?1 AND catbird_retracted_at <= ?2`
 )
 
 var markRetracted = `UPDATE members AS m SET catbird_retracted_at = ?4 FROM conversations c
@@ -36,16 +30,4 @@ func retract(c *conn, d persistence.Deletion, rows []persistence.Erasable) error
 	now := time.Now()
 	_, err := c.exec(markRetracted, d.Convo, jsonList(d.Mentioned), jsonList(ids), micros(now), micros(now.Add(-persistence.RetractAfterLeaving)), d.Caller)
 	return err
-}
-
-// TakeRetractions returns and forgets the members whose notification may show a deleted message.
-func (s *Store) TakeRetractions(ctx context.Context, convo string, age time.Duration) (dids []string, err error) {
-	err = s.write(ctx, "take retractions", func(c *conn) (err error) {
-		until := micros(time.Now().Add(-age))
-		if dids, err = selectAll(c, oneField[string], selectRetractions, convo, until); err == nil {
-			_, err = c.exec(forgetRetractions, convo, until)
-		}
-		return err
-	})
-	return dids, err
 }

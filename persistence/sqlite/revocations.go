@@ -8,24 +8,6 @@ import (
 	"catbird/persistence"
 )
 
-// RevokeTokens records a revocation.
-func (s *Store) RevokeTokens(ctx context.Context, did string, until int64) error {
-	return s.write(ctx, "revoke tokens", func(c *conn) error {
-		_, err := c.exec(`INSERT INTO catbird_revocations (account, revoked_until) VALUES (?1, ?2)
-			ON CONFLICT (account) DO UPDATE SET revoked_until = max(revoked_until, ?2)`, conversation.Account(did), until)
-		return err
-	})
-}
-
-// RevokedUntil returns the last revoked second of an account.
-func (s *Store) RevokedUntil(ctx context.Context, account string) (until int64, err error) {
-	err = s.query(ctx, "find revocation", func(c *conn) error {
-		until, err = revokedUntil(c, account)
-		return err
-	})
-	return until, err
-}
-
 func revokedUntil(c *conn, account string) (until int64, err error) {
 	_, err = c.row(`SELECT revoked_until FROM catbird_revocations WHERE account = ?1`, account).found(&until)
 	return until, err
@@ -46,26 +28,6 @@ func (s *Store) AccessTokenOrigin(ctx context.Context, hash []byte) (origin *per
 		return err
 	})
 	return origin, err
-}
-
-// DeleteOtherAccessTokens deletes all tokens of an account but one.
-func (s *Store) DeleteOtherAccessTokens(ctx context.Context, account string, keep []byte) (deleted []persistence.AccessToken, err error) {
-	err = s.write(ctx, "delete access tokens", func(c *conn) error {
-		deleted, err = deleteAccessTokens(c, `account = ?1 AND hash IS NOT ?2`, account, keep)
-		return err
-	})
-	return deleted, err
-}
-
-// RemovedDevices returns the devices of did that were removed and have not registered again.
-func (s *Store) RemovedDevices(ctx context.Context, did string) (ids []string, err error) {
-	err = s.query(ctx, "list removed devices", func(c *conn) error {
-		ids, err = selectAll(c, oneField[string], `
-			SELECT r.id FROM catbird_removed_devices r WHERE r.account = ?1 AND r.did = ?2
-				AND NOT EXISTS (SELECT 1 FROM catbird_devices d WHERE d.did = r.did AND d.id = r.id)`, conversation.Account(did), did)
-		return err
-	})
-	return ids, err
 }
 
 // admitDevice registers the device of an upload, unless the upload's token is revoked.

@@ -174,7 +174,7 @@ func TestRenewalsTakePrecedence(t *testing.T) {
 	}
 	order := make(chan string, 2)
 	go func() {
-		if err := s.RequestRelease(t.Context(), "mine", "c"); err != nil {
+		if err := s.Unban(t.Context(), "did:plc:alice"); err != nil {
 			t.Error(err)
 		}
 		order <- "write"

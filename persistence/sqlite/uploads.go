@@ -84,34 +84,9 @@ func createUpload(c *conn, u *persistence.NewUpload, now time.Time) (id string, 
 	return u.ID, evicted, err
 }
 
-// UploadBytes returns the size of all uploads that are not deleted.
-func (s *Store) UploadBytes(ctx context.Context) (bytes int64, err error) {
-	err = s.query(ctx, "read the size of all uploads", func(c *conn) error { return c.row(selectUploadBytes).scan(&bytes) })
-	return bytes, err
-}
-
 func uploadFields(u *persistence.Upload) []any { return []any{&u.ID, &u.Size, &u.Confirmed} }
 
 func namedNow() sql.NamedArg { return sql.Named("now", micros(time.Now())) }
-
-// PendingUploads returns live uploads that are not confirmed.
-func (s *Store) PendingUploads(ctx context.Context, account string, ids []string) (out []persistence.Upload, err error) {
-	err = s.query(ctx, "read pending uploads", func(c *conn) (err error) {
-		out, err = selectAll(c, uploadFields, `
-			SELECT id, size, confirmed FROM catbird_uploads
-			WHERE account = @account AND id IN (SELECT value FROM json_each(@ids)) AND NOT confirmed AND NOT deleted AND expires_at > @now`,
-			sql.Named("account", account), sql.Named("ids", jsonList(ids)), namedNow())
-		return err
-	})
-	return out, err
-}
-
-// ConfirmUploads records that the bytes of uploads have arrived.
-func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string) error {
-	return s.changeUploads(ctx, "confirm uploads",
-		`UPDATE catbird_uploads SET confirmed = 1 WHERE account = @account AND id IN (SELECT value FROM json_each(@ids))`,
-		sql.Named("account", account), sql.Named("ids", jsonList(ids)))
-}
 
 // FindUpload returns an upload that the caller may download.
 func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (u persistence.Upload, err error) {
@@ -129,14 +104,6 @@ func (s *Store) FindUpload(ctx context.Context, convo, caller, id string) (u per
 		return err
 	})
 	return u, err
-}
-
-// UploadsWithHash returns the uploads of a file.
-func (s *Store) UploadsWithHash(ctx context.Context, convo string, sha256 []byte, limit int) ([]persistence.Upload, error) {
-	return queryAll(ctx, s, "find uploads by their hash", uploadFields, `
-		SELECT id, size, confirmed FROM catbird_uploads
-		WHERE convo_id = @convo AND sha256 = @sha256 AND attached AND NOT deleted AND expires_at > @now ORDER BY created_at DESC LIMIT @limit`,
-		sql.Named("convo", convo), sql.Named("sha256", sha256), namedNow(), sql.Named("limit", limit))
 }
 
 // canReadAttachment reports whether a message refers to owner's upload, and the caller is either a member or a former
@@ -165,54 +132,4 @@ func canReadAttachment(c *conn, convo, caller, owner, id string) (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// DeleteUpload ends an upload that no message refers to.
-func (s *Store) DeleteUpload(ctx context.Context, convo, account, id string) error {
-	return s.changeUploads(ctx, "delete an upload", `
-		UPDATE catbird_uploads SET deleted = 1, expires_at = created_at
-		WHERE account = @account AND id = @id AND convo_id = @convo AND NOT attached AND NOT deleted`,
-		sql.Named("account", account), sql.Named("id", id), sql.Named("convo", convo))
-}
-
-// TakeExpiredUploads returns uploads whose bytes must be deleted.
-func (s *Store) TakeExpiredUploads(ctx context.Context, retry time.Duration, limit int) (out []persistence.ExpiredUpload, err error) {
-	err = s.write(ctx, "take expired uploads", func(c *conn) (err error) {
-		fields := func(u *persistence.ExpiredUpload) []any {
-			return []any{&u.ID, &u.Final, &u.Held, (*storedTime)(&u.CreatedAt)}
-		}
-		out, err = selectAll(c, fields, `
-			UPDATE catbird_uploads SET deleted = 1, expires_at = @now + @retry
-			WHERE id IN (SELECT id FROM catbird_uploads WHERE expires_at <= @now ORDER BY expires_at LIMIT @limit)
-			RETURNING id, writable_until <= @now, account = @held, created_at`,
-			namedNow(), sql.Named("retry", retry.Microseconds()), sql.Named("limit", limit), sql.Named("held", persistence.HeldAccount))
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-// ForgetUploads deletes the records of deleted uploads.
-func (s *Store) ForgetUploads(ctx context.Context, ids []string) error {
-	return s.changeUploads(ctx, "forget uploads",
-		`DELETE FROM catbird_uploads WHERE id IN (SELECT value FROM json_each(@ids)) AND deleted`, sql.Named("ids", jsonList(ids)))
-}
-
-// UnknownUploads returns the ids that have no record.
-func (s *Store) UnknownUploads(ctx context.Context, ids []string) (unknown []string, err error) {
-	err = s.query(ctx, "find unknown uploads", func(c *conn) (err error) {
-		unknown, err = selectAll(c, oneField[string],
-			`SELECT i.value FROM json_each(@ids) i WHERE NOT EXISTS (SELECT 1 FROM catbird_uploads u WHERE u.id = i.value)`, sql.Named("ids", jsonList(ids)))
-		return err
-	})
-	return unknown, err
-}
-
-func (s *Store) changeUploads(ctx context.Context, operation, text string, args ...any) error {
-	return s.write(ctx, operation, func(c *conn) error {
-		_, err := c.exec(text, args...)
-		return err
-	})
 }

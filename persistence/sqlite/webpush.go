@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	insertPushKey = `INSERT OR IGNORE INTO catbird_push_key (id, public_key, private_key) VALUES (1, ?1, ?2)`
-
 	checkPushSubscription = `SELECT EXISTS (SELECT 1 FROM catbird_push_key WHERE public_key = @server_key),
 		EXISTS (SELECT 1 FROM catbird_devices WHERE did = @did AND id = @device AND id <> ''),
 		EXISTS (SELECT 1 FROM catbird_push_subscriptions WHERE did = @did AND device = @device
@@ -18,8 +16,6 @@ const (
 
 	putPushSubscription = `REPLACE INTO catbird_push_subscriptions (account, did, device, endpoint, p256dh, auth, server_key, url, max_size)
 		SELECT account, did, id, @endpoint, @p256dh, @auth, @server_key, @url, @max_size FROM catbird_devices WHERE did = @did AND id = @device`
-
-	deletePushSubscription = `DELETE FROM catbird_push_subscriptions WHERE did = ?1 AND device = ?2 AND ?3 IN ('', endpoint)`
 
 	deviceSeenAt     = `(SELECT d.last_seen_at FROM catbird_devices d WHERE d.did = s.did AND d.id = s.device)`
 	unansweredPushes = `iif(s.seen_at IS ` + deviceSeenAt + `, s.unanswered, 0)`
@@ -31,17 +27,6 @@ const (
 		FROM catbird_push_subscriptions s CROSS JOIN catbird_push_key k ON k.public_key = s.server_key
 		WHERE s.did IN (SELECT value FROM json_each(?1)) AND NOT EXISTS (SELECT 1 FROM catbird_bans b WHERE b.account = s.account)`
 )
-
-// EnsurePushKey returns the server's public key.
-func (s *Store) EnsurePushKey(ctx context.Context, fresh persistence.PushKey) (public []byte, err error) {
-	err = s.write(ctx, "read the push key", func(c *conn) error {
-		if _, err := c.exec(insertPushKey, fresh.Public, fresh.Private); err != nil {
-			return err
-		}
-		return c.row(`SELECT public_key FROM catbird_push_key`).scan(&public)
-	})
-	return public, err
-}
 
 // PutPushSubscription replaces the subscription of a device.
 func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubscription) (ended bool, err error) {
@@ -69,25 +54,6 @@ func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubsc
 		return err
 	})
 	return ended, err
-}
-
-// DeletePushSubscription deletes the subscription of a device.
-func (s *Store) DeletePushSubscription(ctx context.Context, did, device string) error {
-	return s.write(ctx, "delete a push subscription", func(c *conn) error {
-		_, err := c.exec(deletePushSubscription, did, device, "")
-		return err
-	})
-}
-
-// EndPushSubscription deletes a subscription that its push service has ended.
-func (s *Store) EndPushSubscription(ctx context.Context, did, device, endpoint string) error {
-	return s.write(ctx, "end a push subscription", func(c *conn) error {
-		n, err := c.exec(deletePushSubscription, did, device, endpoint)
-		if n > 0 {
-			_, err = c.exec(`UPDATE catbird_devices SET ended_push = ?3 WHERE did = ?1 AND id = ?2`, did, device, persistence.EndpointHash(endpoint))
-		}
-		return err
-	})
 }
 
 // CountPushes adds to the unanswered pushes of devices.

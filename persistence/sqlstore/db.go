@@ -78,6 +78,9 @@ func (b *Batch) exec(statements ...string) *Batch {
 	return b
 }
 
+// execWith adds a statement that has its own arguments.
+func (b *Batch) execWith(args Args, sql string) *Batch { return b.add(Statement{SQL: sql, Args: args}) }
+
 // count adds a statement, and stores the number of rows that it changes.
 func (b *Batch) count(changed *int64, sql string) *Batch {
 	return b.add(Statement{SQL: sql, Changed: changed})

@@ -19,16 +19,25 @@ type Dialect struct {
 	translated sync.Map // a *translation for each text
 }
 
-// Fragments are the SQL expressions in which the schemas differ. In them, c is a row of conversations, m a row of
-// members, and d a row of catbird_devices.
+// Fragments are the SQL in which the schemas differ, mostly because PostgreSQL's also serves the legacy server. In
+// them, c is a row of conversations, m of members, g of messages, and d of catbird_devices.
 type Fragments struct {
-	Registered string // {registered}: d is not the trace of a removed device
-	Seq        string // {seq}: the end of the log of c
-	Visible    string // {visible}: no block hides the conversation from m
+	KeyPackages string // {key_packages}: the name of that table
+	Registered  string // {registered}: d is not the trace of a removed device
+	Seq         string // {seq}: the end of the log of c
+	NotLegacy   string // {not_legacy}: Catbird has written g
+	OfAccount   string // {of_account}: m is @account, with or without a fragment
+	LeftSeq     string // {left_seq}: the last seq that m may read, if it has left
+	Invited     string // {invited}: m has not accepted c
+	Locked      string // {locked}: m may not read c before it accepts
+	Visible     string // {visible}: no block hides the conversation from m
 }
 
 func (f *Fragments) expand(sql string) string {
-	return strings.NewReplacer("{registered}", f.Registered, "{seq}", f.Seq, "{visible}", f.Visible).Replace(sql)
+	return strings.NewReplacer(
+		"{key_packages}", f.KeyPackages, "{registered}", f.Registered, "{seq}", f.Seq, "{not_legacy}", f.NotLegacy, "{of_account}", f.OfAccount,
+		"{left_seq}", f.LeftSeq, "{invited}", f.Invited, "{locked}", f.Locked, "{visible}", f.Visible,
+	).Replace(sql)
 }
 
 type translation struct {

@@ -17,6 +17,10 @@
 // PostgreSQL plans a statement once for all arguments, and may join a whole table where a few lookups would do. The
 // statements prevent that with scalar subqueries, = ANY(ARRAY(…)) and OFFSET 0. Package test/growth checks the plans.
 //
+// # Adding a table
+//
+// Give it a row in tables.go, which drives the export and the erasure of accounts, and the expiry of rows.
+//
 // # Concurrency
 //
 // SQLite runs one write transaction at a time. PostgreSQL runs them concurrently at READ COMMITTED, so a transaction

@@ -8,22 +8,23 @@ import (
 )
 
 // In these expressions, l is a row of catbird_links, r a row of catbird_join_requests, and a a row of catbird_link_admins.
+// The stores use the exported ones to find who gets a notification.
 const (
-	// linkLive is true if l has not ended.
-	linkLive = `(l.expires_at > now() AND (SELECT NOT ` + convoReplaced + ` FROM conversations c WHERE c.id = l.convo_id)
+	// LinkLive is true if l has not ended.
+	LinkLive = `(l.expires_at > now() AND (SELECT NOT ` + convoReplaced + ` FROM conversations c WHERE c.id = l.convo_id)
 		AND (SELECT m.left_at IS NULL AND coalesce(m.catbird_joined_seq, 0) = l.joined_seq FROM members m
 			WHERE m.convo_id = l.convo_id AND m.member_did = l.creator)) IS TRUE`
 
-	// linkShared is true if l is shared with a.
-	linkShared = `(SELECT strpos(' ' || g.admins || ' ', ' ' || a.account || ' ') > 0 AND strpos(' ' || g.admins || ' ', ' ' || l.creator || ' ') > 0
+	// LinkShared is true if l is shared with a.
+	LinkShared = `(SELECT strpos(' ' || g.admins || ' ', ' ' || a.account || ' ') > 0 AND strpos(' ' || g.admins || ' ', ' ' || l.creator || ' ') > 0
 			FROM catbird_groups g WHERE g.convo_id = l.convo_id)
 		AND (SELECT m.left_at IS NULL AND m.catbird_invited IS NOT TRUE FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = a.account)`
 
 	// requestOpen is true if r, a request of l, has not ended.
 	requestOpen = `(SELECT m.catbird_joined_seq > r.seq FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT TRUE`
 
-	// requestWaits is true if the creator sees r.
-	requestWaits = `NOT r.refused AND ` + requestOpen + `
+	// RequestWaits is true if the creator sees r.
+	RequestWaits = `NOT r.refused AND ` + requestOpen + `
 		AND (SELECT true FROM catbird_blocks b WHERE b.account = r.creator AND b.blocked = r.account) IS NULL
 		AND (SELECT true FROM catbird_bans b WHERE b.account = r.account) IS NULL
 		AND (SELECT true FROM catbird_erasures e WHERE e.account = r.account) IS NULL`
@@ -40,13 +41,13 @@ const (
 		CROSS JOIN LATERAL (SELECT * FROM catbird_links l WHERE l.creator = a.creator AND l.link_key = a.link_key OFFSET 0) l`
 
 	sharedLinks = `(SELECT l.* FROM ` + adminsWithLinks + `
-		WHERE a.account = @account AND ` + linkLive + ` AND ` + linkShared + ` ORDER BY l.expires_at DESC, l.link_key LIMIT @limit)`
+		WHERE a.account = @account AND ` + LinkLive + ` AND ` + LinkShared + ` ORDER BY l.expires_at DESC, l.link_key LIMIT @limit)`
 )
 
 const (
 	creatorMembership = `FROM members WHERE convo_id = @convo AND member_did = @creator AND left_at IS NULL`
 
-	deleteEndedLinks = `DELETE FROM catbird_links AS l WHERE l.creator = @creator AND NOT ` + linkLive
+	deleteEndedLinks = `DELETE FROM catbird_links AS l WHERE l.creator = @creator AND NOT ` + LinkLive
 
 	selectLinkState = `
 		SELECT EXISTS (SELECT 1 ` + creatorMembership + `), EXISTS (SELECT 1 FROM conversations c WHERE c.id = @convo AND ` + convoReplaced + `),
@@ -87,7 +88,7 @@ const selectJoinState = `
 		EXISTS (SELECT 1 FROM catbird_blocks WHERE account = @account AND blocked = @creator),
 		(SELECT ` + requestOpen + ` ` + requestsOfLink + ` AND r.account = @account) IS TRUE,
 		` + linkUsed + `
-	` + oneLink + ` AND ` + linkLive
+	` + oneLink + ` AND ` + LinkLive
 
 // RequestToJoin stores a request. It locks the link, so that the limit holds.
 func (s *Store) RequestToJoin(ctx context.Context, r persistence.JoinRequest) (state persistence.JoinState, err error) {
@@ -113,7 +114,7 @@ func (s *Store) DeleteLink(ctx context.Context, creator string, key []byte) erro
 // ListLinks returns an account's live links.
 func (s *Store) ListLinks(ctx context.Context, creator string) ([]persistence.Link, error) {
 	return s.all[persistence.Link](ctx, "list links", Read,
-		`SELECT `+linkColumns+` FROM catbird_links l WHERE creator = @creator AND `+linkLive+` ORDER BY expires_at, link_key`, Args{"creator": creator})
+		`SELECT `+linkColumns+` FROM catbird_links l WHERE creator = @creator AND `+LinkLive+` ORDER BY expires_at, link_key`, Args{"creator": creator})
 }
 
 // SharedLinks returns the links of other admins that an account answers.
@@ -125,13 +126,13 @@ func (s *Store) SharedLinks(ctx context.Context, account string) ([]persistence.
 // LinkAdmins returns the accounts that a link is shared with.
 func (s *Store) LinkAdmins(ctx context.Context, creator string, key []byte) ([]string, error) {
 	return s.all[string](ctx, "list a link's admins", Read,
-		`SELECT a.account FROM `+adminsWithLinks+` WHERE a.creator = @creator AND a.link_key = @key AND `+linkShared, Args{"creator": creator, "key": key})
+		`SELECT a.account FROM `+adminsWithLinks+` WHERE a.creator = @creator AND a.link_key = @key AND `+LinkShared, Args{"creator": creator, "key": key})
 }
 
 // FindLink returns a live link.
 func (s *Store) FindLink(ctx context.Context, creator string, key []byte) (persistence.Link, error) {
 	return s.find[persistence.Link](ctx, "find a link", conversation.ErrLinkNotFound,
-		`SELECT `+linkColumns+` `+oneLink+` AND `+linkLive, Args{"creator": creator, "key": key})
+		`SELECT `+linkColumns+` `+oneLink+` AND `+LinkLive, Args{"creator": creator, "key": key})
 }
 
 // RefuseJoinRequest hides a request from the link's creator.
@@ -145,8 +146,8 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list requests to join", Read, `
 		SELECT `+requestColumns+`, (SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
-		FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND `+linkLive+` UNION ALL SELECT * FROM `+sharedLinks+` l OFFSET 0) l
-		CROSS JOIN LATERAL (SELECT * `+requestsOfLink+` AND `+requestWaits+` OFFSET 0) r
+		FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND `+LinkLive+` UNION ALL SELECT * FROM `+sharedLinks+` l OFFSET 0) l
+		CROSS JOIN LATERAL (SELECT * `+requestsOfLink+` AND `+RequestWaits+` OFFSET 0) r
 		WHERE (SELECT true FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account) IS NULL
 		ORDER BY r.created_at, r.account, r.link_key`,
 		Args{"account": account, "limit": conversation.MaxLinks})
@@ -164,7 +165,7 @@ func (s *Store) FormerMembers(ctx context.Context, convo string, accounts []stri
 func (s *Store) OwnRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list own requests to join", Read, `
 		SELECT `+requestColumns+`, false FROM catbird_join_requests r WHERE r.account = @account
-			AND (SELECT `+linkLive+` AND `+requestOpen+` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
+			AND (SELECT `+LinkLive+` AND `+requestOpen+` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
 		ORDER BY r.created_at DESC LIMIT @limit`,
 		Args{"account": account, "limit": conversation.MaxAsked})
 }

@@ -31,7 +31,7 @@ const (
 	// keepReportedUploads waits for a concurrent deletion or cleanup of an upload, and then checks it again.
 	keepReportedUploads = `
 		UPDATE catbird_uploads SET key = NULL, expires_at = greatest(expires_at, now() + @retention)
-		WHERE id = ANY(@uploads) AND attached AND NOT deleted AND (expires_at > now()) IS TRUE`
+		WHERE id = ANY(@uploads) AND attached AND ` + uploadLive
 
 	insertReportFiles = `
 		INSERT INTO catbird_report_files (account, upload_id, report_id, expires_at) SELECT account, id, @id, now() + @retention

@@ -1,6 +1,9 @@
 package sqlstore
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Store implements the methods of [catbird/persistence.Store] that are the same for both databases. The interfaces of
 // that package document them.
@@ -59,4 +62,20 @@ func zeroIfFailed[T any](result T, err error) (T, error) {
 		return *new(T), err
 	}
 	return result, nil
+}
+
+// firstOrNil returns the first row, or nil.
+func firstOrNil[T any](rows []T, err error) (*T, error) {
+	if len(rows) == 0 {
+		return nil, err
+	}
+	return &rows[0], err
+}
+
+// nullIfZero returns the parameter for an optional time.
+func nullIfZero(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return &t
 }
