@@ -8,5 +8,5 @@ const (
 	MaxReportVersions  = 100  // of the message in one report
 	MaxOpenReports     = 100  // by one account
 	MaxOpenReportBytes = 64 << 20
-	ReportRetention    = 90 * 24 * time.Hour
+	ReportRetention    = 90 * 24 * time.Hour // from when the report is closed
 )

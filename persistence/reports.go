@@ -8,7 +8,7 @@ import (
 )
 
 // Reports stores the messages that members have reported. A report does not depend on its message or
-// its conversation, and expires after [conversation.ReportRetention].
+// its conversation, and expires [conversation.ReportRetention] after it is closed.
 type Reports interface {
 	// ReportTag returns the report tag of a row of the log or of its tombstone, or nil.
 	ReportTag(ctx context.Context, convo, messageID string) ([]byte, error)
@@ -26,7 +26,7 @@ type Reports interface {
 	TakeUndeliveredReport(ctx context.Context, retry time.Duration) (id string, err error)
 	// MarkReportDelivered records that the webhook has received a report.
 	MarkReportDelivered(ctx context.Context, id string) error
-	// DeleteReports deletes up to limit reports that are older than age, and returns their number.
+	// DeleteReports deletes up to limit reports that were closed at least age ago, and returns their number.
 	DeleteReports(ctx context.Context, age time.Duration, limit int) (int, error)
 }
 
@@ -48,7 +48,7 @@ type Report struct {
 	// Versions encodes the versions of the message other than Content.
 	Versions []byte `json:"-"`
 	// Uploads are the ids of the message's files, for AddReport. Those that any message still has stay
-	// until the report is closed or deleted, also if their owner is erased.
+	// until the report is closed, also if their owner is erased.
 	Uploads []string `json:"-" db:"-"`
 }
 

@@ -113,11 +113,11 @@ Until the block ends. 10,000 for each account at most.';
 
 COMMENT ON TABLE catbird_reports IS
 'Reported messages: the reporter, the sender, the reason and the revealed versions.
-90 days.';
+90 days after it is closed.';
 
 COMMENT ON TABLE catbird_report_files IS
 'Which open reports keep which uploads.
-Until the report is closed or deleted.';
+Until the report is closed.';
 
 COMMENT ON TABLE catbird_bans IS
 'Banned accounts, with the operator''s reason.

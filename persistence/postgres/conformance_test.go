@@ -82,6 +82,10 @@ func (r rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int6
 	return r.exec(ctx, `UPDATE conversations SET current_epoch = $2, catbird_seq = $3 WHERE id = $1`, convo, epoch, seq)
 }
 
+func (r rawWriter) AgeReport(ctx context.Context, id string, by time.Duration) error {
+	return r.exec(ctx, `UPDATE catbird_reports SET created_at = created_at - $2::interval, closed_at = closed_at - $2::interval WHERE id = $1`, id, by)
+}
+
 func (r rawWriter) AgeNotices(ctx context.Context, convo string, by time.Duration) error {
 	return r.exec(ctx, `UPDATE catbird_notices SET created_at = created_at - make_interval(secs => $2) WHERE convo_id = $1`, convo, by.Seconds())
 }

@@ -87,6 +87,11 @@ func (r *rawWriter) SetVersion(ctx context.Context, convo string, epoch, seq int
 	return err
 }
 
+func (r *rawWriter) AgeReport(ctx context.Context, id string, by time.Duration) error {
+	_, err := r.db.ExecContext(ctx, `UPDATE catbird_reports SET created_at = created_at - ?2, closed_at = closed_at - ?2 WHERE id = ?1`, id, by.Microseconds())
+	return err
+}
+
 func (r *rawWriter) AgeNotices(ctx context.Context, convo string, by time.Duration) error {
 	_, err := r.db.ExecContext(ctx, `UPDATE catbird_notices SET created_at = created_at - ?2 WHERE convo_id = ?1`, convo, by.Microseconds())
 	return err

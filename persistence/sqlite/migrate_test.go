@@ -94,4 +94,11 @@ func TestMigrationKeepsTheFilesOfOpenReports(t *testing.T) {
 	if taken, err := s.TakeExpiredUploads(t.Context(), 0, 10); err != nil || len(taken) != 1 || taken[0].ID != "closed" {
 		t.Errorf("the erasure deletes %v, %v, want only the file of the closed report", taken, err)
 	}
+	var expires time.Time
+	err := s.query(t.Context(), "read the expiry", func(c *conn) error {
+		return c.row(`SELECT expires_at FROM catbird_uploads WHERE id = 'open'`).scan((*storedTime)(&expires))
+	})
+	if err != nil || !expires.Equal(conversation.KeptForever) {
+		t.Errorf("the file of the open report expires at %v, %v, want never", expires, err)
+	}
 }

@@ -30,12 +30,12 @@ const (
 
 	// keepReportedUploads waits for a concurrent deletion or cleanup of an upload, and then checks it again.
 	keepReportedUploads = `
-		UPDATE catbird_uploads SET key = NULL, expires_at = greatest(expires_at, now() + @retention)
+		UPDATE catbird_uploads SET key = NULL, expires_at = @forever
 		WHERE id = ANY(@uploads) AND attached AND ` + uploadLive
 
 	insertReportFiles = `
-		INSERT INTO catbird_report_files (account, upload_id, report_id, expires_at) SELECT account, id, @id, now() + @retention
-		FROM catbird_uploads WHERE id = ANY(@uploads) AND attached AND NOT deleted AND (expires_at >= now() + @retention) IS TRUE`
+		INSERT INTO catbird_report_files (account, upload_id, report_id, expires_at) SELECT account, id, @id, @forever
+		FROM catbird_uploads WHERE id = ANY(@uploads) AND attached AND NOT deleted AND (expires_at = @forever) IS TRUE`
 )
 
 // AddReport stores a report if the reporter's limits allow it.
@@ -45,7 +45,7 @@ func (s *Store) AddReport(ctx context.Context, r persistence.Report) error {
 	}
 	args := Args{
 		"account": r.Reporter, "id": r.ID, "sender": r.Sender, "convo": r.Convo, "seq": r.Seq, "sent": r.SentAt, "reason": r.Reason,
-		"content": r.Content, "unproven": r.Unproven, "versions": r.Versions, "uploads": r.Uploads, "retention": conversation.ReportRetention,
+		"content": r.Content, "unproven": r.Unproven, "versions": r.Versions, "uploads": r.Uploads, "forever": conversation.KeptForever,
 	}
 	var open persistence.OpenReports
 	read := newBatch(args).lock("reports of "+r.Reporter).one(&open, countOpenReports)
@@ -100,11 +100,12 @@ func (s *Store) MarkReportDelivered(ctx context.Context, id string) error {
 	return s.exec(ctx, "mark a report as delivered", Idempotent, `UPDATE catbird_reports SET deliver_at = NULL WHERE id = @id`, Args{"id": id})
 }
 
-// DeleteReports deletes old reports.
+// DeleteReports deletes reports that were closed long ago. The condition on created_at lets it use an index.
 func (s *Store) DeleteReports(ctx context.Context, age time.Duration, limit int) (int, error) {
 	n, err := s.count(ctx, "delete old reports", Idempotent, `
 		DELETE FROM catbird_reports WHERE id = ANY(ARRAY(
-			SELECT id FROM catbird_reports WHERE created_at <= now() - @age ORDER BY created_at LIMIT @limit FOR UPDATE SKIP LOCKED))`,
+			SELECT id FROM catbird_reports WHERE created_at <= now() - @age AND closed_at <= now() - @age
+			ORDER BY created_at LIMIT @limit FOR UPDATE SKIP LOCKED))`,
 		Args{"age": age, "limit": limit})
 	return int(n), err
 }

@@ -16,13 +16,14 @@ import (
 )
 
 var reportTests = []test{
-	{name: "ReportsAreDeliveredAndExpire", ownStore: true, run: testReportsAreDeliveredAndExpire},
+	{name: "ReportsAreDelivered", ownStore: true, run: reportsAreDelivered},
+	{name: "ReportsExpireAfterTheyAreClosed", ownStore: true, run: reportsExpireAfterTheyAreClosed},
 	{name: "ReportsAreListedAndClosed", run: reportsAreListedAndClosed},
 	{name: "OpenReportsKeepTheirFiles", ownStore: true, run: openReportsKeepTheirFiles},
 	{name: "ReportTagOutlastsDeletion", run: reportTagOutlastsDeletion},
 }
 
-func testReportsAreDeliveredAndExpire(_ *testing.T, f *fixture) {
+func reportsAreDelivered(_ *testing.T, f *fixture) {
 	report := persistence.Report{ID: "a", Reporter: f.did("alice"), Sender: f.did("bob"), Convo: "aa", Seq: 1, SentAt: now(), Content: []byte("x")}
 	take := func(retry time.Duration, want, what string) {
 		id, err := f.Store.TakeUndeliveredReport(f.ctx, retry)
@@ -39,11 +40,22 @@ func testReportsAreDeliveredAndExpire(_ *testing.T, f *fixture) {
 	f.ok(f.Store.AddReport(f.ctx, report), "add another")
 	take(time.Hour, "b", "the other report")
 	take(0, "", "while a node sends it")
-	for i, age := range []time.Duration{time.Hour, 0} {
-		n, err := f.Store.DeleteReports(f.ctx, age, 10)
+}
+
+func reportsExpireAfterTheyAreClosed(_ *testing.T, f *fixture) {
+	const retention = conversation.ReportRetention
+	id := f.report(f.did("alice"), f.did("bob"), "aa").ID
+	expectDeleted := func(after time.Duration, want int, what string) {
+		f.t.Helper()
+		f.ok(f.Raw.AgeReport(f.ctx, id, after), "let time pass")
+		n, err := f.Store.DeleteReports(f.ctx, retention, 10)
 		f.ok(err, "delete old reports")
-		equal(f, n, 2*i, "deleted reports")
+		equal(f, n, want, "deleted reports "+what)
 	}
+	expectDeleted(2*retention, 0, "while the report is open")
+	f.ok(f.Store.CloseReport(f.ctx, id, ""), "close the report")
+	expectDeleted(retention-time.Hour, 0, "an hour before the end of the retention")
+	expectDeleted(2*time.Hour, 1, "after the retention")
 }
 
 // report stores a report with a new id.
@@ -137,8 +149,10 @@ func openReportsKeepTheirFiles(_ *testing.T, f *fixture) {
 	f.failsWith(err, conversation.UploadNotFound, "find a file of another report")
 	f.ok(f.Store.CloseReport(f.ctx, "a", ""), "close a report")
 	expectDeleted("with the first report", single)
-	_, err = f.Store.DeleteReports(f.ctx, 0, 10)
-	f.ok(err, "delete old reports")
+	files, err := f.Store.AccountRecords(f.ctx, alice, persistence.RecordFile, "", 10)
+	f.ok(err, "list the remaining files")
+	equal(f, len(files) == 1 && files[0].Until.Equal(conversation.KeptForever), true, "the file of an open report does not expire")
+	f.ok(f.Store.CloseReport(f.ctx, "b", ""), "close the other report")
 	expectDeleted("with the last report", shared)
 }
 

@@ -40,6 +40,8 @@ type Raw interface {
 	SetRemovedAt(ctx context.Context, did, device string, at time.Time) error
 	// AgeNotices moves the notices of a conversation into the past.
 	AgeNotices(ctx context.Context, convo string, by time.Duration) error
+	// AgeReport moves the times at which a report was made and closed into the past.
+	AgeReport(ctx context.Context, id string, by time.Duration) error
 	// SetVersion overwrites the epoch and the seq of a conversation.
 	SetVersion(ctx context.Context, convo string, epoch, seq int64) error
 }
