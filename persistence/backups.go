@@ -28,6 +28,8 @@ type Backup struct {
 	Size       int64 // of the uploads; PutBackup ignores it
 	Manifest   []byte
 	Uploads    []string `db:"-"` // distinct ids
+	// Arrived are those of Uploads that PutBackup also confirms, like [Uploads.ConfirmUploads].
+	Arrived []string `db:"-"`
 }
 
 // BackupState is what a store has when it receives a revision of a backup.

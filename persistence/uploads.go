@@ -3,6 +3,7 @@ package persistence
 import (
 	"bytes"
 	"context"
+	"math"
 	"strings"
 	"time"
 
@@ -96,21 +97,30 @@ type UploadUsage struct {
 // minDeletedBytes is how much an account can upload and delete in a short time, however small its quota.
 const minDeletedBytes = 1 << 30
 
+// MaxUsage returns the highest usage with which u still fits.
+func (u *NewUpload) MaxUsage() UploadUsage {
+	most := UploadUsage{Bytes: u.Quota - u.Size, DeletedBytes: max(u.Quota, minDeletedBytes), Count: u.MaxCount - 1, Total: math.MaxInt64}
+	if u.Total > 0 {
+		most.Total = u.Total - u.Size
+	}
+	return most
+}
+
 // CheckLimits returns QuotaExceeded unless u fits. Deleted uploads have a limit of their own, because their upload URLs
 // stay valid for some minutes. Without that limit, an account could store any amount of data for that long.
 func (u *NewUpload) CheckLimits(used UploadUsage) error {
-	switch {
-	case u.Size > u.Quota-used.Bytes && u.Backup != "":
+	switch most := u.MaxUsage(); {
+	case used.Bytes > most.Bytes && u.Backup != "":
 		return conversation.NewError(conversation.QuotaExceeded,
 			"your backups use %d of %d bytes, and the next part has %d; delete a backup first", used.Bytes, u.Quota, u.Size)
-	case u.Size > u.Quota-used.Bytes:
+	case used.Bytes > most.Bytes:
 		return conversation.NewError(conversation.QuotaExceeded,
 			"your files use %d of %d bytes, and this one has %d; delete messages with files first", used.Bytes, u.Quota, u.Size)
-	case used.Count >= u.MaxCount:
+	case used.Count > most.Count:
 		return conversation.NewError(conversation.QuotaExceeded, "an account can have at most %d files, including those deleted in the last hour", u.MaxCount)
-	case used.DeletedBytes > max(u.Quota, minDeletedBytes):
+	case used.DeletedBytes > most.DeletedBytes:
 		return conversation.NewError(conversation.QuotaExceeded, "too many of your deleted files are still being removed; try again in an hour")
-	case u.Total > 0 && u.Size > u.Total-used.Total:
+	case used.Total > most.Total:
 		return conversation.NewStorageFullError("it has reached its limit for the files of all accounts")
 	default:
 		return nil

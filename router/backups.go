@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"catbird/conversation"
 	"catbird/persistence"
 	"catbird/persistence/blob"
@@ -93,14 +95,62 @@ func (rt *Router) putBackup(r *request, in *putBackupInput) (out backupOutput, e
 	if rt.backupQuota() == 0 {
 		return out, errBackupsDisabled
 	}
-	uploads := slices.Compact(slices.Sorted(strings.FieldsSeq(in.UploadIDs)))
-	if err := rt.confirmUploads(r, uploads); err != nil {
+	b := persistence.Backup{
+		ID: in.BackupID, Device: in.DeviceID, Revision: in.Revision, UpdatedAt: rt.now(), Manifest: in.Manifest,
+		Uploads: slices.Compact(slices.Sorted(strings.FieldsSeq(in.UploadIDs))),
+	}
+	account := conversation.Account(r.caller)
+	// Usually, this node has created all new uploads, and need not ask the database which ones are new.
+	if pending := rt.backupUploads.take(account, b.Uploads); len(pending) > 0 {
+		if err := rt.storeBackup(r, b, pending); conversation.CodeOf(err) != conversation.UploadNotFound {
+			return out, err
+		}
+	}
+	r.mayHaveWritten = false
+	pending, err := rt.config.Store.PendingUploads(r.ctx, account, b.Uploads)
+	if err != nil {
 		return out, err
 	}
-	defer rt.filesDeleted()
-	return out, rt.config.Store.PutBackup(r.ctx, conversation.Account(r.caller), persistence.Backup{
-		ID: in.BackupID, Device: in.DeviceID, Revision: in.Revision, UpdatedAt: rt.now(), Manifest: in.Manifest, Uploads: uploads,
-	})
+	return out, rt.storeBackup(r, b, pending)
+}
+
+// storeBackup stores b, and confirms those of the pending uploads that have arrived. The next regular cleanup deletes
+// the files that b replaces, together with those of other backups.
+func (rt *Router) storeBackup(r *request, b persistence.Backup, pending []persistence.Upload) (err error) {
+	r.mayHaveWritten = false
+	if b.Arrived, err = rt.findArrived(r, pending); err != nil {
+		return err
+	}
+	r.mayHaveWritten = true
+	return rt.config.Store.PutBackup(r.ctx, conversation.Account(r.caller), b)
+}
+
+// backupUploads has the sizes of the latest uploads for backups that this node has created, until a manifest names them.
+type backupUploads struct {
+	sizes *lru.Cache[ownedUpload, int64]
+}
+
+type ownedUpload struct{ account, id string }
+
+func newBackupUploads() backupUploads {
+	const limit = 4096
+	sizes, _ := lru.New[ownedUpload, int64](limit) // fails only for a limit below 1
+	return backupUploads{sizes}
+}
+
+func (c backupUploads) add(account, id string, size int64) {
+	c.sizes.Add(ownedUpload{account, id}, size)
+}
+
+// take returns and forgets the uploads that have one of the ids.
+func (c backupUploads) take(account string, ids []string) (uploads []persistence.Upload) {
+	for _, id := range ids {
+		if size, ok := c.sizes.Peek(ownedUpload{account, id}); ok {
+			c.sizes.Remove(ownedUpload{account, id})
+			uploads = append(uploads, persistence.Upload{ID: id, Size: size})
+		}
+	}
+	return uploads
 }
 
 type getBackupsInput struct {

@@ -176,6 +176,7 @@ type Router struct {
 	overload         overload
 	connects         *connects
 	joins            joins
+	backupUploads    backupUploads
 	accountLimiter   *auth.RateLimiter[string] // nil: no limit
 	addressLimiter   *addressLimiter
 	ephemeralLimiter *auth.RateLimiter[string]
@@ -205,6 +206,7 @@ func New(c Config) (*Router, error) {
 		ephemeralLimiter: auth.NewRateLimiter[string](ephemeralRate, ephemeralBurst, c.Clock),
 		removalLimiter:   auth.NewRateLimiter[string](removalRate, 2*conversation.MaxDevices, c.Clock),
 		testPushLimiter:  auth.NewRateLimiter[string](testPushRate, testPushBurst, c.Clock),
+		backupUploads:    newBackupUploads(),
 		requestIDs:       newRequestIDs(),
 		log:              c.Logger.With("component", "router"),
 	}

@@ -103,6 +103,9 @@ func (rt *Router) createUpload(r *request, in *createUploadInput) (createUploadO
 	if err != nil {
 		return createUploadOutput{}, err
 	}
+	if upload.Backup != "" {
+		rt.backupUploads.add(upload.Account, id, upload.Size)
+	}
 	expires := rt.now().Add(uploadURLLife)
 	object := blob.Object{Key: persistence.UploadKey(id), Size: upload.Size, SHA256: [sha256.Size]byte(upload.SHA256)}
 	put, err := rt.config.Files.Store.SignPut(r.ctx, object, uploadURLLife)
@@ -293,17 +296,22 @@ func (rt *Router) confirmUploads(r *request, ids []string) error {
 	if err != nil {
 		return err
 	}
-	var arrived []string
-	for _, u := range pending {
-		if err := rt.checkArrived(r, u); err == nil {
-			arrived = append(arrived, u.ID)
-		} else if !errors.Is(err, conversation.ErrUploadNotFound) {
-			return err
-		}
-	}
+	arrived, err := rt.findArrived(r, pending)
 	if len(arrived) > 0 {
 		err = rt.config.Store.ConfirmUploads(r.ctx, account, arrived)
 	}
 	r.mayHaveWritten = err == nil
 	return err
+}
+
+// findArrived returns the ids of the uploads whose bytes are in the blob store.
+func (rt *Router) findArrived(r *request, uploads []persistence.Upload) (arrived []string, err error) {
+	for _, u := range uploads {
+		if err := rt.checkArrived(r, u); err == nil {
+			arrived = append(arrived, u.ID)
+		} else if !errors.Is(err, conversation.ErrUploadNotFound) {
+			return nil, err
+		}
+	}
+	return arrived, nil
 }

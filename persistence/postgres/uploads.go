@@ -17,8 +17,6 @@ const (
 	// lockAllUploadsSQL does the same for the total of all accounts.
 	lockAllUploadsSQL = `SELECT pg_advisory_xact_lock(hashtextextended('catbird uploads', 0))`
 
-	uploadBytesSQL = `SELECT coalesce(sum(bytes), 0)::bigint FROM catbird_upload_bytes`
-
 	// releaseUploadsSQL marks an account's expired uploads as deleted, so that none can come back after its share of
 	// the quota has gone to another file. It skips locked uploads, which keep counting towards the quota, because a new
 	// message may be about to refer to them.
@@ -30,14 +28,20 @@ UPDATE catbird_uploads SET deleted = true WHERE account = @account AND id = ANY(
 UPDATE catbird_uploads SET writable_until = greatest(writable_until, now() + @writable::interval)
 WHERE account = @account AND convo_id = @convo AND key = @key AND NOT deleted RETURNING id, size, sha256`
 
-	uploadUsageSQL = `
-SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0)::bigint, coalesce(sum(size) FILTER (WHERE deleted), 0)::bigint, count(*),
-	(` + uploadBytesSQL + `)
-FROM catbird_uploads WHERE account = @account AND (backup_id = '') = (@backup = '')`
-
+	// insertUploadSQL inserts an upload that fits and repeats no other. It returns the usage before that.
 	insertUploadSQL = `
-INSERT INTO catbird_uploads (account, id, convo_id, backup_id, key, size, sha256, created_at, writable_until, expires_at)
-VALUES (@account, @id, @convo, @backup, nullif(@key, ''), @size, @sha256, now(), now() + @writable::interval, now() + @life::interval)`
+WITH used (bytes, deleted_bytes, count, total) AS (
+	SELECT coalesce(sum(size) FILTER (WHERE NOT deleted), 0)::bigint, coalesce(sum(size) FILTER (WHERE deleted), 0)::bigint, count(*),
+		(SELECT coalesce(sum(bytes), 0)::bigint FROM catbird_upload_bytes)
+	FROM catbird_uploads WHERE account = @account AND (backup_id = '') = (@backup = '')
+), inserted AS (
+	INSERT INTO catbird_uploads (account, id, convo_id, backup_id, key, size, sha256, created_at, writable_until, expires_at)
+	SELECT @account::text, @id::text, @convo::text, @backup::text, nullif(@key::text, ''), @size::bigint, @sha256::bytea,
+		now(), now() + @writable::interval, now() + @life::interval
+	FROM used WHERE bytes <= @max_bytes AND deleted_bytes <= @max_deleted_bytes AND count <= @max_count AND total <= @max_total
+	ON CONFLICT (account, convo_id, key) WHERE key IS NOT NULL AND NOT deleted DO NOTHING
+)
+SELECT * FROM used`
 )
 
 type earlierUpload struct {
@@ -46,45 +50,34 @@ type earlierUpload struct {
 	SHA256 []byte
 }
 
-// CreateUpload records an upload if the account's limits allow it.
+// CreateUpload records an upload if the account's limits allow it, in one round trip.
 func (s *Store) CreateUpload(ctx context.Context, u persistence.NewUpload) (id string, err error) {
+	most := u.MaxUsage()
 	args := pgx.NamedArgs{
 		"account": u.Account, "id": u.ID, "convo": u.Convo, "key": u.Key, "size": u.Size, "sha256": u.SHA256,
 		"backup": u.Backup, "life": u.Life, "writable": u.Writable,
+		"max_bytes": most.Bytes, "max_deleted_bytes": most.DeletedBytes, "max_count": most.Count, "max_total": most.Total,
 	}
-	var refusal error
-	err = s.transaction(ctx, "create an upload", func(ctx context.Context, conn *pgx.Conn) error {
-		var earlier []earlierUpload
-		var used []persistence.UploadUsage
-		err := send(ctx, conn, func(b *pgx.Batch) {
-			queueBegin(ctx, b, 0)
-			b.Queue(lockUploadsSQL, args)
-			b.Queue(releaseUploadsSQL, args)
+	var earlier []earlierUpload
+	var used []persistence.UploadUsage
+	err = s.pipeline(ctx, s.main, "create an upload", changes, func(b *pgx.Batch) {
+		b.Queue(lockUploadsSQL, args)
+		b.Queue(releaseUploadsSQL, args)
+		if u.Key != "" {
 			b.Queue(renewUploadSQL, args).Query(collectInto(&earlier))
-			if u.Total > 0 {
-				b.Queue(lockAllUploadsSQL)
-			}
-			b.Queue(uploadUsageSQL, args).Query(collectInto(&used))
-		})
-		if err != nil {
-			return &uncommittedError{reads, err}
 		}
-		if len(earlier) > 0 {
-			id, refusal = earlier[0].ID, u.CheckRepeats(earlier[0].Size, earlier[0].SHA256)
-		} else {
-			id, refusal = u.ID, u.CheckLimits(used[0])
+		if u.Total > 0 {
+			b.Queue(lockAllUploadsSQL)
 		}
-		return send(ctx, conn, func(b *pgx.Batch) {
-			if len(earlier) == 0 && refusal == nil {
-				b.Queue(insertUploadSQL, args)
-			}
-			b.Queue("COMMIT")
-		})
+		b.Queue(insertUploadSQL, args).Query(collectInto(&used))
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return "", err
+	case len(earlier) > 0:
+		return earlier[0].ID, u.CheckRepeats(earlier[0].Size, earlier[0].SHA256)
 	}
-	return id, refusal
+	return u.ID, u.CheckLimits(used[0])
 }
 
 // findUploadSQL finds an upload that the caller may download. It determines what a former member may read with the same

@@ -25,10 +25,10 @@ const (
 func (s *Store) PutBackup(ctx context.Context, account string, b persistence.Backup) error {
 	args := Args{
 		"account": account, "id": b.ID, "device": b.Device, "revision": b.Revision, "at": b.UpdatedAt, "manifest": b.Manifest,
-		"uploads": b.Uploads, "forever": conversation.KeptForever,
+		"uploads": b.Uploads, "ids": b.Arrived, "forever": conversation.KeptForever,
 	}
 	var stored persistence.BackupState
-	read := newBatch(args).lock("uploads of "+account).one(&stored, selectBackupState)
+	read := newBatch(args).lock("uploads of "+account).exec(confirmUploads).one(&stored, selectBackupState)
 	return s.db.Transact(ctx, "store a backup", Change, read, func() (*Batch, error) {
 		if isNew, err := b.Admit(stored); !isNew {
 			return nil, err

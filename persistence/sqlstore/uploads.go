@@ -22,10 +22,11 @@ func (s *Store) PendingUploads(ctx context.Context, account string, ids []string
 		Args{"account": account, "ids": ids})
 }
 
+const confirmUploads = `UPDATE catbird_uploads SET confirmed = true WHERE account = @account AND id = ANY(@ids)`
+
 // ConfirmUploads records that the bytes of uploads have arrived.
 func (s *Store) ConfirmUploads(ctx context.Context, account string, ids []string) error {
-	return s.exec(ctx, "confirm uploads", Idempotent,
-		`UPDATE catbird_uploads SET confirmed = true WHERE account = @account AND id = ANY(@ids)`, Args{"account": account, "ids": ids})
+	return s.exec(ctx, "confirm uploads", Idempotent, confirmUploads, Args{"account": account, "ids": ids})
 }
 
 // UploadsWithHash returns the uploads of a file.

@@ -14,6 +14,7 @@ import (
 var backupTests = []test{
 	{name: "BackupKeepsWhatItNames", run: backupKeepsWhatItNames},
 	{name: "BackupRefusesMissingUploads", run: backupRefusesMissingUploads},
+	{name: "BackupConfirmsWhatHasArrived", run: backupConfirmsWhatHasArrived},
 	{name: "BackupHasOneWriter", run: backupHasOneWriter},
 	{name: "BackupsHaveTheirOwnLimits", run: backupsHaveTheirOwnLimits},
 	{name: "BackupsEnd", ownStore: true, run: backupsEnd},
@@ -67,6 +68,25 @@ func backupKeepsWhatItNames(_ *testing.T, f *fixture) {
 
 	f.ok(f.Store.PutBackup(f.ctx, alice, newBackup("a", 4)), "store a revision without uploads")
 	equal(f, f.canDownload("", alice, kept), false, "download of what no revision names")
+}
+
+func backupConfirmsWhatHasArrived(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	first, second := newFile("", alice), newFile("", alice)
+	first.Backup, second.Backup = "a", "a"
+	b := newBackup("a", 1, f.createUpload(first), f.createUpload(second))
+	b.Arrived = b.Uploads[:1]
+	f.failsWith(f.Store.PutBackup(f.ctx, alice, b), conversation.UploadNotFound, "store before an upload has arrived")
+	equal(f, len(f.backups(alice, "")), 0, "backups after the refusal")
+	b.Arrived = b.Uploads
+	f.ok(f.Store.PutBackup(f.ctx, alice, b), "store")
+	pending, err := f.Store.PendingUploads(f.ctx, alice, b.Uploads)
+	f.ok(err, "read pending uploads")
+	equal(f, len(pending), 0, "pending uploads")
+
+	forNextRevision := f.backupPart(alice, "a")
+	f.ok(f.Store.PutBackup(f.ctx, alice, b), "retry")
+	equal(f, f.canDownload("", alice, forNextRevision), true, "download of a newer upload after the retry")
 }
 
 func backupRefusesMissingUploads(_ *testing.T, f *fixture) {
