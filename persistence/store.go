@@ -241,6 +241,9 @@ type AccessTokens interface {
 	// AddAccessToken stores a token for did that is valid for lifetime, and returns when it
 	// expires. An account keeps its newest max tokens from service tokens, and as many from each device's
 	// key, so that a device cannot displace the sessions of others. Older ones are deleted.
+	//
+	// If the account has revoked origin, AddAccessToken changes nothing and returns ExpiredToken. Otherwise the token is
+	// stored before a concurrent RevokeTokens returns.
 	AddAccessToken(ctx context.Context, hash []byte, did, device string, origin TokenOrigin, lifetime time.Duration, max int) (expires time.Time, err error)
 	// FindAccessTokens returns those of the tokens that are valid, in any order.
 	FindAccessTokens(ctx context.Context, hashes [][]byte) ([]ValidToken, error)

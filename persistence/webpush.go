@@ -24,8 +24,6 @@ type PushSubscriptions interface {
 	// PushTargets returns the subscriptions of dids that were made for the server's key, apart from those
 	// of banned accounts.
 	PushTargets(ctx context.Context, dids []string) ([]PushTarget, error)
-	// HasPushSubscriptions reports whether any device has a subscription.
-	HasPushSubscriptions(ctx context.Context) (bool, error)
 }
 
 // The errors of PutPushSubscription.

@@ -66,18 +66,9 @@ func (rt *Router) createSession(r *request, in *createSessionInput) (createSessi
 	return out, err
 }
 
-// startSession checks the revocation before it stores the session, so that a revoked token cannot
-// displace other sessions. It checks again afterwards, because a concurrent deleteSession may have
-// missed the new one.
+// startSession stores a session, unless the account has revoked the request's token.
 func (rt *Router) startSession(r *request, device string, origin *persistence.TokenOrigin) (token string, expires time.Time, err error) {
-	verifier := rt.config.Verifier
-	if err := verifier.CheckRevocation(r.ctx, r.caller, origin); err != nil {
-		return "", time.Time{}, err
-	}
-	if token, expires, err = verifier.CreateAccessToken(r.ctx, r.caller, device, *origin); err != nil {
-		return "", time.Time{}, err
-	}
-	return token, expires, verifier.CheckRevocation(r.ctx, r.caller, origin)
+	return rt.config.Verifier.CreateAccessToken(r.ctx, r.caller, device, *origin)
 }
 
 type deleteSessionInput struct{}

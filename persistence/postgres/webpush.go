@@ -45,8 +45,6 @@ SELECT s.did, s.device, s.endpoint, s.p256dh, s.auth, s.server_key, s.url, s.max
 CROSS JOIN LATERAL (SELECT * FROM catbird_push_subscriptions s WHERE s.did = u.did OFFSET 0) s
 JOIN catbird_push_key k ON k.public_key = s.server_key
 WHERE (SELECT true FROM catbird_bans b WHERE b.account = s.account) IS NULL`
-
-	anyPushSubscriptionSQL = `SELECT true FROM catbird_push_subscriptions ORDER BY account LIMIT 1`
 )
 
 // PutPushSubscription replaces the subscription of a device.
@@ -86,10 +84,4 @@ func (s *Store) CountPushes(ctx context.Context, counts []persistence.PushCount)
 // PushTargets returns the usable subscriptions of dids.
 func (s *Store) PushTargets(ctx context.Context, dids []string) ([]persistence.PushTarget, error) {
 	return selectAll[persistence.PushTarget](ctx, s, "read push subscriptions", reads, pushTargetsSQL, pgx.NamedArgs{"dids": dids})
-}
-
-// HasPushSubscriptions reports whether any device has a subscription.
-func (s *Store) HasPushSubscriptions(ctx context.Context) (bool, error) {
-	found, err := selectAll[struct{ Found bool }](ctx, s, "look for push subscriptions", reads, anyPushSubscriptionSQL)
-	return len(found) > 0, err
 }

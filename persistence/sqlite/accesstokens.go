@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -13,10 +14,14 @@ func (s *Store) AddAccessToken(ctx context.Context, hash []byte, did, device str
 	account := conversation.Account(did)
 	end := micros(time.Now().Add(lifetime))
 	err = s.writeShared(ctx, "add access token", func(c *conn) error {
+		until, err := revokedUntil(c, account)
+		if err = cmp.Or(err, origin.Check(until)); err != nil {
+			return err
+		}
 		if _, err := markDeviceSeen(c, did, device); err != nil {
 			return err
 		}
-		_, err := c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms, by_key)
+		_, err = c.exec(`INSERT INTO catbird_access_tokens (hash, account, did, expires_at, device, issued, earliest, ahead_ms, by_key)
 			VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)`,
 			hash, account, did, end, device, origin.Issued, origin.Earliest, origin.AheadMs, origin.Device != "")
 		if err != nil {

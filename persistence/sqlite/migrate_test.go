@@ -3,8 +3,11 @@ package sqlite
 import (
 	"io/fs"
 	"testing"
+	"time"
 
 	"github.com/pressly/goose/v3"
+
+	"catbird/conversation"
 )
 
 // migratedFrom runs statements on a database of an earlier version, and returns its prepared store.

@@ -74,9 +74,3 @@ func (s *Store) PushTargets(ctx context.Context, dids []string) ([]persistence.P
 		return []any{&t.DID, &t.Device, &t.Endpoint, &t.P256DH, &t.Auth, &t.ServerKey, &t.URL, &t.MaxSize, &t.PrivateKey, &t.Unanswered}
 	}, pushTargets, jsonList(dids))
 }
-
-// HasPushSubscriptions reports whether any device has a subscription.
-func (s *Store) HasPushSubscriptions(ctx context.Context) (bool, error) {
-	found, err := queryAll(ctx, s, "look for push subscriptions", oneField[bool], `SELECT 1 FROM catbird_push_subscriptions LIMIT 1`)
-	return len(found) > 0, err
-}

@@ -1,8 +1,10 @@
 package storetest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,6 +14,8 @@ import (
 
 var revocationTests = []test{
 	{name: "DeleteOtherAccessTokens", run: deleteOtherAccessTokens},
+	{name: "RevokedTokenStartsNoSession", run: revokedTokenStartsNoSession},
+	{name: "NoSessionOutlastsARevocation", run: noSessionOutlastsARevocation},
 	{name: "RemovedDevicesUntilTheyReturn", run: removedDevicesUntilTheyReturn},
 }
 
@@ -51,6 +55,42 @@ func revokedTokensCannotPublish(t *testing.T, f *fixture) {
 	}
 	if got, err := f.Store.AccessTokenOrigin(f.ctx, []byte("x")); err != nil || got != nil {
 		t.Errorf("origin of an unknown token: %+v, %v", got, err)
+	}
+}
+
+func revokedTokenStartsNoSession(_ *testing.T, f *fixture) {
+	alice := f.did("alice")
+	f.ok(f.Store.RevokeTokens(f.ctx, alice, 100), "revoke")
+	valid, revoked := []byte(newID()), []byte(newID())
+	_, err := f.Store.AddAccessToken(f.ctx, valid, alice, "", persistence.TokenOrigin{Issued: 101}, time.Hour, 1)
+	f.ok(err, "start a session with a newer token")
+	_, err = f.Store.AddAccessToken(f.ctx, revoked, alice+"#phone", "", persistence.TokenOrigin{Issued: 100}, 2*time.Hour, 1)
+	f.failsWith(err, conversation.ExpiredToken, "start a session with a revoked token")
+	found, err := f.Store.FindAccessTokens(f.ctx, [][]byte{valid, revoked})
+	f.ok(err, "find the sessions")
+	equal(f, len(found) == 1 && slices.Equal(found[0].Hash, valid), true, "only the first session exists")
+}
+
+func noSessionOutlastsARevocation(t *testing.T, f *fixture) {
+	alice := f.did("alice")
+	for issued := int64(1); issued <= 20; issued++ {
+		hashes := [][]byte{[]byte(newID()), []byte(newID()), []byte(newID())}
+		var wg sync.WaitGroup
+		for _, hash := range hashes {
+			wg.Go(func() {
+				_, err := f.Store.AddAccessToken(f.ctx, hash, alice, "", persistence.TokenOrigin{Issued: issued}, time.Hour, tokensPerAccount)
+				if err != nil && conversation.CodeOf(err) != conversation.ExpiredToken {
+					t.Errorf("start a session: %v", err)
+				}
+			})
+		}
+		revokeErr := f.Store.RevokeTokens(f.ctx, alice, issued)
+		_, err := f.Store.DeleteOtherAccessTokens(f.ctx, alice, nil)
+		wg.Wait()
+		f.ok(errors.Join(revokeErr, err), "revoke")
+		found, err := f.Store.FindAccessTokens(f.ctx, hashes)
+		f.ok(err, "find the sessions")
+		equal(f, len(found), 0, "sessions after the revocation")
 	}
 }
 

@@ -37,13 +37,18 @@ const (
 func IsAccessToken(token string) bool { return len(token) == accessTokenLength }
 
 // CreateAccessToken returns a new access token, with which caller can call every method on every
-// node until it expires. If the account has too many tokens, the oldest one is revoked.
+// node until it expires. If the account has too many tokens, the oldest one is revoked. It returns
+// ExpiredToken if the account has revoked origin.
 func (v *Verifier) CreateAccessToken(ctx context.Context, caller, device string, origin persistence.TokenOrigin) (token string, expires time.Time, err error) {
 	var random [accessTokenBytes]byte
 	rand.Read(random[:]) // never fails
 	token = base64.RawURLEncoding.EncodeToString(random[:])
 	hash := sha256.Sum256([]byte(token))
 	expires, err = v.config.AccessTokens.AddAccessToken(ctx, hash[:], caller, device, origin, accessTokenLifetime, accessTokensPerOwner)
+	if conversation.CodeOf(err) == conversation.ExpiredToken {
+		v.ForgetRevocation(caller)
+		return "", time.Time{}, err
+	}
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("store an access token: %w", err)
 	}
