@@ -3,13 +3,11 @@ package webpush
 import (
 	"errors"
 	"net"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 )
 
 var errNotPublic = errors.New("must be a public address")
@@ -52,17 +50,6 @@ func (g Guard) checkAddress(_, address string, _ syscall.RawConn) error {
 		return errNotPublic
 	}
 	return nil
-}
-
-// newTransport uses no proxy, because a proxy would connect to any address. Unlike an http.Client, a
-// transport follows no redirects, and keeps the URL out of its errors.
-func newTransport(control func(network, address string, c syscall.RawConn) error) *http.Transport {
-	return &http.Transport{
-		DialContext:       (&net.Dialer{Timeout: requestTimeout, Control: control}).DialContext,
-		ForceAttemptHTTP2: true, HTTP2: &http.HTTP2Config{SendPingTimeout: time.Minute},
-		TLSHandshakeTimeout: requestTimeout, MaxResponseHeaderBytes: 32 << 10, DisableCompression: true,
-		MaxIdleConns: 2 * hostSlots, MaxIdleConnsPerHost: hostSlots, IdleConnTimeout: 90 * time.Second,
-	}
 }
 
 // parseURL accepts absolute http and https URLs in printable ASCII. Its errors do not contain the URL.
