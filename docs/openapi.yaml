@@ -4057,7 +4057,7 @@ paths:
                   maxLength: 2048
                   type: string
                 maxSize:
-                  description: Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096.
+                  description: Asks for pushes that carry their message, and for pushes about deletions and edits. It is the size of each push in bytes, from 1,024 to 4,096.
                   format: int64
                   minimum: 0
                   type: integer
@@ -4677,6 +4677,11 @@ paths:
                   maxLength: 256
                   pattern: ^[!-~]+$
                   type: string
+                edits:
+                  description: The seq of your message that this one edits. Its notifications are replaced, as after a deletion. It is not stored.
+                  format: int64
+                  minimum: 0
+                  type: integer
                 embedType:
                   description: Not encrypted.
                   maxLength: 64
@@ -4704,7 +4709,7 @@ paths:
                   maxLength: 64
                   type: string
                 notify:
-                  description: Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it.
+                  description: Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it. With `edits`, it is the list of the edited message.
                   items:
                     type: string
                   type: array

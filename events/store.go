@@ -24,7 +24,7 @@ type Store struct {
 	// Retracts returns Retract for each [persistence.Deletion]. If that is true, OnDeleted is called after the deletion.
 	// Both may be nil.
 	Retracts  func() bool
-	OnDeleted func(convo string)
+	OnDeleted func(convo string, edited bool)
 
 	mu    sync.Mutex
 	nodes map[string]bool // the sessions that were live when they were last read
@@ -100,7 +100,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 	d.Retract = s.Retracts != nil && s.Retracts()
 	err := s.Store.DeleteMessages(ctx, d)
 	if d.Retract && (err == nil || errors.Is(err, persistence.ErrOutcomeUnknown)) {
-		s.OnDeleted(d.Convo)
+		s.OnDeleted(d.Convo, d.Edited)
 	}
 	return err
 }

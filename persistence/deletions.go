@@ -50,6 +50,8 @@ type Deletion struct {
 	// has blocked Caller.
 	Retract   bool
 	Mentioned []string
+	// Edited keeps the messages, so that only the retraction is recorded.
+	Edited bool
 }
 
 // Check takes the selected rows, and returns those to delete, or a refusal unless the caller may delete them all.

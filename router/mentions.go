@@ -1,9 +1,11 @@
 package router
 
 import (
+	"fmt"
 	"slices"
 
 	"catbird/conversation"
+	"catbird/persistence"
 )
 
 const maxNotify = 20
@@ -24,4 +26,20 @@ func (rt *Router) reportMentions(in *sendMessageInput, seq int64) {
 	if convo, err := conversation.ParseConvoID(in.ConvoID); err == nil {
 		rt.config.Mentioned(convo, seq, in.Notify)
 	}
+}
+
+// reportEdit has the notifications replaced that may show the old text of an edited message. The edit is stored by then,
+// so a refusal is ignored, and a failure makes the client repeat the request.
+func (rt *Router) reportEdit(r *request, in *sendMessageInput) error {
+	if in.Edits == 0 {
+		return nil
+	}
+	convo, err := conversation.ParseConvoID(in.ConvoID)
+	if err == nil {
+		err = rt.config.Store.DeleteMessages(r.ctx, persistence.Deletion{Convo: convo, Caller: r.caller, Seqs: []int64{in.Edits}, Mentioned: in.Notify, Edited: true})
+	}
+	if err == nil || conversation.CodeOf(err) != "" {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", persistence.ErrOutcomeUnknown, err.Error())
 }

@@ -21,6 +21,7 @@ type sendMessageInput struct {
 	ExpiresIn      *int64     `json:"expiresIn"`
 	Attachments    []string   `json:"attachments"`
 	Notify         []string   `json:"notify"`
+	Edits          int64      `json:"edits"`
 }
 
 type sendMessageOutput struct {
@@ -43,6 +44,9 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 	if err := checkNotify(in.Notify); err != nil {
 		return sendMessageOutput{}, err
 	}
+	if in.Edits < 0 {
+		return sendMessageOutput{}, conversation.NewError(conversation.InvalidRequest, "edits: must not be negative")
+	}
 	var expiresIn int64
 	if in.ExpiresIn != nil {
 		if expiresIn = *in.ExpiresIn; expiresIn < 1 {
@@ -63,6 +67,7 @@ func (rt *Router) sendMessage(r *request, in *sendMessageInput) (sendMessageOutp
 	result, err := rt.change(r, in.ConvoID, key, send)
 	if err == nil {
 		rt.reportMentions(in, result.Seq)
+		err = rt.reportEdit(r, in)
 	}
 	return sendMessageOutput{
 		MessageID: result.ID, ReceivedAt: viewTime(result.At), Seq: result.Seq, Epoch: result.Epoch,

@@ -51,7 +51,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		cfg := base
 		cfg.Send, cfg.Wanted = s.toAdmitted(s.buildWebPush(base.Logger).Send), s.push.subscribed.Load
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
-		cfg.TakeRetractions = s.store.TakeRetractions
+		cfg.TakeRetractions, cfg.RepeatDeletions = s.store.TakeRetractions, webpush.AppleDelay
 		web := push.Start(cfg)
 		s.eventStore.Retracts, s.eventStore.OnDeleted = s.push.subscribed.Load, web.AddDeletion
 		notifiers = append(notifiers, web)

@@ -140,6 +140,8 @@ type SendMessage struct {
 	Silent bool `json:"silent,omitempty"`
 	// Notify has up to 20 mentioned DIDs; see [Caller.MuteConvoExceptMentions].
 	Notify []string `json:"notify,omitempty"`
+	// Edits is the seq of the caller's message that this one edits. The server has its notifications replaced.
+	Edits int64 `json:"edits,omitempty"`
 	// ExpiresIn is the number of seconds until the message disappears, 0 for the normal retention.
 	ExpiresIn int64 `json:"expiresIn,omitempty"`
 	// Attachments are ids from [Caller.Upload].

@@ -16,11 +16,21 @@ const (
 )
 
 // deletions has the times of the first and the last deletion that a node has made in one conversation.
-type deletions struct{ first, last time.Time }
+type deletions struct {
+	first, last time.Time
+	onlyEdits   bool
+}
 
-// AddDeletion records that messages of a conversation were deleted. It needs [Config.TakeRetractions], and never waits
-// for the database. The record is only in memory, and a [Recovery] cannot restore it.
-func (n *Notifier) AddDeletion(convoID string) {
+// repetition has notifications that were sent, and are sent again at a later time.
+type repetition struct {
+	at    time.Time
+	batch []Notification
+}
+
+// AddDeletion records that messages of a conversation were deleted, or edited, which also takes a text back. It needs
+// [Config.TakeRetractions], and never waits for the database. The record is only in memory, and a [Recovery] cannot
+// restore it.
+func (n *Notifier) AddDeletion(convoID string, edited bool) {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -29,7 +39,7 @@ func (n *Notifier) AddDeletion(convoID string) {
 		n.dropped.Inc()
 		return
 	}
-	n.deletions[convoID] = deletions{earliest(d.first, now), now}
+	n.deletions[convoID] = deletions{earliest(d.first, now), now, edited && (!known || d.onlyEdits)}
 }
 
 // dueDeletions returns the conversations whose deletions must now be reported. It returns at most readBatch, so that
@@ -50,6 +60,9 @@ func (n *Notifier) dueDeletions(now time.Time) map[string]deletions {
 // sound, so the limit for each account does not apply to them.
 func (n *Notifier) reportDeletions(ctx context.Context, now time.Time) error {
 	if len(n.retractions) == 0 {
+		for ; len(n.repetitions) > 0 && !n.repetitions[0].at.After(now); n.repetitions = n.repetitions[1:] {
+			n.retractions = append(n.retractions, n.repetitions[0].batch...)
+		}
 		if err := n.takeRetractions(ctx, now); err != nil {
 			return err
 		}
@@ -61,9 +74,23 @@ func (n *Notifier) reportDeletions(ctx context.Context, now time.Time) error {
 			return err
 		}
 		n.sent.Add(float64(len(batch)))
+		n.repeat(batch, now)
 		n.retractions = slices.Delete(n.retractions, 0, len(batch))
 	}
 	return nil
+}
+
+func (n *Notifier) repeat(sent []Notification, now time.Time) {
+	r := repetition{at: now.Add(n.cfg.RepeatDeletions)}
+	for _, first := range sent {
+		if !first.Repeated && n.cfg.RepeatDeletions > 0 {
+			first.Repeated = true
+			r.batch = append(r.batch, first)
+		}
+	}
+	if r.batch != nil {
+		n.repetitions = append(n.repetitions, r)
+	}
 }
 
 func (n *Notifier) takeRetractions(ctx context.Context, now time.Time) error {
@@ -80,13 +107,13 @@ func (n *Notifier) takeRetractions(ctx context.Context, now time.Time) error {
 			return err
 		}
 		for _, did := range dids {
-			n.retractions = append(n.retractions, Notification{DID: did, ConvoID: id, Deletion: true})
+			n.retractions = append(n.retractions, Notification{DID: did, ConvoID: id, Deletion: true, Edited: d.onlyEdits})
 		}
 		n.mu.Lock()
-		if n.deletions[id] == d {
+		if later := n.deletions[id]; later == d {
 			delete(n.deletions, id)
 		} else { // there was another deletion in the meantime
-			n.deletions[id] = deletions{now, n.deletions[id].last}
+			n.deletions[id] = deletions{now, later.last, later.onlyEdits}
 		}
 		n.mu.Unlock()
 	}

@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"testing"
@@ -43,7 +44,7 @@ func (r *retractions) deleteAt(node int) {
 	r.markMu.Lock()
 	r.marked = time.Now()
 	r.markMu.Unlock()
-	r.nodes[node].AddDeletion("c")
+	r.nodes[node].AddDeletion("c", false)
 }
 
 func TestFiftyDeletionsAtTwoNodesNotifyOnce(t *testing.T) {
@@ -81,5 +82,35 @@ func TestADeletionOutlastsAFailureAndAShutdown(t *testing.T) {
 		r.deleteAt(1)
 		r.nodes[1].Stop(t.Context())
 		r.expect(t, 0, "bob:c:0")
+	})
+}
+
+func TestDeletionsAreRepeatedAndNameEdits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const repeat = 35 * time.Second
+		sent := make(chan Notification, 4)
+		n := Start(Config{
+			Store: &fakeBackend{}, RepeatDeletions: repeat, Logger: slog.New(slog.DiscardHandler),
+			TakeRetractions: func(context.Context, string, time.Duration) ([]string, error) { return []string{"bob"}, nil },
+			Send: func(_ context.Context, _ string, batch []Notification) error {
+				sent <- batch[0]
+				return nil
+			},
+		})
+		expect := func(want string) {
+			t.Helper()
+			start, got := time.Now(), <-sent
+			if text := fmt.Sprintf("after %v, edited %t, repeated %t", time.Since(start), got.Edited, got.Repeated); text != want {
+				t.Errorf("got a notification %s, want one %s", text, want)
+			}
+		}
+		n.AddDeletion("c", true)
+		expect("after 5s, edited true, repeated false")
+		expect("after 35s, edited true, repeated true")
+		n.AddDeletion("c", false)
+		n.AddDeletion("c", true)
+		expect("after 5s, edited false, repeated false")
+		n.Stop(t.Context())
+		expect("after 0s, edited false, repeated true")
 	})
 }

@@ -60,8 +60,9 @@ type Notification struct {
 
 	Invitation bool `json:"invitation,omitempty"`
 	Request    bool `json:"request,omitempty"`
-	// Deletion reports instead that a message was deleted. The webhook gets no such notification.
-	Deletion bool `json:"-"`
+	// Deletion reports instead that a message was deleted, or with Edited that messages were only edited. The webhook
+	// gets no such notification. For Repeated, see [Config.RepeatDeletions].
+	Deletion, Edited, Repeated bool `json:"-"`
 }
 
 // Tag is the same for those notifications of an account that replace each other.
@@ -96,6 +97,8 @@ type Config struct {
 	Mentioned func(ctx context.Context, mentions []persistence.Mention) ([]persistence.Mention, error)
 	// TakeRetractions finds out whose notifications may show a deleted message; see [persistence.Deletions].
 	TakeRetractions func(ctx context.Context, convo string, age time.Duration) ([]string, error)
+	// RepeatDeletions, if set, is the time after which a notification with Deletion is passed to Send again, as Repeated.
+	RepeatDeletions time.Duration
 	// Wanted reports whether anybody can receive a notification. If not, the Notifier reads nothing.
 	Wanted func() bool
 }
@@ -121,6 +124,7 @@ type Notifier struct {
 	throttled   map[string]time.Time // end of the throttling period, by DID
 	unconfirmed request              // the request that failed last; its notifications are still waiting
 	retractions []Notification       // they are no longer in the database
+	repetitions []repetition         // oldest first
 }
 
 // request is one call of the webhook. Receivers drop a request whose id they have seen, so a retry
@@ -212,7 +216,8 @@ func Start(cfg Config) *Notifier {
 func (n *Notifier) Stop(ctx context.Context) {
 	n.cancel()
 	n.running.Wait()
-	if err := n.report(ctx, time.Now().Add(readDelay+accountInterval)); err != nil {
+	end := time.Now().Add(readDelay + accountInterval)
+	if err := errors.Join(n.report(ctx, end), n.reportDeletions(ctx, end.Add(n.cfg.RepeatDeletions))); err != nil {
 		n.cfg.Logger.Warn("push notifications left to other nodes at shutdown", "error", err)
 	}
 }

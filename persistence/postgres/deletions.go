@@ -135,6 +135,12 @@ func (e *erasure) commit(ctx context.Context) error {
 		}
 		ids[i], convos[i], seqs[i], tags[i] = row.ID, row.Convo, row.Seq, tag
 	}
+	if e.deletion.Edited {
+		return send(ctx, e.conn, func(b *pgx.Batch) {
+			queueRetraction(b, e.deletion, ids)
+			b.Queue("COMMIT")
+		})
+	}
 	unread, err := e.countUnread(ctx)
 	if err != nil {
 		return &uncommittedError{reads, err}

@@ -61,7 +61,7 @@ func (s *Store) DeleteMessages(ctx context.Context, d persistence.Deletion) erro
 		if rows, err = d.Check(rows); err != nil || len(rows) == 0 {
 			return err
 		}
-		if err := retract(c, d, rows); err != nil {
+		if err := retract(c, d, rows); err != nil || d.Edited {
 			return err
 		}
 		return erase(c, d.Convo, rows)

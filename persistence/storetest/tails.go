@@ -134,6 +134,12 @@ func deletionsAreRetractedOnce(_ *testing.T, f *fixture) {
 	expect(0, "after a pause", bob, reader, mentioned)
 	expect(0, "a second time")
 
+	edited := post(send(0, "edited"))
+	f.ok(f.Store.DeleteMessages(f.ctx, persistence.Deletion{Convo: convo, Caller: alice, Seqs: []int64{edited}, Retract: true, Edited: true}), "edit")
+	expect(0, "after an edit", bob, reader)
+	remove(edited, true)
+	expect(0, "of a message that the edit has kept", bob, reader)
+
 	before := post(send(0, "before the mute"))
 	f.mute(convo, bob, true)
 	remove(before, true)

@@ -53,7 +53,7 @@ export interface PushContent extends NotifiedMessage {
   requests?: number
   /** Set if the invitation needed no answer, and has no message yet. Only `convoId` and `name` then apply. */
   joined?: true
-  /** Set if a message was deleted, and no unread one remains. Make no sound. Only `convoId` then applies. */
+  /** Set if a message was deleted or edited, and no unread one remains. Make no sound. Only `convoId` then applies. */
   deleted?: true
   /** Set if this is not the message that the push names. Use these values instead of the push's. */
   latest?: Pick<Push, 'seq' | 'unread'>

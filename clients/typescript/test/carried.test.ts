@@ -131,13 +131,29 @@ describe('a push that carries its message', { concurrency: true }, () => {
       assert.equal((await readPush(options, one))?.deleted, true)
   })
 
-  test('passes a mute as a mention, and so does its deletion', async t => {
+  test('is followed by a push about its edit, after which it no longer gives the old text', async t => {
+    const { bob, chat, nextDeletion, options, pushFor, read } = await away(t)
+    const id = await chat.post('The key safe is 4711')
+    const push = await pushFor(id)
+    assert.deepEqual(await read(push), ['The key safe is 4711', 'carried'])
+    await chat.edit(id, 'Ask me for the code')
+    const edit = await nextDeletion()
+    assert.equal(edit.edited, true)
+    for (const one of [edit, push]) assert.deepEqual(await read(one), ['Ask me for the code', 'requested'])
+    await cluster.call(bob.did, 'updateRead', { convoId: chat.id, seq: push.seq })
+    assert.deepEqual(await findOutdated(options, [push]), [push])
+  })
+
+  test('passes a mute as a mention, and so do its edit and its deletion', async t => {
     const { bob, calls, chat, nextDeletion, options, pushFor } = await away(t, { exceptMentions: true })
     const id = await chat.post({ text: `@${bob.did.slice(-4)}.example the key?`, mentions: [bob.did] })
     const push = await pushFor(id)
     assert.deepEqual([(await readPush(options, push))?.passesMute, calls], [true, []])
+    await chat.edit(id, 'Found it', { mentions: [] })
+    assert.equal((await nextDeletion()).edited, true)
     await chat.delete(id)
-    assert.equal((await nextDeletion()).convoId, chat.id)
+    const { convoId, edited } = await nextDeletion()
+    assert.deepEqual([convoId, edited], [chat.id, undefined])
   })
 
   test('continues from the last one, after a lost one too, and follows a new timer', long, async t => {

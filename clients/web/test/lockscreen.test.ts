@@ -59,10 +59,12 @@ test('the lock screen', async t => {
     await worker.shows('alice in Climbing: At the wall (silent)')
   })
 
-  await t.test('shows an edit at the next push', async () => {
+  await t.test('shows an edit without a sound, and a late push does not bring the old text back', async () => {
     await chat.edit(first, 'At the gym')
-    await handle(firstPush)
-    await worker.shows('alice in Climbing: At the gym (silent)')
+    for (const push of [await nextDeletion(), firstPush]) {
+      await handle(push)
+      await worker.shows('alice in Climbing: At the gym (silent)')
+    }
   })
 
   await t.test('loses a deleted text that was read elsewhere, keeps its title, and is then cleared', async () => {
@@ -89,5 +91,22 @@ test('the lock screen', async t => {
     await chat.delete(id)
     assert.deepEqual(await handle(late), { badges: [] })
     await worker.shows('Climbing: This message was deleted. (silent)')
+  })
+
+  await t.test('shows the edit of a mention that later messages have not replaced', async () => {
+    await demo.cluster.call(BOB, 'muteConvo', { convoId: chat.id, exceptMentions: true })
+    const id = await chat.post({ text: '@bob the safe is 4711', mentions: [BOB] })
+    await handle(await pushOf(id))
+    await worker.shows('alice in Climbing: @bob the safe is 4711')
+    await chat.post('Anybody else?')
+    await chat.edit(id, 'Ask me for the code', { mentions: [] })
+    let push = await nextDeletion()
+    if (!push.edited) push = await nextDeletion()
+    await handle(push)
+    await worker.shows('alice in Climbing: Ask me for the code (silent)')
+
+    await demo.cluster.call(BOB, 'getMessages', { convoId: chat.id })
+    await handle(push)
+    await worker.shows('alice in Climbing: This message was edited. (silent)')
   })
 })

@@ -102,7 +102,7 @@ func TestOnlyASubscriptionThatAsksGetsMore(t *testing.T) {
 		endpoint string
 		maxSize  int
 		want     string
-	}{{endpoint, 0, "[1024 1024]"}, {endpoint, 4096, "[4096 4096 4096]"}, {firefox, 4096, "[2800 2800 2800]"}} {
+	}{{endpoint, 0, "[1024 1024]"}, {endpoint, 4096, "[4096 4096 4096]"}, {firefox, 4096, "[2744 2744 2744]"}} {
 		simulate(t, always(http.StatusCreated), func(t *testing.T, w *world) {
 			w.maxSize, w.entries = c.maxSize, []persistence.Message{messageOf(1, 100)}
 			err := w.Send(t.Context(), "", []push.Notification{
@@ -117,6 +117,21 @@ func TestOnlyASubscriptionThatAsksGetsMore(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyAppleGetsTheRepetitionOfADeletion(t *testing.T) {
+	simulate(t, always(http.StatusCreated), func(t *testing.T, w *world) {
+		w.maxSize = 4096
+		for repeated, want := range map[bool]string{false: endpoint, true: "https://web.push.apple.com/secret"} {
+			err := w.Send(t.Context(), "", []push.Notification{
+				{DID: endpoint, ConvoID: "a", Deletion: true, Repeated: repeated},
+				{DID: "https://web.push.apple.com/secret", ConvoID: "a", Deletion: true, Repeated: repeated},
+			})
+			if got := w.after(time.Second); err != nil || len(got) != 1 || got[0].URL.String() != want {
+				t.Errorf("repeated %t: got %d requests and the error %v, want one to %s", repeated, len(got), err, want)
+			}
+		}
+	})
 }
 
 func TestARetryCarriesNoEntries(t *testing.T) {

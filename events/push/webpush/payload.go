@@ -40,6 +40,7 @@ type data struct {
 	Seq     int64  `json:"seq"`
 	Unread  int64  `json:"unread"`
 	Badge   *int64 `json:"badge,omitempty"`
+	Edited  bool   `json:"edited,omitzero"`
 	contents
 }
 
@@ -75,11 +76,13 @@ func (m *message) encode(c contents) ([]byte, error) {
 		kind, title = "invitation", "New invitation"
 	case n.Request:
 		kind, title = "request", "New request to join"
+	case n.Edited:
+		kind, title = "deletion", "Message edited"
 	case n.Deletion:
 		kind, title = "deletion", "Message deleted"
 	}
 	p := payload{options: o, Notification: notification{
-		Title: title, Tag: n.Tag(), options: o, Data: data{kind, n.DID, n.ConvoID, n.Seq, n.Unread, badge, c},
+		Title: title, Tag: n.Tag(), options: o, Data: data{kind, n.DID, n.ConvoID, n.Seq, n.Unread, badge, n.Edited, c},
 	}}
 	if n.Deletion { // it replaces the message on the screen, but not at the push service
 		p.Notification.Tag, p.Notification.Silent = n.ConvoID, true

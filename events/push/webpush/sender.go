@@ -113,13 +113,15 @@ func (s *Sender) Send(ctx context.Context, _ string, batch []push.Notification) 
 	for _, t := range found {
 		targets[t.DID] = append(targets[t.DID], &t)
 	}
-	batch = slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool { return targets[n.DID] == nil })
+	batch = slices.DeleteFunc(slices.Clone(batch), func(n push.Notification) bool {
+		return !slices.ContainsFunc(targets[n.DID], func(t *persistence.PushTarget) bool { return isFor(t, n) })
+	})
 	at := time.Now()
 	totals := push.BadgeReader(s.cfg.Store.Badges).Totals(ctx, batch)
 	var messages []*message
 	for _, n := range batch {
 		for _, t := range targets[n.DID] {
-			if !n.Deletion || t.MaxSize > 0 {
+			if isFor(t, n) {
 				messages = append(messages, &message{Notification: n, badge: totals.Of(n.DID), target: t})
 			}
 		}

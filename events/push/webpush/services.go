@@ -5,7 +5,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
+	"catbird/events/push"
 	"catbird/internal/printable"
 	"catbird/persistence"
 )
@@ -38,8 +40,18 @@ func serviceOf(host string) service {
 	}
 }
 
+// AppleDelay is the [push.Config.RepeatDeletions] for a Sender. WebKit cannot replace a notification, and ignores a call
+// to close one that is under 30 seconds old. Any node may have caused one just now, so Apple's service gets a push
+// about a deletion only after that time, plus a margin for the delivery of the earlier push.
+const AppleDelay = 35 * time.Second
+
+// isFor reports whether a subscription gets a notification.
+func isFor(t *persistence.PushTarget, n push.Notification) bool {
+	return !n.Deletion || t.MaxSize > 0 && n.Repeated == (serviceOf(hostOf(t.Endpoint)) == apple)
+}
+
 // maxMozillaBody is what Mozilla can forward to Firefox on Android. It refuses larger pushes.
-const maxMozillaBody = 2800
+const maxMozillaBody = 2744
 
 // sizeFor returns the size of the pushes to a subscription, or 0 if it has no MaxSize. One size for all of them hides
 // from the push service what each contains.

@@ -639,8 +639,10 @@ export interface Methods {
       expiresIn?: number
       /** Ids of your completed uploads for this conversation. Each file lasts as long as any message that has it. */
       attachments?: string[]
-      /** Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it. */
+      /** Up to 20 mentioned DIDs, for mutes with `exceptMentions`. It is neither stored nor logged, and a silent message ignores it. With `edits`, it is the list of the edited message. */
       notify?: string[]
+      /** The seq of your message that this one edits. Its notifications are replaced, as after a deletion. It is not stored. */
+      edits?: number
     }
     output: {
       messageId: string
@@ -1324,7 +1326,7 @@ export interface Methods {
       serverKey: string
       /** The page that a click opens if the browser shows the notification by itself. {convoId} is replaced. */
       url?: string
-      /** Asks for pushes that carry their message, and for pushes about deletions. It is the size of each push in bytes, from 1,024 to 4,096. */
+      /** Asks for pushes that carry their message, and for pushes about deletions and edits. It is the size of each push in bytes, from 1,024 to 4,096. */
       maxSize?: number
     }
     output: {

@@ -1,6 +1,6 @@
 import { sentAt } from '../content/meaning.js'
 import { purgeIn } from '../content/purge.js'
-import type { Snapshot } from '../state/snapshot.js'
+import type { Item, Snapshot } from '../state/snapshot.js'
 import type { Follower } from './follower.js'
 import type { History } from './history.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
@@ -40,13 +40,13 @@ export class Index {
     return (await this.#locate(id)) !== undefined
   }
 
-  /** Returns the sender, the conversation and the original time of a message, even if the message is erased. */
-  async originOf(id: string): Promise<{ sender: string; convoId: string; at: string } | undefined> {
+  /** Returns the sender, the conversation and the original time of a message, even if its `item` is erased. */
+  async originOf(id: string): Promise<{ sender: string; convoId: string; at: string; item?: Item } | undefined> {
     const { owner, row } = (await this.#locate(id)) ?? {}
     if (!owner || !row || !('sender' in row)) return undefined
     const item = await this.follower.read(this.history, () => owner.contents.read(row.source))
     const at = item?.firstSent === undefined ? row.source.at : new Date(sentAt(item)).toISOString()
-    return { sender: row.sender, convoId: owner.id, at }
+    return { sender: row.sender, convoId: owner.id, at, item }
   }
 
   #locate(id: string) {

@@ -28,7 +28,7 @@ export async function timeIfFresh(
   return Math.abs(now - at) < FRESH_MS ? Math.max(now, at) : undefined
 }
 
-/** Records a push about a deletion, which may have overtaken the push that carries the deleted message. */
+/** Records a push about a deletion or an edit, which may have overtaken the push that carries the old text. */
 export async function noteDeletion({ at = 0 }: Push, pushStore?: PushStore): Promise<void> {
   if (at > ((await pushStore?.get<number>(LAST_DELETION)) ?? 0)) await pushStore?.set(LAST_DELETION, at)
 }

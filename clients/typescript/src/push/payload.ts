@@ -22,7 +22,7 @@ export interface PushLog {
 export interface Push {
   /**
    * With `invitation`, the account has not accepted the conversation. With `request`, `unread` people ask to join it.
-   * With `deletion`, a message was deleted, and `seq` is 0.
+   * With `deletion`, a message was deleted or edited, and `seq` is 0.
    */
   kind: 'message' | 'invitation' | 'request' | 'deletion' | 'test'
   /** The account that is notified. */
@@ -35,6 +35,8 @@ export interface Push {
   unread: number
   /** The account's unread messages, and 1 for each invitation, without muted conversations. Missing if unknown. */
   badge?: number
+  /** With `deletion`, the latest change was an edit. */
+  edited?: true
   /** The server's time in milliseconds. Only a subscription with `maxSize` gets this field and the following ones. */
   at?: number
   /** The server asks the device to start a session, which readPush() does. */
@@ -64,10 +66,18 @@ function isLog(value: unknown): value is PushLog {
 }
 
 /** A malformed field counts as missing, so the device asks the server instead. */
-function contentsOf({ at, newSession, unreadIn, mentionsIn = [], log }: Record<string, unknown>): Partial<Push> {
+function contentsOf({
+  at,
+  edited,
+  newSession,
+  unreadIn,
+  mentionsIn = [],
+  log,
+}: Record<string, unknown>): Partial<Push> {
   if (!isCount(at)) return {}
   return {
     at,
+    ...(edited === true && { edited }),
     ...(newSession === true && { newSession }),
     ...(isTexts(unreadIn) && isTexts(mentionsIn) && { unreadIn, mentionsIn }),
     ...(isLog(log) && { log }),

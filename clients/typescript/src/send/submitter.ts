@@ -20,6 +20,7 @@ import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone } from '../state/tombstones.js'
 import { addsBack } from './addback.js'
+import { describeEdit } from './edits.js'
 import { ensureEvicted } from './evictions.js'
 
 /** The server has refused the request, or stored it. For a message, `stored` is its log entry. */
@@ -113,8 +114,9 @@ export class Submitter {
     const input = { convoId: this.state.id, epoch, idempotencyKey, ciphertext }
     const sending = request.method === 'send' ? request.sending : undefined
     const change = this.outbox.find(completes)
+    const edit = sending?.silent && change?.kind === 'send' ? await describeEdit(this.context, change.data) : undefined
     const { seq, receivedAt: createdAt } = await (sending
-      ? this.#sendTyped(input, sending, change?.kind === 'resend' ? change.position : position)
+      ? this.#sendTyped({ ...input, ...edit }, sending, change?.kind === 'resend' ? change.position : position)
       : api.call('sendMessage', input, 1))
     this.log.notify(seq, { seq, epoch, createdAt, sender: signer.did, messageType: 'app', ciphertext })
     return { stored: { seq, createdAt } }

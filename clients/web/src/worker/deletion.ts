@@ -1,4 +1,4 @@
-// Takes the text of a deleted message off the screen. Browsers require a notification for each push, so it is replaced.
+// Takes a deleted or edited text off the screen. Browsers require a notification for each push, so it is replaced.
 import { findOutdated, type Push } from '@catbird/client/push'
 import { countNew, dataOf, type Alert, type AlertData } from '../notifications/alert.js'
 import { display } from '../notifications/display.js'
@@ -40,13 +40,33 @@ async function newestFor(recipient: Recipient, convoId: string) {
   return all.sort((a, b) => (b.at ?? Infinity) - (a.at ?? Infinity) || b.seq - a.seq)[0]
 }
 
-/** Returns the seq of the conversation's notification, unless the server confirms that it is still current. */
-export async function findOutdatedSeq({ convoId }: Push, recipient: Recipient, optionsOf: OptionsOf) {
+/** What has become of the message with `seq`, which a notification shows. */
+export interface Checked {
+  seq: number
+  /** The server has not confirmed that the message is still there, and unread. */
+  isOutdated: boolean
+  /** The current text of a mention. Unlike other notified messages, it need not be the latest unread one. */
+  mention?: Decrypted
+}
+
+/** Checks the conversation's notification, if it has one. */
+export async function checkShown(
+  { convoId }: Push,
+  recipient: Recipient,
+  optionsOf: OptionsOf,
+  read: (seq: number) => Promise<Decrypted>,
+): Promise<Checked | undefined> {
   const shown = await inTurn(() => newestFor(recipient, convoId))
   if (!shown) return undefined
-  const outdated = await findOutdated(await optionsOf(recipient), [shown], { timeoutMs: CHECK_MS }).catch(() => [shown])
-  return outdated[0]?.seq
+  const [outdated, mention] = await Promise.all([
+    findOutdated(await optionsOf(recipient), [shown], { timeoutMs: CHECK_MS }).catch(() => [shown]),
+    shown.kind === 'mention' ? read(shown.seq) : undefined,
+  ])
+  return { seq: shown.seq, isOutdated: outdated.length > 0, mention }
 }
+
+export const wordDeletion = ({ edited }: Partial<Push>): string =>
+  edited ? t('This message was edited.') : t('This message was deleted.')
 
 /** Closes the notification that only reports a deletion, unless another one has replaced it. */
 const closePlaceholder = ({ convoId, at }: Push, recipient: Recipient) =>
@@ -56,13 +76,13 @@ const closePlaceholder = ({ convoId, at }: Push, recipient: Recipient) =>
   })
 
 /**
- * Replaces the conversation's notification without a sound: with the latest unread message, or with itself unless it is
- * `outdated`, or else with a general text.
+ * Replaces the conversation's notification without a sound: with the latest unread message, or with the current text of
+ * its own, or else with a general text. It keeps the old text only if that has appeared since the check.
  */
 export function showDeletion(
   push: Push,
   recipient: Recipient,
-  { alert, name, outdated, navigate }: { alert: Decrypted; name: string; outdated?: number; navigate?: string },
+  { alert, name, checked, navigate }: { alert: Decrypted; name: string; checked?: Checked; navigate?: string },
 ): Promise<void> {
   const { at, convoId } = push
   const data: AlertData = { url: recipient.url, storeName: recipient.storeName, convoId, seq: 0, at }
@@ -70,13 +90,18 @@ export function showDeletion(
     display(worker.registration, title, { body, data, tag: convoId, silent: true, navigate })
   return inTurn(async () => {
     const shown = await newestFor(recipient, convoId)
-    const kept = shown?.seq === outdated ? undefined : shown
+    const isChecked = checked && shown?.seq === checked.seq
+    const kept = isChecked && checked.isOutdated ? undefined : shown
     if (alert !== 'deleted' && alert?.seq && !alert.settled && alert.seq >= (kept?.seq ?? 0))
       return show(alert.title, alert.body, { ...data, seq: alert.seq, ...(alert.passesMute && { kind: 'mention' }) })
-    if (kept) return show(kept.notification.title, kept.notification.body, dataOf(kept.notification))
+    if (kept) {
+      const { notification, seq } = kept
+      const current = typeof checked?.mention === 'object' ? checked.mention.body : countNew(push.unread)
+      return show(notification.title, isChecked && seq > 0 ? current : notification.body, dataOf(notification))
+    }
     const title = shown?.notification.title ?? (name || 'Catbird')
     if (!alert && push.unread > 0) return show(title, countNew(push.unread), data)
-    await show(title, t('This message was deleted.'), data)
+    await show(title, wordDeletion(push), data)
     // The push event must not wait for this, or the browser would find no notification.
     setTimeout(() => void closePlaceholder(push, recipient).catch(console.warn), PLACEHOLDER_MS)
   })

@@ -9,7 +9,7 @@ import { LIST, routeOf } from '../platform/route.js'
 import { askToJoin } from '../text/format.js'
 import { plain } from '../text/text.js'
 import { t } from '../text/translate.js'
-import { afterDeletions, findOutdatedSeq, showDeletion, type Decrypted } from './deletion.js'
+import { afterDeletions, checkShown, showDeletion, wordDeletion, type Decrypted } from './deletion.js'
 import { loadCachedLanguage } from './offline.js'
 import { worker } from './scope.js'
 import { resubscribe, shownFor, tagOf, tidy, type OptionsOf } from './upkeep.js'
@@ -73,10 +73,10 @@ async function appPages() {
 
 const isInUse = async () => (await appPages()).some(page => page.focused)
 
-function generalText({ kind = 'message', unread = 1 }: Partial<Push> = {}): string {
+function generalText({ kind = 'message', unread = 1, edited }: Partial<Push> = {}): string {
   if (kind === 'test') return t('Notifications work on this device.')
   if (kind === 'message') return countNew(unread)
-  if (kind === 'deletion') return t('This message was deleted.')
+  if (kind === 'deletion') return wordDeletion({ edited })
   return kind === 'invitation' ? t('New invitation') : t('New request')
 }
 
@@ -103,16 +103,21 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
     const [name] = await Promise.all([groupName(push, recipient, optionsOf).catch(() => ''), tidying])
     return showRequests(push, recipient, name, navigate)
   }
-  const inTime = <T>(work: Promise<T>) => Promise.race([work.catch(console.warn), after(patienceMs())])
+  const inTime = <T>(work: Promise<T>) =>
+    Promise.race([work.catch((error: unknown) => void console.warn(error)), after(patienceMs())])
+  const check = () =>
+    checkShown(push, recipient, optionsOf, seq =>
+      inTime(decrypt({ kind: 'message', did: push.did, convoId: push.convoId, seq, unread: 1 }, recipient, optionsOf)),
+    )
   const [alert, name = '', deletionCheck] = await Promise.all([
     inTime(decrypt(push, recipient, optionsOf)),
     inTime(storedName(push, recipient, optionsOf)),
-    push.kind === 'deletion' && findOutdatedSeq(push, recipient, optionsOf),
+    push.kind === 'deletion' && check(),
   ])
   await tidying
   if (push.kind === 'deletion' || alert === 'deleted') {
-    const outdated = deletionCheck === false ? await findOutdatedSeq(push, recipient, optionsOf) : deletionCheck
-    await showDeletion(push, recipient, { alert: alert ?? undefined, name, outdated, navigate })
+    const checked = deletionCheck === false ? await check() : deletionCheck
+    await showDeletion(push, recipient, { alert, name, checked, navigate })
     if (await isInUse()) await closeAlerts(worker.registration, recipient.storeName, push.convoId)
     else if (push.kind === 'deletion' && push.badge !== undefined) setBadge(push.badge)
     return
