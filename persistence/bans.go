@@ -13,8 +13,6 @@ type Bans interface {
 	Unban(ctx context.Context, account string) error
 	// ListBans returns up to limit bans, ordered by account, that come after the account after.
 	ListBans(ctx context.Context, after string, limit int) ([]Ban, error)
-	// BansVersion returns a value that changes when the set of banned accounts does.
-	BansVersion(ctx context.Context) (BansVersion, error)
 }
 
 // Ban is a banned account.
@@ -24,5 +22,5 @@ type Ban struct {
 	CreatedAt time.Time `json:"createdAt"`
 }
 
-// BansVersion is a random number, or 0 if there has never been a ban.
+// BansVersion is a random number that changes with the set of banned accounts, or 0 if there has never been a ban.
 type BansVersion int64

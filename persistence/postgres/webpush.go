@@ -9,7 +9,6 @@ import (
 )
 
 const (
-
 	// putPushSubscriptionSQL writes nothing if the subscription is unchanged, as it is for most connects.
 	putPushSubscriptionSQL = `
 WITH device AS MATERIALIZED (
@@ -17,18 +16,15 @@ WITH device AS MATERIALIZED (
 ), key AS MATERIALIZED (
 	SELECT public_key FROM catbird_push_key WHERE public_key = @server_key
 ), stored AS (
-	INSERT INTO catbird_push_subscriptions AS s (account, did, device, endpoint, p256dh, auth, server_key, url)
-	SELECT d.account, d.did, d.id, @endpoint::text, @p256dh::bytea, @auth::bytea, k.public_key, @url::text FROM device d, key k
+	INSERT INTO catbird_push_subscriptions AS s (account, did, device, endpoint, p256dh, auth, server_key, url, max_size)
+	SELECT d.account, d.did, d.id, @endpoint::text, @p256dh::bytea, @auth::bytea, k.public_key, @url::text, @max_size::integer FROM device d, key k
 	ON CONFLICT (account, did, device) DO UPDATE
-	SET endpoint = excluded.endpoint, p256dh = excluded.p256dh, auth = excluded.auth, server_key = excluded.server_key, url = excluded.url, unanswered = 0
-	WHERE (s.endpoint, s.p256dh, s.auth, s.server_key, s.url) <> (excluded.endpoint, excluded.p256dh, excluded.auth, excluded.server_key, excluded.url)
+	SET endpoint = excluded.endpoint, p256dh = excluded.p256dh, auth = excluded.auth, server_key = excluded.server_key, url = excluded.url,
+		max_size = excluded.max_size, unanswered = 0
+	WHERE (s.endpoint, s.p256dh, s.auth, s.server_key, s.url, s.max_size)
+		<> (excluded.endpoint, excluded.p256dh, excluded.auth, excluded.server_key, excluded.url, excluded.max_size)
 )
 SELECT EXISTS (SELECT FROM key), EXISTS (SELECT FROM device), EXISTS (SELECT FROM device WHERE ended_push = @hash)`
-
-	// sizePushesSQL is a statement of its own, because a trigger resets max_size when a subscription is replaced.
-	sizePushesSQL = `
-UPDATE catbird_push_subscriptions SET max_size = @max_size
-WHERE did = @did AND device = @device AND max_size <> @max_size AND EXISTS (SELECT FROM catbird_push_key WHERE public_key = @server_key)`
 
 	deviceSeenAtSQL = `(SELECT d.last_seen_at FROM catbird_devices d WHERE d.did = s.did AND d.id = s.device)`
 	unansweredSQL   = `CASE WHEN s.seen_at IS NOT DISTINCT FROM ` + deviceSeenAtSQL + ` THEN s.unanswered ELSE 0 END`
@@ -56,7 +52,6 @@ func (s *Store) PutPushSubscription(ctx context.Context, p persistence.PushSubsc
 	var key, device bool
 	err = s.pipeline(ctx, s.main, "store a push subscription", changes, func(b *pgx.Batch) {
 		b.Queue(putPushSubscriptionSQL, args).QueryRow(func(row pgx.Row) error { return row.Scan(&key, &device, &ended) })
-		b.Queue(sizePushesSQL, args)
 	})
 	switch {
 	case err != nil:

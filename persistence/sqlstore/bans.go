@@ -25,8 +25,3 @@ func (s *Store) ListBans(ctx context.Context, after string, limit int) ([]persis
 		`SELECT account, reason, created_at FROM catbird_bans WHERE account > @after ORDER BY account LIMIT @limit`,
 		Args{"after": after, "limit": limit})
 }
-
-// BansVersion returns a value that changes with the bans.
-func (s *Store) BansVersion(ctx context.Context) (persistence.BansVersion, error) {
-	return s.one[persistence.BansVersion](ctx, "check the bans", Read, `SELECT version FROM catbird_versions WHERE name = 'catbird_bans'`, nil)
-}

@@ -62,10 +62,9 @@ func (g *Gate) SetAccess(ctx context.Context, account string, action persistence
 	return wasAllowed, g.Refresh(ctx)
 }
 
-func (g *Gate) readAllowList(ctx context.Context) error {
-	version, err := g.store.DecisionsVersion(ctx)
-	if err != nil || version == g.allowedVersion {
-		return err
+func (g *Gate) readAllowList(ctx context.Context, version persistence.DecisionsVersion) error {
+	if version == g.allowedVersion {
+		return nil
 	}
 	allowed := map[string]bool{}
 	for _, account := range g.policy.Allowed {

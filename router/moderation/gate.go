@@ -32,7 +32,7 @@ var ErrErasing = conversation.NewError(conversation.Unavailable, "the account is
 type GateStore interface {
 	persistence.Bans
 	persistence.AllowList
-	DecisionsVersion(ctx context.Context) (persistence.DecisionsVersion, error)
+	Versions(ctx context.Context) (persistence.Versions, error)
 }
 
 // Gate decides which accounts may use the service. It is safe for concurrent use. A nil Gate admits
@@ -163,16 +163,19 @@ func (g *Gate) refresh(ctx context.Context) error {
 }
 
 func (g *Gate) read(ctx context.Context) error {
-	if err := g.readBans(ctx); err != nil {
+	v, err := g.store.Versions(ctx)
+	if err != nil {
 		return err
 	}
-	return g.readAllowList(ctx)
+	if err := g.readBans(ctx, v.Bans); err != nil {
+		return err
+	}
+	return g.readAllowList(ctx, v.Decisions)
 }
 
-func (g *Gate) readBans(ctx context.Context) error {
-	version, err := g.store.BansVersion(ctx)
-	if err != nil || version == g.version {
-		return err
+func (g *Gate) readBans(ctx context.Context, version persistence.BansVersion) error {
+	if version == g.version {
+		return nil
 	}
 	banned := map[string]bool{}
 	for after := ""; ; {
