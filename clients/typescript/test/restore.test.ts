@@ -406,6 +406,20 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     for (const chat of [aliceChat, back, carolChat]) await assertTexts(chat, '1', '2', 'end')
   },
 
+  async 'a sender whose epoch was lost repeats a message although another device has rejoined first'(t, steps) {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+    await steps.backup()
+    await bobChat.updateKeys()
+    await bob.close()
+    await aliceChat.send('lost')
+    await alice.close()
+    await steps.restore()
+    const back = await reopen(t, bob, id)
+    await back.updateKeys()
+    await (await reopen(t, alice, id)).send('end')
+    await assertTexts(back, 'lost', 'end')
+  },
+
   async 'a message that is repeated twice for a rejoined device appears once'(t, { backup, restore }) {
     const store = copyableStore()
     const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store })

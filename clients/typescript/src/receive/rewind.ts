@@ -316,13 +316,16 @@ export async function rewind(
  */
 export async function afterRejoin(messages: MessagesView, report: Loss, now: number): Promise<Patch> {
   const { state } = messages
-  const { info, loss } = state.current
+  const { info, loss, redo } = state.current
   if (!loss || loss.after > report.until || now - loss.until >= REPEAT_FOR_REJOINED_MS) return []
   const own: Queued[] = []
   for (let position = info.messageCount - 1; position >= Math.max(0, info.messageCount - MAX_COMPARED); position--) {
     const { id, repeatable, late, erased, createdAt: lostAt } = await messages.read(position)
     if (Date.parse(lostAt) <= report.until && !late) break
-    if (id && repeatable && !erased) own.unshift({ kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
+    if (!id || !repeatable || erased) continue
+    // A message that the server has lost stays owed to everybody. A repetition for one device may be dropped silently.
+    const queued = redo.find(({ key }) => key === id)
+    own.unshift(queued ?? { kind: 'resend', id, key: id, position, lostAt, forRejoined: true })
   }
   return queue.repeat(state.current, own.slice(-MAX_REPEATED_FOR_REJOINED), 'last')
 }
