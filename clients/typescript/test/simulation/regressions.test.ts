@@ -177,6 +177,38 @@ test('a repeated message that a second restore loses is repeated again', long, a
   await assertTexts((await open(t, carol.options)).conversation(id), 'kept', 'lost twice', 'lost once', 'end')
 })
 
+test(
+  'a message that a new device has kept from being repeated arrives late once a restore loses that device',
+  long,
+  async t => {
+    const { alice, bob, aliceChat, id } = await pair(t)
+    await bob.close()
+    const first = await cluster.backup()
+    await aliceChat.send('earlier')
+    await alice.close()
+    await cluster.restore(first)
+
+    const second = await cluster.backup()
+    const bobAgain = await open(t, bob.options)
+    const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+    await (await joined(phone, id)).updateKeys()
+    await phone.close()
+    const aliceAgain = await open(t, alice.options)
+    await aliceAgain.conversation(id).send('later')
+    const bobChat = await reaches(bobAgain, id, 'active')
+    await assertTexts(bobChat, 'later')
+    await until(bobAgain, 'change', () => gapsOf(bobChat).includes('restored'))
+    await Promise.all([aliceAgain.close(), bobAgain.close()])
+    await cluster.restore(second)
+
+    const last = (await open(t, bob.options)).conversation(id)
+    await last.updateKeys()
+    await (await open(t, alice.options)).conversation(id).send('end')
+    await assertTexts(last, 'later', 'earlier', 'end')
+    assert.equal(last.info.messageCount, 3)
+  },
+)
+
 for (const count of [1, 3]) {
   test(`reading ${count} lost messages does not hide the loss of an earlier restore`, long, async t => {
     const { alice, bob, aliceChat, bobChat, id } = await pair(t)
@@ -389,6 +421,37 @@ test('a device asks for the profile again once it has approved the member who an
   rivals.push(() => carolChat.updateKeys())
   await chat.approve()
   assert.equal(await until(phone, 'change', () => chat.info.name || undefined), carolChat.info.name)
+})
+
+test('a device asks for the profile again once it has approved the admin who answered', async t => {
+  const { alice, bob, aliceChat, id } = await pair(t)
+  const network = new Network()
+  const carol = await open(t, { fetch: network.fetch })
+  await aliceChat.add(carol.did)
+  const carolChat = await joined(carol, id)
+  await bob.close()
+  const stolen = await open(t, { did: alice.did, deviceId: 'stolen' })
+  await (await joined(stolen, id)).appoint(carol.did)
+  await until(carol, 'change', () => carolChat.info.admins.includes(carol.did))
+  await stolen.close()
+  await alice.removeDevice(stolen.deviceId)
+  await alice.close()
+  await carolChat.setProfile({ name: 'Hiking' })
+  await carolChat.send('renamed')
+
+  const answered = new Deferred()
+  network.refuses = method => {
+    if (method === 'commit') answered.resolve()
+    return false
+  }
+  const back = await open(t, bob.options)
+  const chat = back.conversation(id)
+  await answered.promise
+  await carolChat.send('after the answer')
+  await assertTexts(chat, 'renamed', 'after the answer')
+  assert.deepEqual([chat.info.name, chat.info.unconfirmed?.admins], ['Climbing', [carol.did]])
+  await chat.approve()
+  await until(back, 'change', () => chat.info.name === 'Hiking')
 })
 
 test('a device that knew no admin when the profile changed takes it from any member', async t => {

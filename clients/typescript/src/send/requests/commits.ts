@@ -31,15 +31,15 @@ export class Commits {
   }
 
   /**
-   * Identifies the current request for the profile. It changes when the members become confirmed or the device rejoins,
-   * because an earlier answer may have come from an unconfirmed member, or been lost in a restore.
+   * Identifies the current request for the profile. It changes when the members or the roles become confirmed, or the
+   * device rejoins, because an earlier answer may have come from an unconfirmed member or admin, or been lost in a restore.
    */
   get #profileRequest(): string | undefined {
     const { amendments, guard, state } = this.parts
     const hash = amendments.lackedProfile
-    return hash === undefined
-      ? undefined
-      : JSON.stringify([hash, !guard.objection('message'), state.current.rosterLog?.rejoinedAt])
+    if (hash === undefined) return undefined
+    const confirmed = [!guard.objection('message'), !guard.objection('invitation')]
+    return JSON.stringify([hash, confirmed, state.current.rosterLog?.rejoinedAt])
   }
 
   /** Prepares a commit that replaces this device's leaf key. */
