@@ -5,9 +5,11 @@ import { describe, test, type TestContext } from 'node:test'
 import type { Conversation, Identity } from '@catbird/client'
 import {
   assertTexts,
+  cluster,
   gapsOf,
   identity,
   joined,
+  newDid,
   open,
   reaches,
   recordsOf,
@@ -18,6 +20,8 @@ import {
   type Client,
 } from './support/clients.js'
 import { assertLeaves } from './support/mls.js'
+import { importClient, releasedUrl } from './support/released.js'
+import { long } from './support/tier.js'
 
 async function assertReceives(sender: Conversation, reader: Conversation, ...earlier: string[]): Promise<void> {
   const written = ['one', 'two', 'three']
@@ -77,6 +81,19 @@ describe("during an outage of a member's PDS", () => {
     await alice.close()
     await carolChat.updateKeys()
     await assertReceives(await joined(dave, aliceChat.id), carolChat)
+  })
+
+  test('a new phone writes to her device of the previous release, which reads past the attestations', long, async t => {
+    const released = await importClient(releasedUrl())
+    const [dave, did] = [await open(t), newDid()]
+    const options = { service: cluster.url, did, deviceId: 'laptop', token: () => cluster.token(did), identity }
+    const carol = await released.Catbird.open({ ...options, store: released.memoryStore() })
+    t.after(() => carol.close())
+    const { id } = await dave.create({ members: [did] })
+    const carolChat = await joined(carol, id)
+    await dave.close()
+    unreachable.add(did)
+    await assertReceives((await newPhone(t, dave, id)).chat, carolChat)
   })
 
   test('a device that has verified her key writes to her in new groups', async t => {
