@@ -119,7 +119,7 @@ func (c Leave) decide(env Env, convo string, s State, r *Request) (Change, State
 	if err = cmp.Or(err, next.checkCreatorKnown(env)); err != nil {
 		return Change{}, s, err
 	}
-	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, At: env.Now}}
+	ch.Members = []MemberChange{{DID: target, Left: true, LeftSeq: next.Seq, Removed: Account(target) != Account(r.Caller), At: env.Now}}
 	ch.finish(env, r, next, OpLeave)
 	if len(c.Commit) > 0 {
 		if ch, next, err = (submission{convo: convo, caller: r.Caller, commit: c.Commit, info: c.GroupInfo}).protect(env, s, ch, next); err != nil {

@@ -254,7 +254,7 @@ func TestDecideLeave(t *testing.T) {
 			ch, next, err := conversation.Decide(tt.env, s, request(tt.caller, tt.leave))
 			wantCode(t, err, "")
 			want := withCommit
-			want.DID, want.LeftSeq = tt.out, tt.seq
+			want.DID, want.LeftSeq, want.Removed = tt.out, tt.seq, tt.out != tt.caller
 			if len(ch.Members) != 1 || ch.Members[0] != want {
 				t.Errorf("members changed %+v, want %+v", ch.Members, want)
 			}

@@ -10,7 +10,6 @@ import (
 const (
 	MaxLinks        = 100 // of one account
 	MaxLinkRecord   = 6 << 10
-	MaxLinkAdmins   = 16 // besides the creator
 	MaxLinkLife     = 31 * 24 * time.Hour
 	MaxJoinRequests = 100 // of one link that were not let in, including refused ones and those of erased accounts
 	MaxAsked        = 100 // how many of its own requests an account can list
@@ -47,22 +46,11 @@ func LinkDevice(record []byte) (device string, ok bool) {
 	return string(field), ok
 }
 
-// SplitLinkRecord returns the part of a record that never changes, and the other admins that it lists after that part.
-// It verifies no signature.
-func SplitLinkRecord(record []byte) (fixed []byte, admins []string) {
-	_, rest, ok := readLinkFields(record, 5)
-	if !ok {
-		return record, nil
-	}
-	list, _, _ := readVector(rest)
-	for len(admins) < MaxLinkAdmins {
-		var did []byte
-		if did, list, ok = readVector(list); !ok {
-			break
-		}
-		admins = append(admins, string(did))
-	}
-	return record[:len(record)-len(rest)], admins
+// FixedLinkRecord returns the part of a record that never changes: all before its list of admins. It verifies no
+// signature.
+func FixedLinkRecord(record []byte) []byte {
+	_, rest, _ := readLinkFields(record, 5)
+	return record[:len(record)-len(rest)]
 }
 
 // readLinkFields reads the first n of the conversation, the link key, the device, its key and its signature.

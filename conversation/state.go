@@ -76,6 +76,7 @@ type MemberChange struct {
 	// is also set, the member joined and left again.
 	Left    bool
 	LeftSeq int64
+	Removed bool // by another account
 	At      time.Time
 }
 

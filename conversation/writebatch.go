@@ -132,7 +132,7 @@ func (b *WriteBatch) addMember(m MemberChange) {
 		b.Members[i] = m
 	default:
 		old := &b.Members[i]
-		old.Left, old.LeftSeq, old.At = true, m.LeftSeq, m.At
+		old.Left, old.LeftSeq, old.Removed, old.At = true, m.LeftSeq, m.Removed, m.At
 	}
 }
 

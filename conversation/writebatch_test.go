@@ -53,14 +53,14 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 			"left",
 			[]string{alice, bob},
 			[]conversation.Command{remove(bob)},
-			conversation.MemberChange{DID: bob, Left: true, LeftSeq: 11, At: at(0)},
+			conversation.MemberChange{DID: bob, Left: true, LeftSeq: 11, Removed: true, At: at(0)},
 			false,
 		},
 		{
 			"joined and left",
 			[]string{alice},
 			[]conversation.Command{add("w", bob), remove(bob)},
-			conversation.MemberChange{DID: bob, Joined: true, AddedBy: alice, JoinedSeq: 11, Left: true, LeftSeq: 12, At: at(1)},
+			conversation.MemberChange{DID: bob, Joined: true, AddedBy: alice, JoinedSeq: 11, Left: true, LeftSeq: 12, Removed: true, At: at(1)},
 			false,
 		},
 		{
@@ -74,7 +74,7 @@ func TestWriteBatchMergesMembers(t *testing.T) {
 			"left, came back, left",
 			[]string{alice, bob},
 			[]conversation.Command{remove(bob), add("w", bob), remove(bob)},
-			conversation.MemberChange{DID: bob, Joined: true, AddedBy: alice, JoinedSeq: 12, Left: true, LeftSeq: 13, At: at(2)},
+			conversation.MemberChange{DID: bob, Joined: true, AddedBy: alice, JoinedSeq: 12, Left: true, LeftSeq: 13, Removed: true, At: at(2)},
 			false,
 		},
 		{

@@ -2384,7 +2384,7 @@ paths:
                     $ref: '#/components/schemas/privateAccess'
                     description: Set on a private service.
                   shared:
-                    description: The links of other admins whose records list you.
+                    description: The links of the other admins of the groups in which you are an admin.
                     items:
                       $ref: '#/components/schemas/linkView'
                     type: array
@@ -3846,7 +3846,7 @@ paths:
                       description: Base64.
                       type: string
                 record:
-                  description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list. At most 6 KiB before encoding.
+                  description: A device's signature of the link, and of the other admins at that time. putLink can replace that list. At most 6 KiB before encoding.
                   oneOf:
                     - properties:
                         $bytes:
@@ -4511,7 +4511,7 @@ paths:
                     description: True if you are already a member or an invitee. Only then is there a convoId.
                     type: boolean
                   record:
-                    description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list.
+                    description: A device's signature of the link, and of the other admins at that time. putLink can replace that list.
                     properties:
                       $bytes:
                         contentEncoding: base64
@@ -6504,6 +6504,9 @@ components:
         wasMember:
           description: The account has left, declined or was removed.
           type: boolean
+        wasRemoved:
+          description: Another account has removed it. Removals before release 0.8 are not recorded.
+          type: boolean
       required:
         - did
         - signature
@@ -6657,7 +6660,7 @@ components:
             - $bytes
           type: object
         record:
-          description: A device's signature of the link, and of the other admins who answer it. putLink can replace that list.
+          description: A device's signature of the link, and of the other admins at that time. putLink can replace that list.
           properties:
             $bytes:
               contentEncoding: base64

@@ -71,9 +71,9 @@ func (s *Store) Unblock(ctx context.Context, caller, blocked string) ([]persiste
 	return revealed, err
 }
 
-// PutLink implements [persistence.Links]. It sends [Links] to those who answer the link.
-func (s *Store) PutLink(ctx context.Context, l persistence.Link, admins ...string) error {
-	return s.announce(s.Store.PutLink(ctx, l, admins...), Links, "", append([]string{l.Creator}, admins...)...)
+// PutLink implements [persistence.Links]. It sends [Links] to the creator.
+func (s *Store) PutLink(ctx context.Context, l persistence.Link) error {
+	return s.announce(s.Store.PutLink(ctx, l), Links, "", l.Creator)
 }
 
 // DeleteLink implements [persistence.Links]. It sends [Links] to those who have answered the link.

@@ -13,12 +13,12 @@ import (
 // it. A request is open until its account is added to the conversation. Both are computed from the members, and neither
 // comes back. A link that has ended is deleted when it expires, or when its creator stores another.
 //
-// A link is shared with an account that PutLink has named, while both that account and the creator are admins.
+// A link is shared with the other admins of its conversation, while its creator is an admin.
 //
 // The methods do not check signatures, or the creator's role.
 type Links interface {
-	// PutLink stores a link and replaces the admins that it is shared with, unless [LinkState.Admit] refuses it.
-	PutLink(ctx context.Context, l Link, admins ...string) error
+	// PutLink stores a link, unless [LinkState.Admit] refuses it.
+	PutLink(ctx context.Context, l Link) error
 	// DeleteLink deletes a link with its requests, if it exists.
 	DeleteLink(ctx context.Context, creator string, key []byte) error
 	// ListLinks returns an account's live links, ordered by expiry and key.
@@ -54,12 +54,13 @@ type Link struct {
 
 // JoinRequest is the request of Account to join the conversation of a link.
 type JoinRequest struct {
-	Creator   string
-	Key       []byte
-	Account   string
-	Signature []byte
-	CreatedAt time.Time
-	WasMember bool // Account has left the conversation, or was removed; only WaitingRequests sets it
+	Creator    string
+	Key        []byte
+	Account    string
+	Signature  []byte
+	CreatedAt  time.Time
+	WasMember  bool // Account has left the conversation, or was removed; only WaitingRequests sets it
+	WasRemoved bool // like WasMember, but only after a removal by another account
 }
 
 // LinkState is what a store has when it receives a link.

@@ -99,27 +99,9 @@ func (rt *Router) putLink(r *request, in *putLinkInput) (out linkOutput, err err
 	if err := rt.checkMayAdd(r, convo, r.caller); err != nil {
 		return out, err
 	}
-	admins, err := rt.listedAdmins(r, convo, in.Record)
-	if err != nil {
-		return out, err
-	}
 	return out, rt.config.Store.PutLink(r.ctx, persistence.Link{
 		Creator: conversation.Account(r.caller), Key: in.LinkKey, Convo: convo, Record: in.Record, ExpiresAt: in.ExpiresAt.Truncate(time.Microsecond),
-	}, admins...)
-}
-
-// listedAdmins returns the accounts that a link's record lists and that are admins of the group, except the caller.
-// Other listed accounts are dropped, so that a link cannot be used to flood them with events.
-func (rt *Router) listedAdmins(r *request, convo string, record []byte) ([]string, error) {
-	_, listed := conversation.SplitLinkRecord(record)
-	if len(listed) == 0 {
-		return nil, nil
-	}
-	roster, err := rt.config.Store.Roles(r.ctx, convo, r.caller)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(slices.Clone(adminsOf(roster)), func(did string) bool { return did == r.caller || !slices.Contains(listed, did) }), nil
+	})
 }
 
 // creatorOf returns the creator of a link if the link is the caller's own or is shared with the caller. Otherwise it
@@ -185,10 +167,11 @@ type linkView struct {
 }
 
 type joinRequestView struct {
-	DID       string           `json:"did"`
-	Signature xrpc.BytesObject `json:"signature"`
-	CreatedAt xrpc.Time        `json:"createdAt"`
-	WasMember bool             `json:"wasMember,omitempty"`
+	DID        string           `json:"did"`
+	Signature  xrpc.BytesObject `json:"signature"`
+	CreatedAt  xrpc.Time        `json:"createdAt"`
+	WasMember  bool             `json:"wasMember,omitempty"`
+	WasRemoved bool             `json:"wasRemoved,omitempty"`
 }
 
 type askedView struct {
@@ -204,7 +187,7 @@ type getLinksOutput struct {
 	Private *privateAccess `json:"private,omitempty"`
 }
 
-// getLinks returns the caller's own links, the links that other admins have shared with the caller, and the caller's
+// getLinks returns the caller's own links, the links of the other admins of its groups, and the caller's
 // own requests to join.
 func (rt *Router) getLinks(r *request, _ *getLinksInput) (getLinksOutput, error) {
 	account := conversation.Account(r.caller)
@@ -263,7 +246,7 @@ func (rt *Router) viewLinks(r *request, account string, links []persistence.Link
 	requests := map[string][]joinRequestView{}
 	for _, w := range waiting {
 		link := string(w.Key) + w.Creator
-		requests[link] = append(requests[link], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt), w.WasMember})
+		requests[link] = append(requests[link], joinRequestView{w.Account, xrpc.NewBytesObject(w.Signature), viewTime(w.CreatedAt), w.WasMember, w.WasRemoved})
 	}
 	for i, l := range links {
 		views[i] = linkView{

@@ -27,6 +27,8 @@ type WaitingRequest struct {
 	CreatedAt time.Time `json:"createdAt"`
 	// WasMember is true if the account has left the group, or was removed.
 	WasMember bool `json:"wasMember,omitempty"`
+	// WasRemoved is true if another account has ended that membership.
+	WasRemoved bool `json:"wasRemoved,omitempty"`
 }
 
 // OwnRequest is a request to join a group that the caller's account has made.

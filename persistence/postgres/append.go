@@ -286,11 +286,11 @@ func (st *statements) queueMembers(b *pgx.Batch, writes []*write) {
 		}
 	}
 	if len(join.did) > 0 {
-		b.Queue(st.upsertMembers, join.convo, join.did, join.at, join.joinedSeq, join.gone, join.leftSeq, join.addedBy, join.invited)
+		b.Queue(st.upsertMembers, join.convo, join.did, join.at, join.joinedSeq, join.gone, join.leftSeq, join.addedBy, join.invited, join.removed)
 		b.Queue(st.retireWelcomes, join.convo, join.did)
 	}
 	if len(leave.did) > 0 {
-		b.Queue(leaveMembersSQL, leave.convo, leave.did, leave.at, leave.leftSeq)
+		b.Queue(leaveMembersSQL, leave.convo, leave.did, leave.at, leave.leftSeq, leave.removed)
 		b.Queue(st.retireWelcomes, leave.convo, leave.did)
 	}
 	if len(newCreatorConvos) > 0 {

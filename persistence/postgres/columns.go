@@ -163,14 +163,15 @@ func textOrNull(s string) *string {
 }
 
 type memberColumns struct {
-	convo, did, addedBy []string
-	at                  []time.Time
-	joinedSeq, leftSeq  []int64
-	gone, invited       []bool
+	convo, did, addedBy    []string
+	at                     []time.Time
+	joinedSeq, leftSeq     []int64
+	gone, invited, removed []bool
 }
 
 func (c *memberColumns) add(convo string, m conversation.MemberChange) {
 	c.convo, c.did, c.at = append(c.convo, convo), append(c.did, m.DID), append(c.at, m.At)
 	c.joinedSeq, c.leftSeq, c.gone = append(c.joinedSeq, m.JoinedSeq), append(c.leftSeq, m.LeftSeq), append(c.gone, m.Left)
 	c.addedBy, c.invited = append(c.addedBy, m.AddedBy), append(c.invited, m.Invited() || m.Declined())
+	c.removed = append(c.removed, m.Removed)
 }

@@ -136,7 +136,7 @@ COMMENT ON TABLE catbird_links IS
 Until it expires or is turned off: 31 days at most. 100 for each account at most.';
 
 COMMENT ON TABLE catbird_link_admins IS
-'The other admins who answer the requests of each link.
+'The other admins that each link of release 0.7 lists. Only its nodes use the table.
 As long as the link.';
 
 COMMENT ON TABLE catbird_join_requests IS

@@ -20,7 +20,9 @@ SELECT EXISTS (SELECT FROM catbird_history_requests WHERE account = $1),
 	EXISTS (SELECT FROM catbird_blocks WHERE account = $1),
 	EXISTS (SELECT FROM catbird_backups WHERE account = $1),
 	EXISTS (SELECT FROM catbird_links WHERE creator = $1) OR EXISTS (SELECT FROM catbird_join_requests WHERE account = $1)
-		OR EXISTS (SELECT FROM catbird_link_admins WHERE account = $1),
+		OR EXISTS (SELECT FROM members m CROSS JOIN LATERAL (SELECT convo_id FROM catbird_links WHERE convo_id = m.convo_id LIMIT 1) l
+			WHERE m.member_did = $1 AND m.left_at IS NULL
+				AND (SELECT $1 = ANY(string_to_array(g.admins, ' ')) FROM catbird_groups g WHERE g.convo_id = l.convo_id)),
 	(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''), coalesce(s.max_size, 0),
 	(SELECT ended_push FROM catbird_devices WHERE did = $2 AND id = $3)
 FROM (SELECT) one LEFT JOIN catbird_push_subscriptions s ON s.account = $1 AND s.did = $2 AND s.device = $3`

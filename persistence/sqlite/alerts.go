@@ -47,7 +47,7 @@ var (
 	UNION ALL
 	SELECT l.told, l.convo_id, 0, count(DISTINCT r.account), 1 FROM (
 		SELECT l.creator AS told, l.* FROM catbird_links l WHERE l.convo_id = ?1
-		UNION ALL SELECT a.account, l.* FROM catbird_links l CROSS JOIN catbird_link_admins a WHERE l.convo_id = ?1 AND ` + linkShared + `
+		UNION ALL SELECT a.value, l.* FROM ` + linksWithAdmins + ` WHERE l.convo_id = ?1
 	) l CROSS JOIN catbird_join_requests r ON ` + requestOfLink + `
 	WHERE ` + linkLive + ` AND ` + requestWaits + `
 		AND NOT EXISTS (SELECT 1 FROM catbird_blocks b WHERE b.account = l.told AND b.blocked = r.account)

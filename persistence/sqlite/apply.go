@@ -124,9 +124,9 @@ func applyMember(c *conn, convo string, m *conversation.MemberChange) error {
 		}
 	}
 	if m.Left {
-		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4, catbird_declined = catbird_invited, catbird_invited = 0
-			WHERE convo_id = ?1 AND member_did = ?2`,
-			convo, m.DID, micros(m.At), m.LeftSeq)
+		_, err := c.exec(`UPDATE members SET left_at = ?3, catbird_left_seq = ?4, catbird_declined = catbird_invited, catbird_invited = 0,
+			catbird_removed_seq = iif(?5, ?4, NULL) WHERE convo_id = ?1 AND member_did = ?2`,
+			convo, m.DID, micros(m.At), m.LeftSeq, m.Removed)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,8 @@ const (
 		EXISTS (SELECT 1 FROM catbird_blocks WHERE account = ?1),
 		EXISTS (SELECT 1 FROM catbird_backups WHERE account = ?1),
 		EXISTS (SELECT 1 FROM catbird_links WHERE creator = ?1) OR EXISTS (SELECT 1 FROM catbird_join_requests WHERE account = ?1)
-		OR EXISTS (SELECT 1 FROM catbird_link_admins WHERE account = ?1),
+		OR EXISTS (SELECT 1 FROM members m CROSS JOIN catbird_links l ON l.convo_id = m.convo_id CROSS JOIN catbird_groups g ON g.convo_id = l.convo_id
+			WHERE m.member_did = ?1 AND m.left_at IS NULL AND instr(' ' || g.admins || ' ', ' ' || ?1 || ' ')),
 		(SELECT public_key FROM catbird_push_key), coalesce(s.endpoint, ''), s.p256dh, s.auth, s.server_key, coalesce(s.url, ''), coalesce(s.max_size, 0),
 		(SELECT ended_push FROM catbird_devices WHERE did = ?2 AND id = ?3)
 		FROM (SELECT 1) LEFT JOIN catbird_push_subscriptions s ON s.did = ?2 AND s.device = ?3`

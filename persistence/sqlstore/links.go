@@ -2,12 +2,14 @@ package sqlstore
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"catbird/conversation"
 	"catbird/persistence"
 )
 
-// In these expressions, l is a row of catbird_links, r a row of catbird_join_requests, and a a row of catbird_link_admins.
+// In these expressions, l is a row of catbird_links, r a row of catbird_join_requests, and a a row of members.
 // The stores use the exported ones to find who gets a notification.
 const (
 	// LinkLive is true if l has not ended.
@@ -15,10 +17,12 @@ const (
 		AND (SELECT m.left_at IS NULL AND coalesce(m.catbird_joined_seq, 0) = l.joined_seq FROM members m
 			WHERE m.convo_id = l.convo_id AND m.member_did = l.creator)) IS TRUE`
 
-	// LinkShared is true if l is shared with a.
-	LinkShared = `(SELECT strpos(' ' || g.admins || ' ', ' ' || a.account || ' ') > 0 AND strpos(' ' || g.admins || ' ', ' ' || l.creator || ' ') > 0
-			FROM catbird_groups g WHERE g.convo_id = l.convo_id)
-		AND (SELECT m.left_at IS NULL AND m.catbird_invited IS NOT TRUE FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = a.account)`
+	// hasAccepted is true if a is a member, and no invitee.
+	hasAccepted = `a.left_at IS NULL AND a.catbird_invited IS NOT TRUE`
+
+	// bothAreAdmins is true if a and the creator of l are admins.
+	bothAreAdmins = `(SELECT strpos(' ' || g.admins || ' ', ' ' || a.member_did || ' ') > 0 AND strpos(' ' || g.admins || ' ', ' ' || l.creator || ' ') > 0
+		FROM catbird_groups g WHERE g.convo_id = l.convo_id)`
 
 	// requestOpen is true if r, a request of l, has not ended.
 	requestOpen = `(SELECT m.catbird_joined_seq > r.seq FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT TRUE`
@@ -36,12 +40,10 @@ const (
 	linkColumns    = `l.creator, l.link_key, l.convo_id, l.record, l.expires_at, ` + linkUsed
 	oneLink        = `FROM catbird_links AS l WHERE l.creator = @creator AND l.link_key = @key`
 
-	// adminsWithLinks joins each a with its l.
-	adminsWithLinks = `catbird_link_admins a
-		CROSS JOIN LATERAL (SELECT * FROM catbird_links l WHERE l.creator = a.creator AND l.link_key = a.link_key OFFSET 0) l`
-
-	sharedLinks = `(SELECT l.* FROM ` + adminsWithLinks + `
-		WHERE a.account = @account AND ` + LinkLive + ` AND ` + LinkShared + ` ORDER BY l.expires_at DESC, l.link_key LIMIT @limit)`
+	sharedLinks = `(SELECT l.* FROM members a
+		CROSS JOIN LATERAL (SELECT * FROM catbird_links l WHERE l.convo_id = a.convo_id AND l.creator <> a.member_did OFFSET 0) l
+		WHERE a.member_did = @account AND ` + hasAccepted + ` AND ` + LinkLive + ` AND ` + bothAreAdmins + `
+		ORDER BY l.expires_at DESC, l.link_key LIMIT @limit)`
 )
 
 const (
@@ -59,25 +61,19 @@ const (
 		INSERT INTO catbird_links (creator, link_key, convo_id, joined_seq, expires_at, record)
 		SELECT member_did, @key, convo_id, coalesce(catbird_joined_seq, 0), @expires, @record ` + creatorMembership + `
 		ON CONFLICT (creator, link_key) DO UPDATE SET record = excluded.record`
-
-	deleteLinkAdmins = `DELETE FROM catbird_link_admins WHERE creator = @creator AND link_key = @key`
-
-	insertLinkAdmins = `
-		INSERT INTO catbird_link_admins (creator, link_key, account)
-		SELECT @creator, @key, u.account FROM unnest(@admins) u (account) WHERE EXISTS (SELECT 1 ` + oneLink + `)`
 )
 
 // PutLink stores an invitation link.
-func (s *Store) PutLink(ctx context.Context, l persistence.Link, admins ...string) error {
-	fixed, _ := conversation.SplitLinkRecord(l.Record)
-	args := Args{"creator": l.Creator, "key": l.Key, "convo": l.Convo, "record": l.Record, "expires": l.ExpiresAt, "fixed": fixed, "admins": admins}
+func (s *Store) PutLink(ctx context.Context, l persistence.Link) error {
+	fixed := conversation.FixedLinkRecord(l.Record)
+	args := Args{"creator": l.Creator, "key": l.Key, "convo": l.Convo, "record": l.Record, "expires": l.ExpiresAt, "fixed": fixed}
 	var state persistence.LinkState
 	read := newBatch(args).lock("links of "+l.Creator).exec(deleteEndedLinks).one(&state, selectLinkState)
 	return s.db.Transact(ctx, "store a link", Change, read, func() (*Batch, error) {
 		if isNew, err := state.Admit(); !isNew {
 			return nil, err
 		}
-		return newBatch(args).takeRoom(len(l.Record)).exec(insertLink, deleteLinkAdmins, insertLinkAdmins), nil
+		return newBatch(args).takeRoom(len(l.Record)).exec(insertLink), nil
 	})
 }
 
@@ -125,8 +121,20 @@ func (s *Store) SharedLinks(ctx context.Context, account string) ([]persistence.
 
 // LinkAdmins returns the accounts that a link is shared with.
 func (s *Store) LinkAdmins(ctx context.Context, creator string, key []byte) ([]string, error) {
-	return s.all[string](ctx, "list a link's admins", Read,
-		`SELECT a.account FROM `+adminsWithLinks+` WHERE a.creator = @creator AND a.link_key = @key AND `+LinkShared, Args{"creator": creator, "key": key})
+	type group struct{ Convo, Admins string }
+	found, err := s.all[group](ctx, "find a link's group", Read,
+		`SELECT l.convo_id, coalesce((SELECT g.admins FROM catbird_groups g WHERE g.convo_id = l.convo_id), '') `+oneLink, Args{"creator": creator, "key": key})
+	if len(found) == 0 {
+		return nil, err
+	}
+	admins := strings.Fields(found[0].Admins)
+	if len(admins) < 2 || !slices.Contains(admins, creator) {
+		return nil, nil
+	}
+	return s.all[string](ctx, "list a link's admins", Read, `
+		SELECT u.account FROM unnest(@admins) u (account)
+		WHERE u.account <> @creator AND (SELECT `+hasAccepted+` FROM members a WHERE a.convo_id = @convo AND a.member_did = u.account)`,
+		Args{"convo": found[0].Convo, "creator": creator, "admins": admins})
 }
 
 // FindLink returns a live link.
@@ -145,7 +153,8 @@ func (s *Store) RefuseJoinRequest(ctx context.Context, creator string, key []byt
 // WaitingRequests returns the requests that an account can answer.
 func (s *Store) WaitingRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list requests to join", Read, `
-		SELECT `+requestColumns+`, (SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL
+		SELECT `+requestColumns+`, (SELECT m.left_at FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS NOT NULL,
+			(SELECT m.catbird_removed_seq = m.catbird_left_seq FROM members m WHERE m.convo_id = l.convo_id AND m.member_did = r.account) IS TRUE
 		FROM (SELECT * FROM catbird_links l WHERE l.creator = @account AND `+LinkLive+` UNION ALL SELECT * FROM `+sharedLinks+` l OFFSET 0) l
 		CROSS JOIN LATERAL (SELECT * `+requestsOfLink+` AND `+RequestWaits+` OFFSET 0) r
 		WHERE (SELECT true FROM catbird_blocks b WHERE b.account = @account AND b.blocked = r.account) IS NULL
@@ -164,7 +173,7 @@ func (s *Store) FormerMembers(ctx context.Context, convo string, accounts []stri
 // OwnRequests returns the open requests that an account has made.
 func (s *Store) OwnRequests(ctx context.Context, account string) ([]persistence.JoinRequest, error) {
 	return s.all[persistence.JoinRequest](ctx, "list own requests to join", Read, `
-		SELECT `+requestColumns+`, false FROM catbird_join_requests r WHERE r.account = @account
+		SELECT `+requestColumns+`, false, false FROM catbird_join_requests r WHERE r.account = @account
 			AND (SELECT `+LinkLive+` AND `+requestOpen+` FROM catbird_links l WHERE l.creator = r.creator AND l.link_key = r.link_key)
 		ORDER BY r.created_at DESC LIMIT @limit`,
 		Args{"account": account, "limit": conversation.MaxAsked})

@@ -67,6 +67,9 @@ func (f *fixture) expectWaiting(creator, accounts string) {
 	requests, err := f.Store.WaitingRequests(f.ctx, creator)
 	f.ok(err, "list waiting requests")
 	equal(f, joinNames(requests, func(r persistence.JoinRequest) string {
+		if r.WasRemoved {
+			return r.Account + " removed"
+		}
 		if r.WasMember {
 			return r.Account + " again"
 		}
@@ -178,6 +181,14 @@ func linkRequestsEndForGood(_ *testing.T, f *fixture) {
 	equal(f, former(f.convo(alice)), "", "former members of another conversation")
 	f.letIn(convo, alice, bob)
 	equal(f, former(convo), "", "former members after a return")
+
+	f.executeDirect(convo, alice, conversation.Leave{Target: bob})
+	f.ask(l, bob)
+	f.expectWaiting(alice, bob+" removed")
+	f.letIn(convo, alice, bob)
+	f.executeDirect(convo, bob, conversation.Leave{})
+	f.ask(l, bob)
+	f.expectWaiting(alice, bob+" again")
 }
 
 func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {
@@ -199,15 +210,20 @@ func linkRequestsThatOnlySeemToWait(_ *testing.T, f *fixture) {
 func linksAreSharedAmongAdmins(_ *testing.T, f *fixture) {
 	alice, bob, carol, dave := f.did("alice"), f.did("bob"), f.did("carol"), f.did("dave")
 	h := f.newClaimed(alice, bob, carol)
-	wb, _ := h.batch(env(), f.request(h.convo, alice, conversation.Commit{Commit: []byte("c")}))
-	wb.Group = &conversation.StoredGroup{Epoch: wb.Epoch, Seq: wb.Seq, Info: []byte("info"), Admins: []string{alice, bob}}
-	equal(f, f.appendOne(wb), persistence.Appended, "outcome of the upgrade")
 	for _, did := range []string{bob, carol} {
 		f.ok(f.Store.Accept(f.ctx, h.convo, did), "accept")
 	}
 	l, since := newLink(alice, h.convo, "a"), now()
-	f.ok(f.Store.PutLink(f.ctx, l, bob, carol), "store a link")
+	f.ok(f.Store.PutLink(f.ctx, l), "store a link")
 	f.ask(l, dave)
+	f.expectWaiting(bob, "")
+	setAdmins := func(admins ...string) {
+		wb, next := h.batch(env(), f.request(h.convo, alice, conversation.Commit{Commit: []byte("c")}))
+		wb.Group = &conversation.StoredGroup{Epoch: wb.Epoch, Seq: wb.Seq, Info: []byte("info"), Admins: admins}
+		equal(f, f.appendOne(wb), persistence.Appended, "outcome of the commit")
+		h.state = next
+	}
+	setAdmins(alice, bob)
 	admins, err := f.Store.LinkAdmins(f.ctx, alice, l.Key)
 	f.ok(err, "list the link's admins")
 	equal(f, fmt.Sprint(admins), fmt.Sprint([]string{bob}), "admins")
@@ -224,7 +240,10 @@ func linksAreSharedAmongAdmins(_ *testing.T, f *fixture) {
 	f.block(bob, dave)
 	f.expectWaiting(bob, "")
 	f.expectInvitees(h.convo, since, now(), alice+" 0 1 requests")
-	f.ok(f.Store.PutLink(f.ctx, l), "store it without admins")
+	setAdmins(bob, carol)
+	admins, err = f.Store.LinkAdmins(f.ctx, alice, l.Key)
+	f.ok(err, "list the link's admins")
+	equal(f, len(admins), 0, "admins who answer a member's link")
 	shared, err = f.Store.SharedLinks(f.ctx, bob)
 	f.ok(err, "list shared links")
 	equal(f, len(shared), 0, "shared links")

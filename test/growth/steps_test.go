@@ -133,7 +133,7 @@ var conversationSteps = []step{
 		w.measure(func(ctx context.Context) error { return w.caller(alice).ReplaceConvo(ctx, w.id(1), w.id(2)) })
 	}},
 	as(alice, "getDirect", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDirect(ctx, bob)) }),
-	as(alice, "getDeviceState", 0, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDeviceState(ctx)) }),
+	as(alice, "getDeviceState", convos, func(ctx context.Context, _ *world, a *catbird.Caller) error { return errorOf(a.GetDeviceState(ctx)) }),
 	{"getUpdates", members | convos, func(w *world) {
 		caller, seq := w.caller(alice), must(w.store.Convo(w.Context(), live, alice)).LastSeq
 		in := catbird.GetUpdates{Known: []catbird.KnownConvo{{ConvoID: live, LastSeq: max(seq-2, 0)}}}

@@ -96,19 +96,19 @@ func testLinkPermissions(t *testing.T, api *catbird.Client) {
 
 func testSharedLinks(t *testing.T, api *catbird.Client) {
 	w, ctx := newAccepted(t, api), t.Context()
-	w.ok(w.setRoles(w.alice, w.roles(w.alice, w.bob)).send())
 	l := harness.NewLink(w.alice.DID(), w.id).Listing()
 	w.ok(w.alice.PutLink(ctx, l.Link))
 	w.ok(errorOf(w.ask(w.dave, l)))
 	if shared := w.links(w.bob).Shared; len(shared) > 0 {
-		t.Fatalf("an admin who is not listed got %+v", shared)
+		t.Fatalf("a member got %+v", shared)
 	}
-	w.ok(w.alice.PutLink(ctx, l.Listing(dids(w.bob, w.carol)...).Link))
+	w.ok(w.setRoles(w.alice, w.roles(w.alice, w.bob)).send())
 	got := w.links(w.bob)
 	if len(got.Links) > 0 || len(got.Shared) != 1 || got.Shared[0].Creator != w.alice.DID() || len(got.Shared[0].Requests) != 1 {
-		t.Fatalf("a listed admin got %+v", got)
+		t.Fatalf("a new admin got %+v", got)
 	}
 	shared := got.Shared[0]
+	w.ok(w.alice.PutLink(ctx, l.Listing(dids(w.bob, w.carol)...).Link)) // the list grants nothing
 	w.ok(w.setRoles(w.alice, w.roles(w.alice)).send())
 	for _, u := range []*user{w.bob, w.carol, w.dave} {
 		w.ok(u.RefuseSharedRequest(ctx, shared, w.dave.DID()))

@@ -140,8 +140,8 @@ test('a device that is newer than a removal does not let that account in', async
   const there = await joined(await open(t, { did: alice.did, deviceId: 'phone', fetch: withoutBookmark }), chat.id)
   await there.letIn(erin.did)
   assert.deepEqual(
-    [there.info.members, (await there.requests()).map(({ wasMember }) => wasMember)],
-    [[alice.did], [true]],
+    [there.info.members, (await there.requests()).map(({ wasMember, wasRemoved }) => [wasMember, wasRemoved])],
+    [[alice.did], [[true, true]]],
   )
 })
 

@@ -10,6 +10,8 @@ import {
   cluster,
   copyableStore,
   methodOf,
+  joined,
+  next,
   open,
   pair,
   reaches,
@@ -180,12 +182,9 @@ test('a second browser needs the link, or a tap if it is newer than the welcome'
 
 test('any admin answers a link, but only if its program asks for that', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
-  const { url } = await aliceChat.link(APP)
   const timeline = await bobChat.timeline()
-  let events = 0
-  bob.on('requests', () => events++)
   await aliceChat.appoint(bob.did)
-  await until(bob, 'requests', () => events > 0)
+  const { url } = await aliceChat.link(APP)
   await aliceChat.setProfile({ description: 'Tuesdays' })
   await when(timeline, () => timeline.entries.length === 2)
   assert.deepEqual(
@@ -213,6 +212,23 @@ test('any admin answers a link, but only if its program asks for that', async t 
   await assert.rejects(grace.askToJoin(url), { code: 'LinkNotFound' })
   const [ended] = await grace.ownJoinRequests({ ended: true })
   assert.deepEqual([ended?.name, ended?.ended, await grace.ownJoinRequests()], ['Climbing', true, []])
+})
+
+test('an admin answers the requests from before its appointment, without the device that has made the link', async t => {
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t)
+  const erin = await asking(t, aliceChat)
+  const phone = await open(t, { did: alice.did, deviceId: 'phone' })
+  const there = await joined(phone, id)
+  await alice.close()
+  const told = next(bob, 'requests')
+  await there.appoint(bob.did)
+  await Promise.all([phone.close(), told])
+  assert.deepEqual(
+    (await bobChat.requests({ all: true })).map(({ did }) => did),
+    [erin.did],
+  )
+  assert.equal((await bobChat.letIn({ all: true }, erin.did)).size, 0)
+  assert.equal((await joined(erin, id)).info.invitedBy, bob.did)
 })
 
 test('any sender adds a device that lacks a leaf, whose closed app then reads the message', async t => {

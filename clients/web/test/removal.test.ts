@@ -29,7 +29,8 @@ test('names and removals', async t => {
     await button(page, 'Accept').click()
   }
   const requests = bob.getByRole('region', { name: 'Requests to join' })
-  const link = await bob.evaluate(async id => (await me.conversation(id).link(location.origin)).url, id)
+  const linkTo = async (id: string) => (await me.conversation(id).link(location.origin)).url
+  const link = await bob.evaluate(linkTo, id)
 
   await t.test('a mention has the name in the list, in a quote and in a search', async () => {
     const draft = { text: '@bob has the key', mentions: ['did:example:bob'] }
@@ -69,6 +70,9 @@ test('names and removals', async t => {
     const phone = await demo.open('bob', { device: 'phone', prepare })
     await show(phone, id)
     await box(phone).waitFor()
+    await carol.evaluate(link => me.askToJoin(link), await phone.evaluate(linkTo, id))
+    await phone.getByRole('region', { name: 'Requests to join' }).getByText('was removed', { exact: true }).waitFor()
+    await phone.evaluate(({ id, did }) => me.conversation(id).refuse(did), { id, did: CAROL })
     await phone.waitForFunction(() => me.inbox().filter(({ info }) => info.status === 'active').length === 2)
     await press(phone, 'Details')
     await phone.getByRole('textbox', { name: 'Add people' }).focus()

@@ -50,7 +50,7 @@ var tables = []table{
 		name: "members", order: "convo_id, member_did",
 		same: `convo_id member_did joined_at left_at catbird_joined_seq catbird_left_seq catbird_own catbird_read
 			catbird_read_seq catbird_read_count catbird_added_by catbird_invited catbird_muted catbird_archived_at catbird_except_mentions
-			catbird_muted_at catbird_retracted_at`,
+			catbird_muted_at catbird_retracted_at catbird_removed_seq`,
 		computed: []computedColumn{{"catbird_counted_seq", "catbird_joined_seq"}, {"catbird_declined", "nullif(catbird_declined, false)"}},
 		// Both columns follow from member_did and the conversation's creator_did.
 		omitted: "user_did is_admin",

@@ -6,8 +6,7 @@ export const LINKS_KEY = 'links'
 
 /** Each entry has a public link key in base64, and is kept until the link has expired. */
 export interface StoredLinks {
-  /** `admins` are those that the record on the server lists, so that checking them needs no request. */
-  made: { key: string; until: number; convoId: string; secret: string; admins?: string[] }[]
+  made: { key: string; until: number; convoId: string; secret: string }[]
   /** The server can list a link again after it was turned off. */
   off: { key: string; until: number }[]
   asked: Asked[]

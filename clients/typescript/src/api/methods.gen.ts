@@ -245,6 +245,8 @@ export interface JoinRequestView {
   createdAt: string
   /** The account has left, declined or was removed. */
   wasMember?: boolean
+  /** Another account has removed it. Removals before release 0.8 are not recorded. */
+  wasRemoved?: boolean
 }
 
 export interface KeyPackageInput {
@@ -306,7 +308,7 @@ export interface LinkView {
   convoId: string
   /** The link's public Ed25519 key. */
   linkKey: Bytes
-  /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. */
+  /** A device's signature of the link, and of the other admins at that time. putLink can replace that list. */
   record: Bytes
   expiresAt: string
   requests: JoinRequestView[]
@@ -1175,7 +1177,7 @@ export interface Methods {
       /** The link's public Ed25519 key. At most 32 bytes before encoding. */
       linkKey: Bytes
       expiresAt: string
-      /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. At most 6 KiB before encoding. */
+      /** A device's signature of the link, and of the other admins at that time. putLink can replace that list. At most 6 KiB before encoding. */
       record: Bytes
     }
     output: Record<string, never>
@@ -1197,7 +1199,7 @@ export interface Methods {
       links: LinkView[]
       /** Your newest 100 requests that have not ended, including refused ones. */
       asked: AskedView[]
-      /** The links of other admins whose records list you. */
+      /** The links of the other admins of the groups in which you are an admin. */
       shared?: LinkView[]
       /** Set on a private service. */
       private?: PrivateAccess
@@ -1217,7 +1219,7 @@ export interface Methods {
       member: boolean
       /** The MLS group id in lower-case hexadecimal. */
       convoId?: string
-      /** A device's signature of the link, and of the other admins who answer it. putLink can replace that list. */
+      /** A device's signature of the link, and of the other admins at that time. putLink can replace that list. */
       record?: Bytes
     }
   }

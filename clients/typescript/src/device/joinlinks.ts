@@ -56,11 +56,10 @@ export async function requestFor({ creator, secret }: JoinLink, did: string) {
 }
 
 export class JoinLinks {
-  /** Turns off again the links that a restore has brought back, and updates the admins in this device's links. */
+  /** Turns off again the links that a restore has brought back. */
   readonly review = new Task(
     async () => {
       if ((await this.#read()).off.length > 0) await this.#list()
-      await this.#making.run(() => this.#relist())
     },
     error => {
       this.context.report(error)
@@ -77,12 +76,12 @@ export class JoinLinks {
     private readonly fetchConvo: (convoId: string) => Promise<void>,
   ) {}
 
+  /** The admins of a group answer each other's links, so a change of the admins changes the requests. */
   noteInfo({ id, admins }: ConversationInfo): void {
-    const [before, now] = [this.#admins.get(id), admins.includes(this.context.signer.did) ? admins.join() : undefined]
-    if (now === before) return
-    if (now === undefined) this.#admins.delete(id)
-    else this.#admins.set(id, now)
-    if (this.context.online) this.review.wake()
+    const before = this.#admins.get(id)
+    const now = admins.includes(this.context.signer.did) && admins.length > 1 ? admins.join() : ''
+    this.#admins.set(id, now)
+    if (before !== undefined && now !== before) this.noteChanged()
   }
 
   /** Returns the secret of this device's link to the conversation, and makes one if necessary. */
@@ -107,7 +106,7 @@ export class JoinLinks {
       }
       await api.call('putLink', { ...input, expiresAt: new Date(expiresAt).toISOString() })
       await this.#update(({ made }) => ({
-        made: [...made, { key: toBase64(linkKey), until: expiresAt, convoId, secret, admins }],
+        made: [...made, { key: toBase64(linkKey), until: expiresAt, convoId, secret }],
       }))
       return { secret, expiresAt }
     })
@@ -136,7 +135,7 @@ export class JoinLinks {
     }
     for (const link of linksIn(await this.#listShared(), all).filter(({ requests }) => requests.length > 0)) {
       if (!(Date.now() < Date.parse(link.expiresAt)) || !(await this.#isGenuine(link).catch(report))) continue
-      for (const { did, signature, createdAt: at, wasMember } of link.requests.slice(0, MAX_REQUESTS)) {
+      for (const { did, signature, createdAt: at, wasMember, wasRemoved } of link.requests.slice(0, MAX_REQUESTS)) {
         const isSigned = await isSignedRequest(context.engine, bytesOf(link.linkKey), did, bytesOf(signature))
         const isNew = !found.some(other => other.convoId === link.convoId && other.did === did)
         if (isSigned && isNew)
@@ -145,6 +144,7 @@ export class JoinLinks {
             did,
             at,
             wasMember: wasMember === true,
+            ...(wasRemoved === true && { wasRemoved }),
             ...(link.creator && { creator: link.creator }),
           })
       }
@@ -246,28 +246,12 @@ export class JoinLinks {
     return snapshot ? adminsIn(rosterIn(snapshot, this.context.signer.did).granted) : []
   }
 
-  /** Returns the other admins to list in a link's record. The list is empty unless this account is an admin. */
+  /** Returns the other admins, whose welcome a visitor accepts unasked. The list is empty unless this account is an admin. */
   #otherAdmins(convoId: string): string[] {
     const { signer } = this.context
     const admins = this.#adminsOf(convoId)
     if (!admins.includes(signer.did)) return []
     return admins.filter(did => did !== signer.did && did.length <= MAX_LISTED_DID).slice(0, MAX_LINK_ADMINS)
-  }
-
-  async #relist(): Promise<void> {
-    const { api, engine, signer } = this.context
-    for (const { key, convoId, admins: listed = [] } of (await this.#read()).made) {
-      const admins = this.#otherAdmins(convoId)
-      if (admins.join() === listed.join()) continue
-      // Storing a link that another admin has turned off would bring it back.
-      const link = (await this.#list()).links.find(other => keyOf(other) === key && other.convoId === convoId)
-      const opened = link && (await this.#open(link))
-      if (link && opened && equal(opened.by.signatureKey, signer.signatureKey)) {
-        const record = asInput(await withAdmins(engine, signer, opened.fixed, admins))
-        await api.call('putLink', { convoId, linkKey: link.linkKey, expiresAt: link.expiresAt, record })
-      }
-      await this.#update(({ made }) => ({ made: made.map(old => (old.key === key ? { ...old, admins } : old)) }))
-    }
   }
 
   /** Tells the app that the requests may have changed. */
@@ -292,11 +276,11 @@ export class JoinLinks {
 
   async #isGenuine(link: Listed): Promise<boolean> {
     const { lookups, signer } = this.context
-    const { by, admins = [] } = (await this.#open(link)) ?? {}
+    const { by } = (await this.#open(link)) ?? {}
     if (!by) return false
     if (by.did === signer.did) return equal(by.signatureKey, signer.signatureKey) || lookups.hasSigned(by)
     const areAdmins = [by.did, signer.did].every(did => this.#adminsOf(link.convoId).includes(did))
-    return areAdmins && admins.includes(signer.did) && lookups.hasSigned(by)
+    return areAdmins && lookups.hasSigned(by)
   }
 
   /** Shares one getLinks request among concurrent callers, because apps ask for both kinds of join requests at once. */

@@ -47,6 +47,8 @@ export interface JoinRequest {
   at: string
   /** Whether the account has left, declined or was removed. If so, only add() brings it back. */
   wasMember: boolean
+  /** Set if another member has removed it, according to the server. */
+  wasRemoved?: true
   /** The admin whose link the account used. Missing for this account's own links. */
   creator?: string
 }
@@ -57,7 +59,7 @@ export interface OwnJoinRequest {
   /** The name in the link. It is empty if another device has asked. */
   name: string
   at: string
-  /** The other admins who can answer, if this device has asked. */
+  /** The other admins when the link was made, if this device has asked. Later admins can answer too. */
   admins?: string[]
   /** Set if the link has ended without an answer. The user needs a new link to ask again. */
   ended?: true

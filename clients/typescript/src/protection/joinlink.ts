@@ -54,10 +54,8 @@ export async function signRecord(engine: Engine, signer: Signer, record: LinkRec
 /** A record whose signatures are valid. The caller must look `by` up. */
 export interface OpenedRecord extends LinkRecord {
   by: DeviceKey
-  /** The other admins who answer the link. */
+  /** The other admins when the link was made. */
   admins: string[]
-  /** The bytes before that list. */
-  fixed: Uint8Array
 }
 
 /** Appends a signed list of the other admins to a result of signRecord(). Release 0.5 ignores it. */
@@ -86,7 +84,7 @@ export async function openRecord(
     if (!equal(record.linkKey, linkKey)) return undefined
     if (!(await engine.verify?.(by, RECORD_LABEL, contentOf(record), signature))) return undefined
     const fixed = concat([contentOf(record), ...[device, signatureKey, signature].map(vector)])
-    return { ...record, by, fixed, admins: await readAdmins(engine, by, fixed, reader).catch(() => []) }
+    return { ...record, by, admins: await readAdmins(engine, by, fixed, reader).catch(() => []) }
   } catch {
     return undefined
   }

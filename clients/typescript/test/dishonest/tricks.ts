@@ -58,12 +58,12 @@ async function asks({ alice, bob }: Scene, forgery: Forgery = {}): Promise<strin
 }
 
 /** Reports whether Alice lets Mallory in through a link of `creator`. Bob is an admin too. */
-async function admits({ alice, bob, mallory, chat }: Scene, creator: Signer, admins = [alice.peer.did], all = true) {
+async function admits({ alice, bob, mallory, chat }: Scene, creator: Signer, all = true) {
   await chat.appoint(bob.peer.did)
   const secret = randomId()
   const signature = bytes(await (await deriveLinkKey(secret)).signRequest(mallory.did))
   const requests = [{ did: mallory.did, signature, createdAt: timestamp() }]
-  const link = { ...(await recordOf(creator, chat.id, secret, { admins })), creator: creator.did, requests }
+  const link = { ...(await recordOf(creator, chat.id, secret, {})), creator: creator.did, requests }
   answer(alice, { getLinks: { links: [link], shared: [link], asked: [] } })
   await chat.letIn({ all }, mallory.did)
   return chat.info.members.includes(mallory.did)
@@ -179,7 +179,6 @@ export const TRICKS: Record<string, Trick> = {
   ],
 
   linkIsOfAnAdmin: [[LINKS, 'return areAdmins &&', 'return'], s => admits(s, s.carol)],
-  linkListsThisAdmin: [[LINKS, '&& admins.includes(signer.did)', ''], s => admits(s, s.bob.signer, [])],
   otherAdminHasTheKey: [[LINKS, '&& lookups.hasSigned(by)', ''], async s => admits(s, await forge(s.world.bob))],
-  otherLinksNeedAChoice: [[LINKS, ', creator: undefined', ''], s => admits(s, s.bob.signer, undefined, false)],
+  otherLinksNeedAChoice: [[LINKS, ', creator: undefined', ''], s => admits(s, s.bob.signer, false)],
 }

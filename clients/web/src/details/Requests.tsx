@@ -29,14 +29,14 @@ export function Requests({ chat }: { chat: Conversation }) {
   if (requests.length === 0) return null
   const mayAdd = may(info, me.did, 'add')
   const newcomers = mayAdd ? found.filter(did => !former.includes(did)) : []
-  const endedBy = (did: string) => departures?.find(one => one.did === did)?.by
+  // Without a commit, a removal looks to a device as if the account had left.
+  const wasRemoved = (did: string) => requests.some(request => request.did === did && request.wasRemoved)
+  const endedBy = (did: string) => departures?.find(one => one.did === did && !(one.by === did && wasRemoved(did)))?.by
   const mayReturn = (did: string) => mayAdd && mayBringBack(info, me.did, { did, by: endedBy(did) })
-  const pastOf = (did: string, by = endedBy(did) ?? did) =>
-    by === did
-      ? t('was a member before')
-      : info.admins.includes(by)
-        ? t('was removed by an admin')
-        : t('was removed by {name}', { name: nameOf(by) })
+  const pastOf = (did: string, by = endedBy(did) ?? did) => {
+    if (by === did) return wasRemoved(did) ? t('was removed') : t('was a member before')
+    return info.admins.includes(by) ? t('was removed by an admin') : t('was removed by {name}', { name: nameOf(by) })
+  }
   const letIn = async (...dids: string[]) => {
     const failures = await chat.letIn({ all: true }, ...dids)
     const leftOut = dids.filter(did => !chat.info.members.includes(did))
