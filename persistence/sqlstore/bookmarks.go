@@ -33,11 +33,12 @@ func (s *Store) PutBookmark(ctx context.Context, convo, caller string, bookmark 
 	}).takeRoom(len(bookmark.Data) + len(bookmark.Roster)).lockRows(lockConvo)
 	b.one(&state, `SELECT `+membershipColumns+`, `+hasRoster+` `+callerInConvo)
 	b.exec(`DELETE FROM catbird_bookmarks WHERE convo_id = @convo AND account = @account AND ` + mayBookmark)
-	if whole {
-		b.exec(`INSERT INTO catbird_rosters (convo_id, hash, data) SELECT @convo, @hash, @roster WHERE ` + mayBookmark + ` ON CONFLICT DO NOTHING`)
-	}
 	b.count(&stored, `
 		INSERT INTO catbird_bookmarks (convo_id, account, roster_hash, data, created_at) SELECT @convo, @account, @hash, @data, now() WHERE `+mayBookmark)
+	if whole {
+		b.exec(`INSERT INTO catbird_rosters (convo_id, hash, data) SELECT convo_id, roster_hash, @roster FROM catbird_bookmarks
+			WHERE convo_id = @convo AND account = @account AND roster_hash = @hash ON CONFLICT DO NOTHING`)
+	}
 	if err := s.db.Run(ctx, "store a bookmark", Change, b); err != nil || stored > 0 {
 		return err
 	}
