@@ -478,7 +478,9 @@ test('the link has one size, and shows the server nothing of the earlier message
   const message = await aliceChat.post('first')
   await aliceChat.react(message, '👍')
   await aliceChat.send('third')
-  const links = (await logOf(alice.did, id)).flatMap(entry => parseHeader(bytesOf(entry.ciphertext))?.sealedLink ?? [])
+  const links = (await logOf(alice.did, id)).flatMap(
+    entry => parseHeader(bytesOf(entry.ciphertext))?.sealedBacklink ?? [],
+  )
   assert.deepEqual(
     links.map(link => link.length),
     [166, 166, 166],

@@ -68,7 +68,7 @@ test('only the folder that owns a group of fields makes patches for it', () => {
   assert.equal(owners.length, sources.get('state/patch.ts')!.match(/^export const patch/gm)?.length)
 })
 
-test('below the public classes, only state/chain.ts reads the links of a conversation', () => {
+test('below the public classes, only state/chain.ts reads the neighbors of a conversation', () => {
   const reads = /\binfo\.(replaces|replacedBy)\b|\.historyOnly\b|\b(replaces|replacedBy)\b[^{}]*\} = [\w.]*\binfo\b/
   const readers = [...sources].filter(([file, source]) => !/^(client|cli)\//.test(file) && reads.test(source))
   assert.deepEqual(

@@ -22,7 +22,7 @@ export function replier(client: Client, owner: Owner, origin: Conversation, caus
   return async (draft: string | Draft): Promise<string> => {
     const id = `reply/${causeId}/${String(count++)}`
     const fields = { replyTo, ...(typeof draft === 'string' ? { text: draft } : draft) }
-    // The server provides the links to successors, and a faulty server could make them form a cycle.
+    // The server names the successors, and a faulty server could make them form a cycle.
     const tried = new Set<Conversation>()
     for (let chat: Conversation | undefined = origin; chat && !tried.has(chat);) {
       tried.add(chat)
@@ -37,7 +37,7 @@ export function replier(client: Client, owner: Owner, origin: Conversation, caus
 }
 
 async function successorOf(client: Client, owner: Owner, chat: Conversation): Promise<Conversation | undefined> {
-  // Both sides of the link must agree.
+  // Both sides of the replacement must agree.
   const isSuccessor = ({ id, info }: Conversation) => id === chat.info.replacedBy && info.replaces === chat.id
   const find = () => client.conversations().find(other => isSuccessor(other) && other.info.accepted)
   if (find() ?? overdue.has(chat)) return find()

@@ -218,7 +218,7 @@ export class Actor {
     }
   }
 
-  /** Merges an entry of getConvos. `carriesConsent` says that the account has accepted a linked conversation. */
+  /** Merges an entry of getConvos. `carriesConsent` says that the account has accepted a neighbor in the chain. */
   async observe(listed: Listed, carriesConsent = false, groups?: Groups): Promise<void> {
     const { invitation } = this.#parts
     if (invitation.mustRenew(listed, carriesConsent)) await this.#consent().catch(ignore('NotMember', 'ConvoReplaced'))
@@ -287,7 +287,7 @@ export class Actor {
     )
   }
 
-  /** Takes the members that a linked conversation has lost out of the roster. */
+  /** Takes the members that a neighbor in the chain has lost out of the roster. */
   loseMembers(dids: string[]): Promise<void> {
     return this.#ensure(() => this.#parts.guard.noteGone(dids))
   }

@@ -9,7 +9,7 @@ import type { Timelines } from '../timeline/timelines.js'
 import type { Groups } from '../trust/expected.js'
 import type { Actors } from './actors.js'
 import { knownOf, type Known } from './known.js'
-import { isLinked, LinkChecker, MAX_PREDECESSORS } from './links.js'
+import { isSuccessor, ReplacementChecker, MAX_PREDECESSORS } from './replacements.js'
 import { fetchUpdates } from './updates.js'
 
 // With more changed conversations than this, listing all of them needs fewer requests.
@@ -25,7 +25,7 @@ export class Listing {
       this.context.report(error)
     },
   )
-  readonly #links: LinkChecker
+  readonly #replacements: ReplacementChecker
   /** The conversations to fetch, or undefined if events may have been lost and all of them must be listed. */
   #changed?: Set<string>
   /** Resolves after the first complete listing. Until then, each failure rejects and replaces it. */
@@ -51,7 +51,7 @@ export class Listing {
     /** Is called after each complete listing. */
     private readonly onListed: () => void,
   ) {
-    this.#links = new LinkChecker(context, actors)
+    this.#replacements = new ReplacementChecker(context, actors)
   }
 
   /** Fetches one conversation in the background, or without an id, all of them. */
@@ -232,24 +232,24 @@ export class Listing {
     const { view } = entry
     if (!this.#hasListed) this.#observed++
     const actor = this.actors.get(view.id)
-    // The predecessor's entry is fetched first, because applying it links the successor.
-    if (view.replaces !== undefined && !isLinked(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
+    // The predecessor's entry is fetched first, because applying it binds the successor.
+    if (view.replaces !== undefined && !isSuccessor(view.replaces, actor) && actor.isNew && depth < MAX_PREDECESSORS)
       await this.#fetchPage({ convoId: view.replaces }, depth + 1)
     await actor.loadBookmark(view)
-    const links = await this.#links.check(actor, view)
+    const neighbors = await this.#replacements.check(actor, view)
     this.timelines.observe(view)
     const wasUnlisted = actor.state.current.creator === undefined
-    const successor = this.actors.snapshotOf(links.replacedBy ?? '')
+    const successor = this.actors.snapshotOf(neighbors.replacedBy ?? '')
     const carriesConsent =
-      this.actors.find(links.replaces)?.state.current.info.accepted === true ||
+      this.actors.find(neighbors.replaces)?.state.current.info.accepted === true ||
       (successor !== undefined && acceptsPredecessor(successor, view.id, this.context.signer.did))
     await actor.observe(
-      { ...entry, view: { ...view, ...links } },
+      { ...entry, view: { ...view, ...neighbors } },
       carriesConsent,
       depth === 0 ? this.#groups : undefined,
     )
     // An archive was imported before the conversation was listed, and the successor may have deleted imported messages.
-    if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(links.replacedBy)?.doubtImported()
+    if (wasUnlisted && actor.state.current.hasImports) await this.actors.find(neighbors.replacedBy)?.doubtImported()
   }
 
   /** Finds the conversations to which the account was added, and from which it was removed, while this device was away. */

@@ -109,7 +109,7 @@ const noteHere = (gaps: Omit<Gap, 'position'>[]): Patch =>
     return noteMissing(gaps.map(gap => ({ ...gap, position: info.messageCount, at })))
   })
 
-/** Records entries that the device will never show. They can be anybody's, so no link makes a second gap of them. */
+/** Records entries that the device will never show. They can be anybody's, so no backlink makes them a second gap. */
 export const noteGaps = (reason: Gap['reason'], ...ranges: Pick<Gap, 'fromSeq' | 'toSeq'>[]): Patch => [
   noteHere(ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq }))),
   patchTrails({ heard: undefined }),

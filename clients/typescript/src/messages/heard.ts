@@ -4,7 +4,7 @@ import { MAX_EDITS } from '../content/fold.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { replacesLeaf } from '../mls/external.js'
 import { shortKey } from '../mls/header.js'
-import type { Earlier, Link } from '../protection/link.js'
+import type { Earlier, Backlink } from '../protection/backlink.js'
 import { hasSuccessor } from '../state/chain.js'
 import type { Heard, Hole, Range } from '../state/messagefields.js'
 import { mayHaveMissed } from '../state/review.js'
@@ -20,7 +20,7 @@ const MAX_HOLES = 500
 /** A message whose signature was verified. */
 export interface Arrival {
   from: DeviceKey
-  link: Link
+  backlink: Backlink
   seq: number
   epoch: number
   isRepetition: boolean
@@ -55,17 +55,17 @@ export const forgetSenders = () => patchTrails({ heard: undefined })
 
 /** Returns the patch for a message of another device. It must come before any other gap in the same update. */
 export function noteHeard(before: Snapshot, arrival: Arrival, now: number): Patch {
-  const { from, link, seq, epoch, isRepetition, edited } = arrival
+  const { from, backlink, seq, epoch, isRepetition, edited } = arrival
   const { since, senders, waiting } = before.heard ?? { since: epoch + 1, senders: [], waiting: [] }
   const key = shortKey(from)
   const last = senders.find(sender => sender.key === key)
-  const { first = isRepetition ? undefined : link.number, known = [], seq: lastSeq = 0 } = last ?? {}
+  const { first = isRepetition ? undefined : backlink.number, known = [], seq: lastSeq = 0 } = last ?? {}
   const isOwed = (sent: Earlier) => sent.number > (first ?? Infinity) || sent.epoch >= Math.max(since, 1)
   const range = { fromSeq: Math.min(lastSeq + 1, seq), toSeq: lastSeq + 1 < seq ? seq - 1 : seq }
-  const found = link.earlier
+  const found = backlink.earlier
     .filter(sent => isOwed(sent) && !known.some(([low, high]) => low <= sent.number && sent.number <= high))
     .map((sent): Hole => ({ ...sent, ...range, key, sender: from.did, at: Date.now() }))
-  const numbers = [link, ...found].map(({ number }) => number)
+  const numbers = [backlink, ...found].map(({ number }) => number)
   const others = senders.filter(sender => sender !== last)
   const evicted = others.length >= MAX_SENDERS ? others.shift() : undefined
   const heard = {
@@ -79,7 +79,7 @@ export function noteHeard(before: Snapshot, arrival: Arrival, now: number): Patc
   const mayBeDeleted = (hole: Hole) =>
     (before.tombstones ?? []).some(mark => mark.seq > lastSeq || hole.number < (known.at(-1)?.[1] ?? 0))
   return settle(before, heard, {
-    isExplained: hole => (hole.key === key && hole.number === link.number) || isWithdrawn(before, hole, now),
+    isExplained: hole => (hole.key === key && hole.number === backlink.number) || isWithdrawn(before, hole, now),
     isDue: hole =>
       heard.waiting.length > MAX_HOLES || (heard.waiting.indexOf(hole) >= waiting.length && !mayBeDeleted(hole)),
   })

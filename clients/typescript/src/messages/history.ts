@@ -4,7 +4,7 @@ import type { KeptFiles } from '../files/kept.js'
 import type { Progress as UploadProgress } from '../files/uploader.js'
 import type { Setting } from '../model/changes.js'
 import type { MessageSummary } from '../model/types.js'
-import { haveSameLinks, shownAfter, shownBefore } from '../state/chain.js'
+import { haveSameNeighbors, shownAfter, shownBefore } from '../state/chain.js'
 import { countersOf } from './blocks.js'
 import { Events } from './events.js'
 import { gapsOf, gapVersion, type Cleared } from './gaps.js'
@@ -218,7 +218,7 @@ export class History {
     const isNews =
       gapsChanged ||
       this.events.areWaiting ||
-      !haveSameLinks(before, snapshot) ||
+      !haveSameNeighbors(before, snapshot) ||
       snapshot.outbox !== before.outbox ||
       snapshot.failed !== before.failed ||
       snapshot.redelivered !== before.redelivered ||

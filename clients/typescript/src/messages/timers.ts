@@ -5,7 +5,7 @@ import { meaningOf, sentAt } from '../content/meaning.js'
 import { MAX_EXPIRES_IN } from '../model/limits.js'
 import type { Sending, Setting } from '../model/changes.js'
 import { member } from '../protection/grants.js'
-import { linkState } from '../state/chain.js'
+import { replacementState } from '../state/chain.js'
 import type { Timer } from '../state/messagefields.js'
 import { patchMessages, type Patch } from '../state/patch.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
@@ -38,10 +38,10 @@ export function addTimers({ timers = [] }: Snapshot, added: readonly Timer[]): P
   return patchMessages({ timers: [...kept, ...news].sort(compareSettings).slice(-MAX_TIMERS) })
 }
 
-/** Returns the settings that a predecessor passes on. Once a restore has undone the link, each has its own timer. */
+/** Returns the settings that a predecessor passes on, unless a restore has undone the replacement. */
 export function inheritedTimers(before: Snapshot, after: Snapshot): readonly Timer[] {
-  const link = linkState(before, after)
-  return link === 'pending' || link === 'bound' ? (before.timers ?? []) : []
+  const replacement = replacementState(before, after)
+  return replacement === 'pending' || replacement === 'bound' ? (before.timers ?? []) : []
 }
 
 /** Returns the patch for a message that is being stored, if it sets the timer. */

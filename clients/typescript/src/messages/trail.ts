@@ -4,23 +4,23 @@ import { idOf, meaningOf } from '../content/meaning.js'
 import { purgeIn, purgePrefix } from '../content/purge.js'
 import type { Group } from '../mls/engine.js'
 import { MAX_JOINS, shortKey, type Join } from '../mls/header.js'
-import { LINK_PLACES, shortId, type Earlier, type Link } from '../protection/link.js'
+import { BACKLINK_PLACES, shortId, type Earlier, type Backlink } from '../protection/backlink.js'
 import type { Deletion, Trail } from '../state/messagefields.js'
 import { patchTrails, type Patch } from '../state/patch.js'
 import type { Item, Queued, Snapshot } from '../state/snapshot.js'
 import { isNeverPlain } from '../state/standing.js'
 import { withTimer } from './timers.js'
 
-/** A device keeps more than a link names, because deletions bring older ones back into it. */
+/** A device keeps more than a backlink names, because deletions bring older ones back into it. */
 const MAX_LASTING = 24
 const MAX_DISAPPEARING = 8
-/** Disappearing messages leave these places of a link to the others. */
+/** Disappearing messages leave these places of a backlink to the others. */
 const LASTING_PLACES = 4
 const MAX_DELETIONS = 500
 /** A message that disappears this soon is not missed, because devices know the server's time only roughly. */
 const EXPIRY_MARGIN_MS = 30_000
-/** The largest messages leave no room for a link within the server's limit. */
-const MAX_LINKED_BYTES = (10 << 20) - 512
+/** The largest messages leave no room for a backlink within the server's limit. */
+const MAX_BYTES_WITH_BACKLINK = (10 << 20) - 512
 
 type Content = Pick<Item, 'sender' | 'data' | 'typed' | 'byAdmin' | 'createdAt'>
 
@@ -34,7 +34,7 @@ function deletionsIn(item: Content, epoch = 0): Deletion[] {
 
 type ShortIds = Pick<Earlier, 'subject' | 'alias' | 'parent'>
 
-/** Returns the subject and the parent of a message, as in a link. */
+/** Returns the subject and the parent of a message, as in a backlink. */
 export function shortIdsOf(item: Item, convoId: string): ShortIds {
   const { kind, target = '' } = meaningOf(item, 0)
   return {
@@ -65,12 +65,17 @@ const trailOf = ({ trail }: Snapshot): Trail => trail ?? { next: Date.now(), sto
 const withTrail = (before: Snapshot, fields: Partial<Trail>) =>
   patchTrails({ trail: { ...trailOf(before), ...fields } })
 
-/** Returns the link for a message that is encrypted now, and the patch that reserves its number. */
-export function linkFor(before: Snapshot, change: Queued, message: Content, now: number): [Link | undefined, Patch] {
+/** Returns the backlink for a message that is encrypted now, and the patch that reserves its number. */
+export function backlinkFor(
+  before: Snapshot,
+  change: Queued,
+  message: Content,
+  now: number,
+): [Backlink | undefined, Patch] {
   const { next, attempt, stored } = trailOf(before)
   const isNew = change.kind === 'send'
   const known = isNew ? attempt?.key === change.key && attempt : stored.find(({ key }) => key === change.key)
-  if ((!isNew && !known) || message.data.length > MAX_LINKED_BYTES) return [undefined, []]
+  if ((!isNew && !known) || message.data.length > MAX_BYTES_WITH_BACKLINK) return [undefined, []]
   const number = known ? known.number : next
   const deletions = deletionsIn(message)
   const owed = stored.filter(
@@ -78,7 +83,7 @@ export function linkFor(before: Snapshot, change: Queued, message: Content, now:
   )
   const lasting = owed.filter(other => other.expires === 0).slice(-LASTING_PLACES)
   const others = [...owed.filter(other => other.expires === 0 && !lasting.includes(other)), ...byExpiry(owed)]
-  const earlier = [...others, ...lasting].slice(-LINK_PLACES)
+  const earlier = [...others, ...lasting].slice(-BACKLINK_PLACES)
   const epoch = before.group?.epoch ?? 0
   const reserved = { next: Math.max(next, number + 1), attempt: { key: change.key, number, epoch } }
   return [{ number, earlier }, isNew ? withTrail(before, reserved) : []]
@@ -145,7 +150,7 @@ export function noteJoins(before: Snapshot, { peers, epoch }: Group): Patch {
 export const precedes = (sent: Earlier, join: Join) => sent.epoch > 0 && sent.epoch < join.epoch
 
 /** A device whose store is restored from a copy has no other proof that it was out of the group. */
-export const joinsFor = ({ trail }: Snapshot, { earlier }: Link) =>
+export const joinsFor = ({ trail }: Snapshot, { earlier }: Backlink) =>
   trail?.joins?.filter(join => earlier.some(sent => precedes(sent, join))) ?? []
 
 /** Like skipNumbers, for a device that enters the group. Its earlier group may have been lost, or made up. */

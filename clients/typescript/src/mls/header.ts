@@ -14,7 +14,7 @@ const SEALED_PROFILE = 5
 const ASKS = 6
 // Type 7 is reserved: stored messages have it.
 const REPORT_TAG = 8
-const SEALED_LINK = 9
+const SEALED_BACKLINK = 9
 const SENT_AGAIN = 10
 const STAMPED = 11
 const JOINS = 12
@@ -75,8 +75,8 @@ export interface Header {
   /** The leaf of the member who has sent a public message. */
   senderIndex?: number
   sealedProfile?: Uint8Array
-  sealedLink?: Uint8Array
-  /** The devices that have joined since a message that the link names. */
+  sealedBacklink?: Uint8Array
+  /** The devices that have joined since a message that the backlink names. */
   joins?: Join[]
   /** The notice of a deletion, with its stamp. */
   stamped?: Uint8Array
@@ -110,7 +110,7 @@ export const encodeSentAgain = () => Uint8Array.of(SENT_AGAIN, 0)
 
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
-export const encodeLink = (sealed: Uint8Array) => Uint8Array.of(SEALED_LINK, sealed.length, ...sealed)
+export const encodeBacklink = (sealed: Uint8Array) => Uint8Array.of(SEALED_BACKLINK, sealed.length, ...sealed)
 
 export const encodeJoins = (joins: Join[]) =>
   encodePieces(JOINS, concat(joins.map(({ key, epoch }) => fromHex(key + epoch.toString(16).padStart(8, '0')))))
@@ -183,7 +183,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === MESSAGE_ID && value.length === ID_BYTES) fields.messageId = toHex(value)
     if (type === FIRST_SENT && value.length === 8) fields.firstSent = new Reader(value).integer(8)
     if (type === MAY_REPEAT && value.length === 8) fields.mayRepeatSince = new Reader(value).integer(8)
-    if (type === SEALED_LINK) fields.sealedLink ??= value
+    if (type === SEALED_BACKLINK) fields.sealedBacklink ??= value
     if (type === JOINS) fields.joins ??= parseJoins(value)
     const name = PIECED[type]
     if (name && !pieces.get(name)?.push(value)) pieces.set(name, [value])

@@ -4,7 +4,7 @@ import { backoff, type Lifetime } from '../base/async.js'
 import { importKey, type Key } from '../base/bytes.js'
 import { ignore } from '../base/errors.js'
 import type { Actor } from '../device/actor.js'
-import { isLinked, LinkChecker, MAX_PREDECESSORS } from '../device/links.js'
+import { isSuccessor, ReplacementChecker, MAX_PREDECESSORS } from '../device/replacements.js'
 import { tsMls } from '../mls/tsmls.js'
 import type { UnverifiedMessage } from '../model/preview.js'
 import type { ConversationInfo, Options } from '../model/types.js'
@@ -230,15 +230,15 @@ export class Reader {
     const actor = await actors.load(view.id)
     const { current } = actor.state
     const lacksRoster = (view.protected ?? isNeverPlain(current)) && !hasStarted(rosterIn(current, context.signer.did))
-    const inherits = lacksRoster && (actor.isNew || isLinked(view.replaces, actor)) && depth < MAX_PREDECESSORS
+    const inherits = lacksRoster && (actor.isNew || isSuccessor(view.replaces, actor)) && depth < MAX_PREDECESSORS
     const before = inherits && view.replaces !== undefined ? await this.#getConvo(view.replaces) : undefined
     const predecessor = before && (await this.#observe(context, actors, before, depth + 1))
     if (predecessor?.state.current.info.accepted) await predecessor.readOnly('')
     await actor.loadBookmark(view)
-    const links = await new LinkChecker(context, actors).check(actor, view)
-    const carriesConsent = actors.find(links.replaces)?.state.current.info.accepted
+    const neighbors = await new ReplacementChecker(context, actors).check(actor, view)
+    const carriesConsent = actors.find(neighbors.replaces)?.state.current.info.accepted
     await actor.observe(
-      this.#listed({ ...view, ...links }),
+      this.#listed({ ...view, ...neighbors }),
       carriesConsent,
       depth === 0 ? this.#groups(context, actors) : undefined,
     )

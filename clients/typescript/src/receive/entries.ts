@@ -33,7 +33,7 @@ import type { Guard } from '../trust/guard.js'
 import type { Holds } from '../trust/holds.js'
 import type { Trust } from '../trust/trust.js'
 import type { Erasures } from './erasures.js'
-import { followLink } from './links.js'
+import { followBacklink } from './backlinks.js'
 import type { Notices } from './notices.js'
 import type { Rejoins } from './rejoins.js'
 import { Repetitions } from './repetitions.js'
@@ -255,7 +255,11 @@ export class Entries {
       // Any member can reuse an id for other content, and the server can claim any sender. So both are compared.
       if (result.sender.did === entry.sender && (await this.#isDuplicate(entry, id, header, result.data))) {
         const sentAgain = header?.isSentAgain && (await this.#noteSentAgain(result.sender, header))
-        return [keysUsed(result.group), await followLink(this.context, this.state, result, entry, header), sentAgain]
+        return [
+          keysUsed(result.group),
+          await followBacklink(this.context, this.state, result, entry, header),
+          sentAgain,
+        ]
       }
     }
     const result = await this.#process(group, message)
@@ -280,12 +284,12 @@ export class Entries {
       if (header.proof) item.proof = { key: result.sender.signatureKey.slice(), bytes: header.proof }
     }
     const trusted = await this.#checkSender(result.sender)
-    const linked = await followLink(this.context, this.state, result, entry, header)
+    const followed = await followBacklink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item, trusted)
     // The notice of this message's deletion may have arrived before the message, so the notices must be read again.
     const mayBeDeleted =
       (header?.firstSent ?? item.firstSent) !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
-    return [keysUsed(result.group), linked, delivered, mayBeDeleted]
+    return [keysUsed(result.group), followed, delivered, mayBeDeleted]
   }
 
   /** Returns who cannot read a message that the account has sent in this epoch, according to the group alone. */

@@ -10,7 +10,7 @@ import { contentId, roomUri } from '../content/mimi.js'
 import { purgeIn } from '../content/purge.js'
 import type { Deletable } from '../messages/indexer.js'
 import type { DeviceKey } from '../mls/engine.js'
-import { shortId } from '../protection/link.js'
+import { shortId } from '../protection/backlink.js'
 import { openNotice, type Notice, type Opened, type Stamped } from '../protection/notice.js'
 import { holeFor } from '../messages/heard.js'
 import { inheritsFrom } from '../state/chain.js'
@@ -264,7 +264,7 @@ export class Notices {
   }
 
   /**
-   * Describes a missing message that is known only from another message's link. If the target is the parent of a
+   * Describes a missing message that is known only from another message's backlink. If the target is the parent of a
    * missing reaction, its author can be any member.
    */
   #missing(target: string, signer: string): Deletable | undefined {

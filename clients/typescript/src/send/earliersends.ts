@@ -1,4 +1,4 @@
-import { shortId } from '../protection/link.js'
+import { shortId } from '../protection/backlink.js'
 import type { Notices } from '../receive/notices.js'
 import { possibleIds } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'

@@ -29,8 +29,8 @@ function lackedHash(snapshot: Snapshot, self: string): string | undefined {
 }
 
 /**
- * Creates the successor, links it, and adds the members. The members come last, so that a caller who loses a race for
- * the link has invited nobody.
+ * Creates the successor, stores the replacement, and adds the members. The members come last, so that a caller who
+ * loses a race for the replacement has invited nobody.
  */
 export async function replace(
   context: TaskContext,
@@ -64,12 +64,12 @@ export async function replace(
       profileHash: lackedHash(state.current, context.signer.did),
     }),
   })
-  const link = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
+  const store = () => context.api.call('replaceConvo', { convoId: state.id, newConvoId: successor, idempotencyKey: id })
   try {
-    if (successorOf(state.current) !== successor && !(await link().catch(ignore('ConvoNotFound')))) {
+    if (successorOf(state.current) !== successor && !(await store().catch(ignore('ConvoNotFound')))) {
       // A restore may have lost the successor. This change waits until the successor has been created again.
       await change({ kind: 'updateKeys', id: randomId() })
-      await link()
+      await store()
     }
   } catch (error) {
     if (!toError(error).temporary) await change({ kind: 'leave', id: `${id}-leave` })
@@ -82,7 +82,7 @@ export async function replace(
     const add = { kind: 'add', dids, allowMissing: true } as const
     await change({ ...add, id: randomId() }).catch(() => change({ ...add, id: randomId(), withoutWelcome: true }))
   }
-  // The server passes `archivedAt` on only for members who are added after the link, which excludes this account.
+  // The server passes `archivedAt` on only for members who are added later, which excludes this account.
   if (info.muted && info.archivedAt !== undefined)
     await context.api.call('archiveConvo', { convoId: successor }).catch(() => undefined)
 }

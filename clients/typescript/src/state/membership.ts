@@ -5,7 +5,7 @@ import type { Group } from '../mls/engine.js'
 import type { ArchivedConversation } from '../model/internal.js'
 import type { ConversationInfo } from '../model/types.js'
 import { relationsIn } from '../protection/pair.js'
-import { joinLinks } from './chain.js'
+import { mergeNeighbors } from './chain.js'
 import { listedIn } from './info.js'
 import { patchMembership, type Patch } from './patch.js'
 import type { Snapshot } from './snapshot.js'
@@ -114,7 +114,7 @@ export function viewed(before: Snapshot, view: ConvoView, self: string, isAccept
       accepted: isAccepted,
       status: isAccepted && mustJoin(before) ? 'joining' : info.status,
       ...relationsIn(isSettled ? { ...view, directWith: undefined } : view, info, self),
-      ...joinLinks(view, info),
+      ...mergeNeighbors(view, info),
       muted: view.muted ? true : undefined,
       exceptMentions: view.exceptMentions ? true : undefined,
       archivedAt: view.archivedAt,
@@ -127,10 +127,10 @@ export function archived({ info, outbox }: Snapshot, from: ArchivedConversation,
   // A successor that the account has left is also unknown to the device, and so has no members.
   const isUnknown = info.members.length === 0 && outbox.length === 0
   if (!isUnknown && info.status !== 'removed') return []
-  const links = joinLinks(info, from)
-  if (info.members.length > 0) return patchMembership({ info: links })
+  const neighbors = mergeNeighbors(info, from)
+  if (info.members.length > 0) return patchMembership({ info: neighbors })
   const { name, description } = from
   const members = from.members.length > 0 ? from.members : [self]
   const directWith = from.direct ? members.find(did => did !== self) : undefined
-  return patchMembership({ info: { ...links, name, description, members, directWith, status: 'removed' } })
+  return patchMembership({ info: { ...neighbors, name, description, members, directWith, status: 'removed' } })
 }

@@ -2,7 +2,7 @@
 import type { Join } from '../mls/header.js'
 import type { Setting } from '../model/changes.js'
 import type { Gap } from '../model/types.js'
-import type { Earlier } from '../protection/link.js'
+import type { Earlier } from '../protection/backlink.js'
 
 /** Entries that the device could not read, or with `archived`, a gap of an archive. */
 export interface Missing extends Gap {
@@ -61,8 +61,8 @@ export interface Trail {
 }
 
 /**
- * `by` is missing if an admin has sent the deletion. A link has no times, so a purge counts for the messages that its
- * account has sent before `epoch`.
+ * `by` is missing if an admin has sent the deletion. A backlink has no times, so a purge counts for the messages
+ * that its account has sent before `epoch`.
  */
 export type Deletion = { target: number; by?: string } | { prefix: string; epoch: number }
 

@@ -43,7 +43,7 @@ type Patcher<K extends keyof Fields, I extends keyof ConversationInfo = never> =
 ) => Patch
 
 type ListedInfo = 'status' | 'accepted' | 'members' | 'name' | 'description' | 'muted' | 'exceptMentions' | 'archivedAt'
-type LinkedInfo = 'directWith' | 'invitedBy' | 'replaces' | 'replacedBy'
+type RelatedInfo = 'directWith' | 'invitedBy' | 'replaces' | 'replacedBy'
 
 const seal = (fields: Fields) => fields as Patch
 
@@ -53,7 +53,7 @@ export const patchTrails: Patcher<keyof Trails> = seal
 export const patchNoted: Patcher<keyof Noted> = seal
 export const patchQueue: Patcher<keyof Queue> = seal
 export const patchEvidence: Patcher<keyof Evidence, 'held' | 'acceptedFrom'> = seal
-export const patchMembership: Patcher<keyof Membership, ListedInfo | LinkedInfo> = seal
+export const patchMembership: Patcher<keyof Membership, ListedInfo | RelatedInfo> = seal
 export const patchMessages: Patcher<keyof Messages, 'messageCount'> = seal
 export const patchCatchup: Patcher<keyof Catchup> = seal
 

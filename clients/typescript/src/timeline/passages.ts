@@ -5,7 +5,7 @@ import { backoff } from '../base/async.js'
 import { hasCode, toError } from '../base/errors.js'
 import type { History } from '../messages/history.js'
 import { MAX_ADDED } from '../model/batches.js'
-import { linkState, predecessorOf, successorOf } from '../state/chain.js'
+import { replacementState, predecessorOf, successorOf } from '../state/chain.js'
 import type { Item } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
 import { MemberList, type Fetched } from '../trust/memberlist.js'
@@ -157,10 +157,10 @@ export class Passages {
     const { stored } = history.state
     if (!this.context.online || !stored.group || stored.info.status !== 'active' || !isAccepted(history)) return false
     if (successorOf(stored) !== undefined || this.waitingIn(history).length >= MAX_WAITING) return false
-    // A successor starts from the record of its predecessor, so both must have the link.
+    // A successor starts from the record of its predecessor, so both must have the replacement.
     const earlier = this.histories.get(predecessorOf(stored) ?? '')?.state.stored
-    const isLinking = earlier && earlier.info.status !== 'removed' && linkState(earlier, stored) === 'pending'
-    return !isLinking && !this.#heritage(history)
+    const isPending = earlier && earlier.info.status !== 'removed' && replacementState(earlier, stored) === 'pending'
+    return !isPending && !this.#heritage(history)
   }
 
   /** Returns the time until the next comparison. */

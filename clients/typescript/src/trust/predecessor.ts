@@ -1,6 +1,6 @@
 import type { TaskContext } from '../messages/taskcontext.js'
 import { awaitedKeys } from '../protection/rosterlog.js'
-import { linkState } from '../state/chain.js'
+import { replacementState } from '../state/chain.js'
 import type { Snapshot } from '../state/snapshot.js'
 import type { StateView } from '../state/state.js'
 
@@ -26,7 +26,7 @@ export class Predecessor {
       if (!state) return undefined
       const before = state.current
       // After a restore has undone the replacement, the log has no end to wait for.
-      if (isSettled(before) || linkState(before, heir) === 'undone') return before
+      if (isSettled(before) || replacementState(before, heir) === 'undone') return before
       if (this.#progress?.seq !== before.seq) this.#progress = { seq: before.seq, at: performance.now() }
       const left = this.#progress.at + PATIENCE_MS - performance.now()
       if (left <= 0) return before

@@ -11,7 +11,7 @@ import { matchProfile, type EncodedProfile } from '../protection/profile.js'
 import { retrace, type Path } from '../protection/retrace.js'
 import { hasStarted, provableIn, type Happening } from '../protection/roster.js'
 import { NO_LOG } from '../protection/rosterlog.js'
-import { inheritsFrom, linkState, noteInheritance } from '../state/chain.js'
+import { inheritsFrom, replacementState, noteInheritance } from '../state/chain.js'
 import { listedIn } from '../state/info.js'
 import { patchEvidence, type Patch } from '../state/patch.js'
 import { shownProfile } from '../state/profiles.js'
@@ -76,14 +76,14 @@ export class Starts {
 
   /** Notes that the user has created the conversation. A plain one has no charter. */
   noteCreation(charter: Charter | undefined, { dids, replaces }: Extract<Change, { kind: 'create' }>): Patch {
-    const link = replaces !== undefined && noteInheritance(replaces)
-    if (!charter) return [link, patchEvidence({ offer: this.#accepted(plainSeed([this.#self, ...dids])) })]
+    const inheritance = replaces !== undefined && noteInheritance(replaces)
+    if (!charter) return [inheritance, patchEvidence({ offer: this.#accepted(plainSeed([this.#self, ...dids])) })]
     const grants = grantsOf(charter)
     const patch = this.#record([
       { kind: 'rejoin', state: grants, signedAt: this.state.current.rosterLog?.now },
       { kind: 'start', grants },
     ])
-    return [link, patch, patchEvidence({ offer: undefined })]
+    return [inheritance, patch, patchEvidence({ offer: undefined })]
   }
 
   /** Notes a commit that protects a plain group. `signedAt` is 0 unless it is from this device. */
@@ -135,12 +135,12 @@ export class Starts {
     const { current } = this.state
     if (current.rosterLog?.lacksRemovals) return []
     if (hasStarted(this.#roster) && !this.#roster.provisional) return []
-    // The server may have invented the link to a predecessor. If the bookmark names another link or none, it is
+    // The server may have invented the predecessor. If the bookmark names another one or none, it is
     // ignored, so that the predecessor's members are not merged with the bookmark's.
-    const linked = inheritsFrom(current)
-    if ((linked ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
-    const link = replaces !== undefined && linked === undefined && noteInheritance(replaces)
-    return [link, patchEvidence({ vouched: grants, vouchedIn: signedIn })]
+    const predecessor = inheritsFrom(current)
+    if ((predecessor ?? replaces) !== replaces && hasBasis(current, this.#self)) return []
+    const inheritance = replaces !== undefined && predecessor === undefined && noteInheritance(replaces)
+    return [inheritance, patchEvidence({ vouched: grants, vouchedIn: signedIn })]
   }
 
   /** Notes that the user accepts what the app has shown. */
@@ -178,7 +178,7 @@ export class Starts {
   /** Notes that the account is no longer a member. */
   noteEnd(): Patch {
     const { offer: seed } = this.state.current
-    // A successor is linked before its members are added.
+    // A successor takes its place before its members are added.
     if (seed?.kind === 'successor') return []
     const shown = seed && !seed.accepted ? { endedAt: Date.now(), ...seed } : undefined
     return patchEvidence({ offer: shown, info: { acceptedFrom: undefined }, ...NOTHING_VOUCHED })
@@ -196,10 +196,14 @@ export class Starts {
   /** Notes the predecessor. run() takes over its roster again once the device has read its log to the end. */
   notePredecessor(before: Snapshot): Patch {
     if (!this.isNew && inheritsFrom(this.state.current) !== before.info.id) return []
-    const link = [noteInheritance(before.info.id), patchEvidence({ spareProfile: shownProfile(before, this.#self) })]
+    const inheritance = [
+      noteInheritance(before.info.id),
+      patchEvidence({ spareProfile: shownProfile(before, this.#self) }),
+    ]
     const roster = rosterIn(before, this.#self)
-    if (hasStarted(this.#roster)) return link
-    if (!isNeverPlain(before)) return [link, patchEvidence({ offer: this.#accepted(plainSeed(listedIn(before))) })]
+    if (hasStarted(this.#roster)) return inheritance
+    if (!isNeverPlain(before))
+      return [inheritance, patchEvidence({ offer: this.#accepted(plainSeed(listedIn(before))) })]
     const passedOn = before.offer?.kind === 'successor' ? before.offer.grants : before.vouched
     const grants = hasStarted(roster) ? roster.granted : (passedOn ?? [])
     const provisional = !hasStarted(roster) || roster.provisional
@@ -210,7 +214,10 @@ export class Starts {
     const log = this.state.current.rosterLog ?? NO_LOG
     const own = log.base.removed.filter(old => old.at > 0)
     const rosterLog = { ...log, base: { ...log.base, removed: [...removed, ...own] } }
-    return [link, patchEvidence({ rosterLog, offer: this.#accepted({ kind: 'successor', grants, provisional }) })]
+    return [
+      inheritance,
+      patchEvidence({ rosterLog, offer: this.#accepted({ kind: 'successor', grants, provisional }) }),
+    ]
   }
 
   /**
@@ -241,7 +248,7 @@ export class Starts {
     if (replaces === undefined || !isDue(this.state.current)) return
     const before = await this.predecessor.settled(replaces, this.state.current)
     const { current } = this.state
-    if (before && linkState(before, current) === 'bound' && isDue(current))
+    if (before && replacementState(before, current) === 'bound' && isDue(current))
       await this.state.ensure(this.notePredecessor(before))
   }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ConvoView } from '../../src/api/api.js'
 import { Deferred, Lifetime } from '../../src/base/async.js'
-import { passesOn } from '../../src/device/links.js'
+import { passesOn } from '../../src/device/replacements.js'
 import type { TaskContext } from '../../src/messages/taskcontext.js'
-import { linkState, notReplaced, shownAfter, shownBefore, trustedFrom } from '../../src/state/chain.js'
+import { replacementState, notReplaced, shownAfter, shownBefore, trustedFrom } from '../../src/state/chain.js'
 import type { Snapshot } from '../../src/state/snapshot.js'
 import { Predecessor } from '../../src/trust/predecessor.js'
 import { apply, OTHER, SELF, snapshot } from './support.js'
@@ -21,10 +21,15 @@ const among =
 test('a link is pending, bound, only for the history, or undone', () => {
   const [a, b] = [linked('a', undefined, 'b'), linked('b', 'a')]
   assert.deepEqual(
-    [linkState(linked('a'), b), linkState(a, b), linkState(a, { ...b, historyOnly: true }), linkState(undone(a), b)],
+    [
+      replacementState(linked('a'), b),
+      replacementState(a, b),
+      replacementState(a, { ...b, historyOnly: true }),
+      replacementState(undone(a), b),
+    ],
     ['pending', 'bound', 'historyOnly', 'undone'],
   )
-  assert.deepEqual([linkState(a, linked('b')), linkState(a, linked('c', 'a'))], [undefined, undefined])
+  assert.deepEqual([replacementState(a, linked('b')), replacementState(a, linked('c', 'a'))], [undefined, undefined])
 })
 
 test('a conversation without keys passes on its members only if it is accepted and listed as plain', () => {

@@ -130,7 +130,7 @@ test('a withheld message is a gap until it or its deletion arrives', () => {
   const sent = (number: number) => ({ number, epoch: 1, subject: number, parent: 0, expires: 0 })
   const hear = (current: Snapshot, seq: number, number: number, ...earlier: number[]) => {
     const link = { number, earlier: earlier.map(sent) }
-    return apply(current, noteHeard(current, { from, link, seq, epoch: 1, isRepetition: false }, 0))
+    return apply(current, noteHeard(current, { from, backlink: link, seq, epoch: 1, isRepetition: false }, 0))
   }
   const withheld = hear(hear(snapshot(), 2, 1), 4, 3, 1, 2)
   assert.deepEqual(shown(withheld), ['withheld 3-3'])

@@ -74,7 +74,7 @@ export const SAFEGUARDS = {
   predecessorChangesNoRoster: [
     ...restarts,
     starts('if (!this.isNew && inheritsFrom(this.state.current) !== before.info.id) return []'),
-    starts('if (hasStarted(this.#roster)) return link'),
+    starts('if (hasStarted(this.#roster)) return inheritance'),
   ],
   upgradeChangesNoRoster: [starts('if (isNeverPlain(current)) return this.#record(events, profile)')],
   bookmarkIsOfTheOwnAccount: [['trust/bookmarks.ts', '(await lookups.hasSigned(opened.by))', 'true']],

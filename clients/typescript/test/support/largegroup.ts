@@ -8,14 +8,14 @@ import { fromBase64, randomId, toBase64 } from '../../src/base/bytes.js'
 import { concat } from '../../src/base/tls.js'
 import { composeMessage } from '../../src/content/compose.js'
 import { reportTag } from '../../src/content/mimi.js'
-import { encodeLink, encodeMessageId, encodeReportTag } from '../../src/mls/header.js'
+import { encodeBacklink, encodeMessageId, encodeReportTag } from '../../src/mls/header.js'
 import { encryptApplication } from '../../src/mls/tsmls/application.js'
 import { createSetup } from '../../src/mls/tsmls/config.js'
 import { Epoch } from '../../src/mls/tsmls/epoch.js'
 import { TsMlsGroup } from '../../src/mls/tsmls/group.js'
 import { deferSecretTrees, Ratchets } from '../../src/mls/tsmls/ratchets.js'
 import { addProposal, deviceOf, leavesOf, pack, unpack } from '../../src/mls/tsmls/wire.js'
-import { sealLink } from '../../src/protection/link.js'
+import { sealBacklink } from '../../src/protection/backlink.js'
 import { registerMember } from './baremembers.js'
 import type { Cluster } from './cluster.js'
 
@@ -75,8 +75,8 @@ export class Puppets {
     const { did, state } = this.#as(turn)
     const group = TsMlsGroup.fromState(setup, state)
     const { data } = composeMessage({ did, convoId: group.id }, { text })
-    const link = await sealLink(group, { number: Date.now(), earlier: [] })
-    const header = concat([encodeMessageId(randomId()), encodeLink(link), encodeReportTag(reportTag(data))])
+    const link = await sealBacklink(group, { number: Date.now(), earlier: [] })
+    const header = concat([encodeMessageId(randomId()), encodeBacklink(link), encodeReportTag(reportTag(data))])
     const sent = await encryptApplication(
       setup,
       Epoch.fromState(state),

@@ -4,7 +4,7 @@ import { reportTag } from '../../content/mimi.js'
 import type { Group } from '../../mls/engine.js'
 import {
   encodeJoins,
-  encodeLink,
+  encodeBacklink,
   encodeMessageId,
   encodeNotice,
   encodeProof,
@@ -12,11 +12,11 @@ import {
 } from '../../mls/header.js'
 import type { Sending } from '../../model/changes.js'
 import { accountsOf, minus } from '../../protection/extension.js'
-import { sealLink } from '../../protection/link.js'
+import { sealBacklink } from '../../protection/backlink.js'
 import { encodeStamped } from '../../protection/notice.js'
 import { keysUsed } from '../../state/epochs.js'
 import type { Pending, Queued } from '../../state/snapshot.js'
-import { joinsFor, linkFor } from '../../messages/trail.js'
+import { joinsFor, backlinkFor } from '../../messages/trail.js'
 import { proofFor } from '../proofs.js'
 import * as queue from '../../state/queue.js'
 import type { Parts } from './parts.js'
@@ -42,13 +42,13 @@ export class Encryption {
     if (sending?.deletes !== undefined && guard.objection('message')) return
     if (!outbox.find(key)) return // The user has deleted the message in the meantime.
     const content = { sender: context.signer.did, data, typed: sending && (true as const), createdAt: '' }
-    const [link, numbered] = linkFor(state.current, change, content, state.now())
+    const [backlink, numbered] = backlinkFor(state.current, change, content, state.now())
     const { group: after, message } = await group.encrypt(
       data,
       concat([
         again?.header ?? encodeMessageId(key, lostAt ? Date.parse(lostAt) : undefined, mayRepeatSince),
-        link ? encodeLink(await sealLink(group, link)) : [],
-        link ? encodeJoins(joinsFor(state.current, link)) : [],
+        backlink ? encodeBacklink(await sealBacklink(group, backlink)) : [],
+        backlink ? encodeJoins(joinsFor(state.current, backlink)) : [],
         proof ? encodeProof(proof) : [],
         await attestations.forMessage(group, data),
         sending ? encodeReportTag(reportTag(data)) : [],

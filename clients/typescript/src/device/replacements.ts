@@ -3,7 +3,7 @@ import type { ConvoView } from '../api/api.js'
 import { minus } from '../protection/extension.js'
 import { membersIn } from '../protection/grants.js'
 import { hasStarted } from '../protection/roster.js'
-import { followedFrom, hasFollowed, inheritsFrom, successorOf, trustedFrom, type Links } from '../state/chain.js'
+import { followedFrom, hasFollowed, inheritsFrom, successorOf, trustedFrom, type Neighbors } from '../state/chain.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { hasBasis, isNeverPlain, rosterIn } from '../state/standing.js'
 import type { Actor } from './actor.js'
@@ -12,7 +12,7 @@ import type { Forgetting } from './forget.js'
 
 export const MAX_PREDECESSORS = 8
 
-export const isLinked = (from: string | undefined, to: Actor) =>
+export const isSuccessor = (from: string | undefined, to: Actor) =>
   from !== undefined && inheritsFrom(to.state.current) === from
 
 const isProtected = (actor?: Actor) => actor !== undefined && isNeverPlain(actor.state.current)
@@ -27,11 +27,11 @@ export function passesOn(current: Snapshot, view: ConvoView, protection: Context
 }
 
 /**
- * Decides which links between conversations count. A link is only the server's word. So one of the two can be
+ * Decides which replacements count. A replacement is only the server's word. So one of the two can be
  * protected only if the successor is new to the device. It then starts with the roster of its predecessor, and neither
- * gets another link. A predecessor without a roster, such as an invitation, passes on only its messages.
+ * gets another replacement. A predecessor without a roster, such as an invitation, passes on only its messages.
  */
-export class LinkChecker {
+export class ReplacementChecker {
   constructor(
     private readonly context: Context,
     private readonly actors: Pick<Actors, 'find' | 'get' | 'ensure' | 'snapshotOf'> & {
@@ -39,11 +39,11 @@ export class LinkChecker {
     },
   ) {}
 
-  /** An app follows a link as soon as it sees it, so this binds the successor first. */
-  async check(actor: Actor, view: ConvoView): Promise<Links> {
+  /** An app follows a replacement as soon as it sees it, so this binds the successor first. */
+  async check(actor: Actor, view: ConvoView): Promise<Neighbors> {
     const [known, followed] = [successorOf(actor.state.current), followedFrom(actor.state.current)]
     const isPlain = !view.protected && !isProtected(actor) && !isProtected(this.actors.find(view.replaces))
-    const replaces = isPlain || isLinked(view.replaces, actor) ? view.replaces : undefined
+    const replaces = isPlain || isSuccessor(view.replaces, actor) ? view.replaces : undefined
     const isGuarded = isProtected(actor) && this.#passesOn(actor, view)
     const replacedBy = view.replacedBy && isGuarded ? (followed ?? view.replacedBy) : view.replacedBy
     if (replacedBy === undefined) {
@@ -53,19 +53,19 @@ export class LinkChecker {
     if (await this.actors.forgetting.isForgotten(replacedBy)) return { replaces, replacedBy }
     await this.actors.ensure([replacedBy])
     const successor = this.actors.get(replacedBy)
-    const binds = replacedBy !== known || !isLinked(view.id, successor)
+    const binds = replacedBy !== known || !isSuccessor(view.id, successor)
     if (successor !== actor && !hasBasis(actor.state.current, this.context.signer.did))
       await successor.continueHistory(actor.id)
     // A conversation that the account's other devices know is not new, and its bookmark names its predecessor.
     if (binds && successor.isNew) await successor.loadBookmark({ accepted: true, protected: true })
     const mayBind =
-      successor !== actor && (successor.isNew || isLinked(view.id, successor)) && this.#passesOn(actor, view)
+      successor !== actor && (successor.isNew || isSuccessor(view.id, successor)) && this.#passesOn(actor, view)
     if (binds && mayBind) await this.#bind(actor, successor)
-    const counts = !isGuarded || isLinked(view.id, successor) || replacedBy === followed
+    const counts = !isGuarded || isSuccessor(view.id, successor) || replacedBy === followed
     return { replaces, replacedBy: counts ? replacedBy : undefined }
   }
 
-  /** The server may have taken the link back for a while, in which members were removed. */
+  /** The server may have taken the replacement back for a while, in which members were removed. */
   async #bind(actor: Actor, heir: Actor): Promise<void> {
     await heir.inherit(actor)
     const removed = membersIn(this.#rosterOf(actor).removed.map(old => old.grant))

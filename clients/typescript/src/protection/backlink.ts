@@ -1,11 +1,11 @@
-// The link by which a message names the earlier messages of its device. See docs/protocol.md.
+// The backlink by which a message names the earlier messages of its device. See docs/protocol.md.
 import { importKey, NONCE_BYTES, seal } from '../base/bytes.js'
 import { decryptGcm } from '../base/crypto.js'
 import { concat, Reader } from '../base/tls.js'
 import type { Group } from '../mls/engine.js'
 
-/** A link always has this many places, so that its size reveals nothing. */
-export const LINK_PLACES = 6
+/** A backlink always has this many places, so that its size reveals nothing. */
+export const BACKLINK_PLACES = 6
 const NUMBER_BYTES = 6
 const WORD_BYTES = 4
 const PLACE_BYTES = NUMBER_BYTES + 4 * WORD_BYTES
@@ -26,7 +26,7 @@ export interface Earlier {
   expires: number
 }
 
-export interface Link {
+export interface Backlink {
   number: number
   earlier: Earlier[]
 }
@@ -47,22 +47,26 @@ function keyOf(group: Group): Promise<Uint8Array> {
 const integer = (value: number, length: number) =>
   Array.from({ length }, (_, i) => Math.floor(value / 256 ** (length - 1 - i)) % 256)
 
-export async function sealLink(group: Group, link: Link): Promise<Uint8Array> {
-  const places = link.earlier.flatMap(({ number, epoch, subject, alias, parent, expires }) => [
+export async function sealBacklink(group: Group, backlink: Backlink): Promise<Uint8Array> {
+  const places = backlink.earlier.flatMap(({ number, epoch, subject, alias, parent, expires }) => [
     integer(alias === undefined ? number : number + HAS_ALIAS, NUMBER_BYTES),
     ...[epoch, subject, alias ?? parent, expires].map(value => integer(value, WORD_BYTES)),
   ])
-  const unused = new Uint8Array((LINK_PLACES - link.earlier.length) * PLACE_BYTES)
-  return seal(await importKey(await keyOf(group)), '', concat([integer(link.number, NUMBER_BYTES), ...places, unused]))
+  const unused = new Uint8Array((BACKLINK_PLACES - backlink.earlier.length) * PLACE_BYTES)
+  return seal(
+    await importKey(await keyOf(group)),
+    '',
+    concat([integer(backlink.number, NUMBER_BYTES), ...places, unused]),
+  )
 }
 
-/** Returns undefined if the link is malformed. */
-export async function openLink(group: Group, sealed: Uint8Array): Promise<Link | undefined> {
+/** Returns undefined if the backlink is malformed. */
+export async function openBacklink(group: Group, sealed: Uint8Array): Promise<Backlink | undefined> {
   try {
     const [nonce, ciphertext] = [sealed.subarray(0, NONCE_BYTES), sealed.subarray(NONCE_BYTES)]
     const reader = new Reader(await decryptGcm(await keyOf(group), nonce, new Uint8Array(), ciphertext))
     const word = () => reader.integer(WORD_BYTES)
-    const link: Link = { number: reader.integer(NUMBER_BYTES), earlier: [] }
+    const backlink: Backlink = { number: reader.integer(NUMBER_BYTES), earlier: [] }
     while (!reader.done) {
       const [head, epoch, subject, other, expires] = [reader.integer(NUMBER_BYTES), word(), word(), word(), word()]
       const number = head % HAS_ALIAS
@@ -73,9 +77,9 @@ export async function openLink(group: Group, sealed: Uint8Array): Promise<Link |
         expires,
         ...(head < HAS_ALIAS ? { parent: other } : { alias: other, parent: 0 }),
       }
-      if (number > 0 && number < link.number) link.earlier.push(place)
+      if (number > 0 && number < backlink.number) backlink.earlier.push(place)
     }
-    return link
+    return backlink
   } catch {
     return undefined
   }
