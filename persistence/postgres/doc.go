@@ -1,6 +1,8 @@
 // Package postgres implements [persistence.Store] on PostgreSQL 14 or newer. It also
 // works on databases that the legacy server created and still uses.
 //
+// Package sqlstore has the statements that are the same on SQLite.
+//
 // How a change is stored:
 //
 //   - The transaction is READ COMMITTED. Its first statement locks the rows of its

@@ -8,15 +8,13 @@ import (
 	"catbird/persistence"
 )
 
-const (
-	sentRecordsSQL = `
+const sentRecordsSQL = `
 SELECT CASE WHEN m.message_type = 'commit' THEN 'commit' ELSE 'message' END, '', m.id, m.convo_id, m.sender_did, '', '', coalesce(m.catbird_embed_uri, ''),
 	coalesce(m.seq, 0), m.created_at, nullif(m.expires_at, ` + tombstoneExpiry + `), m.ciphertext
 FROM (
 	SELECT m.*, sum(octet_length(m.ciphertext)) OVER (ORDER BY coalesce(m.seq, 0), m.id COLLATE "C" ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before
 	FROM ` + sentRows + ` m WHERE coalesce(m.seq, 0) > @from OR m.id COLLATE "C" > @after
 ) m WHERE coalesce(m.before, 0) < @bytes ORDER BY coalesce(m.seq, 0), m.id COLLATE "C" LIMIT @limit`
-)
 
 // SentRecords returns a page of the rows that a member has sent.
 func (s *Store) SentRecords(ctx context.Context, r persistence.SentRange, afterID string, limit, maxBytes int) ([]persistence.Record, error) {

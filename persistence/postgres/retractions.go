@@ -6,8 +6,7 @@ import (
 	"catbird/persistence"
 )
 
-const (
-	retractSQL = `
+const retractSQL = `
 UPDATE members m SET catbird_retracted_at = now() FROM conversations c
 WHERE c.id = @convo AND m.convo_id = @convo AND NOT ` + memberAsked + `
 	AND (m.left_at IS NULL OR m.left_at > now() - @afterLeaving::interval AND m.catbird_declined IS NOT TRUE AND (
@@ -17,7 +16,6 @@ WHERE c.id = @convo AND m.convo_id = @convo AND NOT ` + memberAsked + `
 		AND (m.left_at IS NULL OR g.seq <= m.catbird_left_seq)
 		AND (NOT ` + memberMuted + ` OR g.created_at <= m.catbird_muted_at OR m.member_did = ANY(@mentioned::text[]) AND ` + exceptsMentions + `)
 	LIMIT 1)`
-)
 
 // queueRetraction marks the members whose notification may show one of the messages ids. Queue it before the statement
 // that turns these messages into tombstones, because it ignores silent rows, and tombstones are silent.

@@ -6,11 +6,10 @@ import (
 	"catbird/persistence"
 )
 
-const (
-	listDecisions = `SELECT account, action, decided_at FROM catbird_decisions
+const listDecisions = `SELECT account, action, decided_at FROM catbird_decisions
 		WHERE (account, subject) > (@account, @subject) ORDER BY account, subject LIMIT @limit`
-)
 
+// selectDecisions is ListDecisions for a [Reader], whose database may be of any release.
 func selectDecisions(c *conn, after persistence.DecisionKey, limit int) (out []persistence.Decision, err error) {
 	err = c.eachRow(func(rows *sql.Rows) error {
 		var d persistence.Decision

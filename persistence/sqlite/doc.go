@@ -1,5 +1,5 @@
 // Package sqlite implements [persistence.Store] on one SQLite file, for a single node
-// without a database server.
+// without a database server. Package sqlstore has the statements that are the same on PostgreSQL.
 //
 // A lock file ensures that only one process uses the database. One connection writes,
 // and several read from snapshots of the write-ahead log. Write transactions start with

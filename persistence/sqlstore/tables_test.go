@@ -5,8 +5,12 @@ import (
 	"slices"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"catbird/persistence"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestEveryAccountTableIsExportedAndErasedOrSaysWhyNot(t *testing.T) {
 	for _, table := range accountTables {
