@@ -81,11 +81,10 @@ async function takeAway(world: World, device: Device, convo: string, work: () =>
 export function inviteRefusals(world: World, accounts: Account[]): (code: string) => boolean {
   const from = world.ledger.now()
   const isSound = (account: Account) => world.remaining.some(d => d.account === account && d.soundSince < from)
-  const hadOutage = () => world.ledger.causes.some(cause => cause.kind === 'outage')
   return code =>
     isGone(code) ||
     (code === 'NoKeyPackages' && !accounts.every(isSound)) ||
-    (code === 'IdentityUnavailable' && hadOutage())
+    (code === 'IdentityUnavailable' && world.ledger.wasDown(undefined, from))
 }
 
 export const send: Action = (world, random) => {
@@ -215,6 +214,7 @@ const configure: Action = (world, random) => {
 
 const replace: Action = (world, random) => {
   const choice = pickChat(world, random)
+  if (world.isOrdinary) return undefined // Only a broken group needs a successor.
   if (!choice || choice.group.replaced || [...choice.group.memberships.values()].some(m => !m.period)) return undefined
   return replaceGroup(world, choice.device, choice.group, choice.chat)
 }
@@ -257,7 +257,7 @@ const removeDevice: Action = (world, random) => {
   const device = random.pick(world.remaining.filter(d => d.client))
   const target = random.pick(world.remaining.filter(d => d.client && d !== device && d.account === device?.account))
   if (!device || !target) return undefined
-  const retire = random.chance(0.5) // Otherwise it was stolen.
+  const retire = random.chance(0.5) || world.isOrdinary // Otherwise it was stolen.
   target.retire()
   if (!retire) world.loseKeys('removedDevice', target)
   // This call is not queued, so temporary failures reach the app.

@@ -210,7 +210,7 @@ export class Device {
       token: () => this.#token(),
       store: this.#store(),
       identity: { ...identity, verify },
-      protection: world.protection,
+      ...(!world.isOrdinary && { protection: world.protection }),
       fetch: this.link.fetch,
     }
     try {

@@ -13,7 +13,7 @@ import { World } from './world.js'
 function whyAlice(lostKey: string, invitee: string, installedAt: number) {
   const world = new World(cluster, 4)
   const [alice, bob] = world.accounts
-  world.ledger.causes.push({ kind: 'deletedRecord', device: lostKey })
+  world.ledger.causes.push({ kind: 'deletedRecord', device: lostKey, from: 0, to: Infinity })
   world.ledger.grants.push(
     { device: 'alice1', convo: 'chat', added: ['alice', 'carol'], at: 10 },
     { device: 'carol1', convo: 'chat', added: [invitee], at: 20 },

@@ -76,8 +76,8 @@ function whyDoubted(world: World, device: Device, chat: Conversation, did?: stri
   }
   if (grants.some(grant => isBeforeLateStart(device, grant, all))) return 'lateStart'
   const signers = [device, ...world.devices.filter(({ name }) => grants.some(grant => grant.device === name))]
-  const wasDown = ({ account }: Device) => ledger.causes.some(c => c.kind === 'outage' && c.account === account.name)
-  return signers.some(wasDown) ? 'outage' : undefined
+  const since = ledger.doubts.findLast(doubt => doubt.device === device.name && doubt.convo === chat.id)?.from ?? 0
+  return signers.some(({ account }) => ledger.wasDown(account.name, since)) ? 'outage' : undefined
 }
 
 /** A role can be granted long after the call that causes it: the next commit names the successor of the last admin. */

@@ -20,8 +20,9 @@ function* whileAbsent(world: World, random: Random, devices: Device[], steps: St
   const names = devices.map(({ name }) => name).join(', ')
   world.note(`${names}: away for a year`)
   world.count('absence')
+  let isBack = false
   for (const device of devices) {
-    world.ledger.causes.push({ kind: 'absence', device: device.name })
+    world.begin({ kind: 'absence', device: device.name }, () => isBack && device.client?.online)
     device.running = false
   }
   const close = () => Promise.all(devices.map(device => device.close()))
@@ -30,6 +31,7 @@ function* whileAbsent(world: World, random: Random, devices: Device[], steps: St
   yield* steps
   world.note(`${names}: back`)
   yield close() // A fault may have started one, and no session lasts a year.
+  isBack = true
   for (const device of devices) device.running = !device.retired
 }
 

@@ -7,42 +7,56 @@ const question = (reason: Reason, ceiling: number): Row => [ceiling, `a question
 
 /** Each excuse, with how often it may apply in an average run. A message counts once for each device. */
 const EXCUSES = {
-  expired: [8, 'a message is missing, because it has expired on the server'],
-  keysLost: [12, 'a message is missing, because the device had no keys'],
-  undecryptable: [3, 'a message is missing, because a store or the database has gone back, or a member has attacked'],
-  untrusted: [4, "a message is missing, because its sender's key was deleted"],
-  unverified: [1, "a message is missing, because its sender's PDS was down"],
-  restored: [9, 'a message is missing, because a restore has lost it'],
-  untraceable: [4, 'a message is missing without a gap, because nothing is left to tell the device of it'],
-  heldSinceUpgrade: [0.5, 'a message stays held, because its sender has left before an upgrade'],
-  heldUnconfirmed: [0.5, 'a message stays held, because its sender was unconfirmed at the end of a membership'],
-  heldAfterRemoval: [0.5, 'a message stays held, because the device has removed its sender without reading the return'],
-  lateRepetition: [4, 'a message is late, because it was repeated or sent again'],
-  lateAfterUpgrade: [0.5, "a message is late, because an upgrade has let the account's own ones pass"],
-  lateAfterWait: [4, 'a message is late, because it has waited for a lookup or an answer'],
-  lateAfterDeletion: [0.5, 'a message is late on its own device, because it was deleted first'],
-  lateAfterRemoval: [0.5, 'a message is late, because the device had removed its sender'],
-  sendFailed: [3, 'a send has ended with a question, a broken or plain group, or an unknown outcome'],
-  changeLost: [3, 'an edit, a deletion or a reaction need not last, because of a restore'],
-  editOrder: [0.5, 'devices show different edits, because those were repeated or held'],
-  otherVotes: [0.5, 'devices with all votes show different totals, because a restore has given them different entries'],
-  restore: question('restore', 5),
-  accomplice: question('accomplice', 2),
-  deletedKey: question('deletedKey', 2),
-  refusedRemoval: question('refusedRemoval', 0.3),
-  absence: question('absence', 0.5),
-  readdition: question('readdition', 0.3),
-  noBookmark: question('noBookmark', 1),
-  oldBookmark: question('oldBookmark', 0.3),
-  lateStart: question('lateStart', 0.3),
-  outage: question('outage', 1),
-  lateBookmark: question('lateBookmark', 1),
+  expired: [5.5, 'a message is missing, because it has expired on the server'],
+  keysLost: [6, 'a message is missing, because the device had no keys'],
+  unattested: [0.1, "a message is missing, because the device's PDS went down before any member could attest its key"],
+  undecryptable: [0.1, 'a message is missing, because a store or the database has gone back, or a member has attacked'],
+  untrusted: [0.5, "a message is missing, because its sender's key was deleted"],
+  unverified: [0.1, "a message is missing, because its sender's PDS was down"],
+  restored: [1.5, 'a message is missing, because a restore has lost it'],
+  untraceable: [0.15, 'a message is missing without a gap, because nothing is left to tell the device of it'],
+  heldSinceUpgrade: [0.1, 'a message stays held, because its sender has left before an upgrade'],
+  heldUnconfirmed: [0.1, 'a message stays held, because its sender was unconfirmed at the end of a membership'],
+  heldAfterRemoval: [0.1, 'a message stays held, because the device has removed its sender without reading the return'],
+  lateRepetition: [1.1, 'a message is late, because it was repeated or sent again'],
+  lateAfterUpgrade: [0.15, "a message is late, because an upgrade has let the account's own ones pass"],
+  lateAfterWait: [1, 'a message is late, because it has waited for a lookup or an answer'],
+  lateAfterDeletion: [0.1, 'a message is late on its own device, because it was deleted first'],
+  lateAfterRemoval: [0.1, 'a message is late, because the device had removed its sender'],
+  sendFailed: [1.5, 'a send has ended with a question, a broken or plain group, or an unknown outcome'],
+  changeLost: [2, 'an edit, a deletion or a reaction need not last, because of a restore'],
+  editOrder: [0.1, 'devices show different edits, because those were repeated or held'],
+  otherVotes: [0.1, 'devices with all votes show different totals, because a restore has given them different entries'],
+  restore: question('restore', 0.8),
+  accomplice: question('accomplice', 0.15),
+  deletedKey: question('deletedKey', 0.3),
+  refusedRemoval: question('refusedRemoval', 0.1),
+  absence: question('absence', 0.2),
+  readdition: question('readdition', 0.1),
+  noBookmark: question('noBookmark', 0.2),
+  oldBookmark: question('oldBookmark', 0.1),
+  lateStart: question('lateStart', 0.1),
+  outage: question('outage', 0.1),
+  lateBookmark: question('lateBookmark', 0.3),
 } satisfies Record<string, Row>
 
 /** One fault can cause many excuses in a run. So that a few runs do not fail by chance, they get the ceilings of more. */
 const SPARE_RUNS = 10
 
 export type Excuse = keyof typeof EXCUSES
+
+/**
+ * The only excuses of an ordinary month. A message may come late, and send() may end with a question. Only a device whose
+ * key nobody can confirm may miss one, because the server could have made that device up.
+ */
+export const OF_A_MONTH: Excuse[] = [
+  'lateRepetition',
+  'lateAfterWait',
+  'lateAfterDeletion',
+  'lateAfterRemoval',
+  'sendFailed',
+  'unattested',
+]
 
 export const isExcuse = (name: string): name is Excuse => name in EXCUSES
 
@@ -51,11 +65,18 @@ export class Excuses {
   readonly #kept = new Map<string, Excuse>()
   readonly #round = new Map<string, Excuse>()
 
+  /** Without `allowed`, every excuse counts. */
+  constructor(private readonly allowed?: Excuse[]) {}
+
+  allows(name: Excuse): boolean {
+    return this.allowed?.includes(name) ?? true
+  }
+
   /** Reports whether one of the excuses applies to `subject`, and counts the first that does. */
   any(subject: string, excuses: Partial<Record<Excuse, boolean>>): boolean {
     const name = Object.keys(excuses)
       .filter(isExcuse)
-      .find(name => excuses[name])
+      .find(name => excuses[name] && this.allows(name))
     if (name) this.#round.set(`${name} ${subject}`, name)
     return name !== undefined
   }

@@ -6,7 +6,7 @@ import type { Random } from './random.js'
 import type { World } from './world.js'
 
 export type End = () => unknown
-type Fault = (world: World, device: Device, random: Random) => End | void | Promise<End | void>
+export type Fault = (world: World, device: Device, random: Random) => End | void | Promise<End | void>
 
 const DAY_MS = 86_400_000
 const CIPHER_SUITE = 'MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519'
@@ -18,11 +18,16 @@ function set<T, K extends keyof T>(target: T, key: K, during: T[K], after: T[K])
 }
 
 function outage(state: 'unreachable' | 'deactivated'): Fault {
-  return (world, device) => {
-    world.ledger.causes.push({ kind: 'outage', account: device.account.name })
-    for (const sibling of world.devicesOf(device.account)) sibling.impair()
-    return set(device.account, 'pds', state, 'up')
+  return (world, { account }) => {
+    world.beginOutage(account, state)
+    return () => (account.pds = 'up')
   }
+}
+
+/** Returns a check whether the device's app has been started again since this call, and is online. */
+export function restartOf(device: Device): () => boolean {
+  const { client } = device
+  return () => device.client !== client && device.client?.online === true
 }
 
 /** Takes a backup, and restores it when the fault ends. */
@@ -52,7 +57,8 @@ const restoreStore: Fault = (world, device) => {
   const copiedAt = world.ledger.now()
   return () => {
     device.impair()
-    world.ledger.causes.push({ kind: 'rollback', device: device.name, at: world.ledger.now() })
+    // The copy cannot open a welcome that the device has used since, so even older messages can be lost.
+    world.begin({ kind: 'rollback', device: device.name, at: world.ledger.now() }, restartOf(device), 0)
     for (const membership of world.memberships) membership.rolledBack(device, copiedAt)
     device.rollBack(copy)
   }
@@ -73,11 +79,15 @@ const badKeyPackages: Fault = async (world, device) => {
   if (!device.client) return // It may not be registered.
   const engine = await tsMls()
   const { message } = await engine.createKeyPackage(await engine.createSigner(did, device.deviceId))
-  world.ledger.causes.push({ kind: 'badKeyPackages', device: device.name })
+  let isRepaired = () => false
+  world.begin({ kind: 'badKeyPackages', device: device.name }, () => isRepaired())
   device.impair()
   const bad = { keyPackage: toBase64(message), cipherSuite: CIPHER_SUITE, lastResort: true }
   await cluster.call(did, 'publishKeyPackages', { deviceId: device.deviceId, replace: true, keyPackages: [bad] })
-  return () => void device.close() // A client repairs its key packages and its record when it opens.
+  return () => {
+    isRepaired = restartOf(device)
+    void device.close() // A client repairs its key packages and its record when it opens.
+  }
 }
 
 export const faults: Record<string, Fault> = {

@@ -18,7 +18,7 @@ export interface Renaming extends Span {
 }
 
 const FIRST: Record<Field, string> = { name: 'Climbing', description: '', picture: '' }
-const MAX_INSTALLATIONS = 12
+export const MAX_INSTALLATIONS = 12
 
 export const hasHappened = (world: World, ...kinds: Cause['kind'][]) =>
   world.ledger.causes.some(({ kind }) => kinds.includes(kind))
@@ -52,7 +52,7 @@ const takeOffer: Action = (world, random) => {
   return offer && sendAgain(world, offer.device, offer.chat)
 }
 
-function install(world: World, { account }: Device): Device {
+export function install(world: World, { account }: Device): Device {
   const device = world.install(account)
   world.ledger.causes.push({ kind: 'newDevice', device: device.name })
   return device

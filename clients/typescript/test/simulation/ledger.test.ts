@@ -1,7 +1,7 @@
 // tier: more
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { reviewExcuses, type Excuse } from './excuses.js'
+import { Excuses, OF_A_MONTH, reviewExcuses, type Excuse } from './excuses.js'
 import { Ledger, type Cause, type Gap, type View } from './ledger.js'
 
 /** Alice sends a, b and c at seq 1, 2 and 3. Returns the problems if Bob shows `texts`. */
@@ -10,8 +10,8 @@ function check(
   gaps: Gap[] = [],
   causes: Cause[] = [],
   edit?: (ledger: Ledger, bob: View) => void,
+  ledger = new Ledger(),
 ): string {
-  const ledger = new Ledger()
   const convo = 'chat'
   ledger.causes.push(...causes)
   for (const account of ['alice', 'bob'])
@@ -29,6 +29,7 @@ function check(
   return ledger.check([view('alice', 'abc', []), bob]).join('\n')
 }
 
+const ALWAYS = { from: 0, to: Infinity }
 const gap = (reason: string, fromSeq: number, toSeq: number) => [{ reason, fromSeq, toSeq }]
 const expiry = (upToSeq: number): Cause[] => [{ kind: 'expiry', convo: 'chat', upToSeq }]
 
@@ -38,7 +39,7 @@ describe('the ledger of the simulation', () => {
     assert.match(check('ac'), /^bob in chat: lacks b/)
     assert.match(check('abbc'), /shows b twice/)
     assert.match(check('acb'), /shows b out of order/)
-    assert.match(check('acb', [], [{ kind: 'outage', account: 'alice' }]), /shows b out of order/)
+    assert.match(check('acb', [], [{ kind: 'outage', account: 'alice', ...ALWAYS }]), /shows b out of order/)
     assert.match(check('abcx'), /shows x, which nobody sent/)
   })
 
@@ -47,7 +48,7 @@ describe('the ledger of the simulation', () => {
       Object.assign(l.sent.get('b') ?? {}, { device: 'laptop', readers: [{ device: 'bob', account: 'bob', at: 40 }] })
       l.failedLookups.push({ device, account, from, to })
     }
-    const outage: Cause[] = [{ kind: 'outage', account: 'alice' }]
+    const outage: Cause[] = [{ kind: 'outage', account: 'alice', ...ALWAYS }]
     assert.equal(check('acb', [], outage, failed('bob', 'alice', 15, 35)), '')
     const [early, late] = [failed('bob', 'alice', 5, 15), failed('bob', 'alice', 45, 55)]
     for (const other of [early, late, failed('carol', 'alice', 15, 35), failed('bob', 'carol', 15, 35)])
@@ -145,12 +146,45 @@ describe('the ledger of the simulation', () => {
     )
   })
 
+  test('lets any other fault explain lost keys only from its start until the device reads a later message', () => {
+    const lost = gap('keysLost', 2, 2)
+    for (const kind of ['outage', 'absence', 'badKeyPackages', 'deletedRecord', 'rollback'] as const) {
+      const during = (from: number, to: number) => [{ kind, device: 'bob', account: 'bob', at: from, from, to }]
+      assert.equal(check('ac', lost, during(12, 15)), '')
+      assert.match(check('ac', lost, during(1, 5)), /nothing explains the gap/)
+      assert.match(check('ac', lost, during(25, 35)), /lacks b/)
+    }
+  })
+
+  test("lets a sender's fault explain no message that was sent after it", () => {
+    const faults = { untrusted: 'deletedRecord', unverified: 'outage', undecryptable: 'rollback' } as const
+    for (const [reason, kind] of Object.entries(faults)) {
+      const until = (to: number) => [{ kind, device: 'alice', account: 'alice', at: 1, from: 1, to }]
+      assert.equal(check('ac', gap(reason, 2, 2), until(25)), '')
+      assert.match(check('ac', gap(reason, 2, 2), until(15)), /lacks b/)
+    }
+  })
+
+  test('lets a device miss a message of an ordinary month only if nobody has attested its key', () => {
+    const inMonth = (texts: string, gaps: Gap[], causes: Cause[]) =>
+      check(texts, gaps, causes, undefined, new Ledger(new Excuses(OF_A_MONTH)))
+    const outage: Cause[] = [{ kind: 'outage', account: 'bob', ...ALWAYS }]
+    assert.equal(check('ac', gap('keysLost', 2, 2), outage), '')
+    assert.match(inMonth('ac', gap('keysLost', 2, 2), outage), /lacks b/)
+    assert.equal(inMonth('bc', gap('keysLost', 1, 1), outage), '')
+    assert.match(inMonth('bc', gap('keysLost', 1, 1), []), /lacks a/)
+    assert.match(inMonth('bc', gap('expired', 1, 1), expiry(1)), /lacks a/)
+  })
+
   test('lets a gap excuse only the messages that it and its cause cover', () => {
     assert.equal(check('c', gap('expired', 1, 2), expiry(2)), '')
     assert.match(check('c', [], expiry(2)), /lacks a/)
     assert.match(check('c', gap('expired', 1, 1), expiry(2)), /^bob in chat: lacks b/)
     assert.match(check('c', gap('expired', 1, 2), expiry(1)), /^bob in chat: lacks b/)
-    assert.match(check('ac', gap('untrusted', 2, 2), [{ kind: 'deletedRecord', device: 'carol' }]), /lacks b/)
+    assert.match(
+      check('ac', gap('untrusted', 2, 2), [{ kind: 'deletedRecord', device: 'carol', ...ALWAYS }]),
+      /lacks b/,
+    )
     const restore: Cause[] = [{ kind: 'restore', from: 25, to: 35 }]
     assert.equal(check('ab', gap('restored', 3, 3), restore), '')
     assert.match(check('a', gap('restored', 2, 3), restore), /^bob in chat: lacks b[^\n]*$/)
@@ -164,11 +198,26 @@ describe('the ledger of the simulation', () => {
     assert.match(check('bca', [], restore, archived('a')), /shows a out of order/)
   })
 
+  test('lets a lost message come late only if a second restore came between it and the one that was read first', () => {
+    const restores: Cause[] = [
+      { kind: 'restore', from: 15, to: 25 },
+      { kind: 'restore', from: 27, to: 50 },
+    ]
+    const read = (c: number, b: number) => (l: Ledger) => {
+      for (const [text, at] of Object.entries({ b, c }))
+        Object.assign(l.sent.get(text) ?? {}, { readers: [{ device: 'bob', account: 'bob', at }] })
+    }
+    assert.equal(check('acb', gap('restored', 2, 2), restores, read(40, 60)), '')
+    for (const other of [read(40, 45), read(55, 60)])
+      assert.match(check('acb', gap('restored', 2, 2), restores, other), /shows b out of order/)
+    assert.match(check('acb', [], restores, read(40, 60)), /shows b out of order/)
+  })
+
   test('rejects a withheld message, whatever has happened', () => {
     const causes: Cause[] = [
       ...expiry(3),
       { kind: 'restore', from: 0, to: 100 },
-      { kind: 'rollback', device: 'bob', at: 1 },
+      { kind: 'rollback', device: 'bob', at: 1, ...ALWAYS },
     ]
     assert.match(check('abc', gap('withheld', 2, 2), causes), /nothing explains the gap/)
   })
@@ -183,7 +232,7 @@ describe('the ledger of the simulation', () => {
   })
 
   test('lets a member go without a message only if the sender was told', () => {
-    const outage: Cause[] = [{ kind: 'outage', account: 'bob' }]
+    const outage: Cause[] = [{ kind: 'outage', account: 'bob', ...ALWAYS }]
     const told = (missedBy: string[], deviceless?: string[]) => (l: Ledger) =>
       Object.assign(l.sent.get('b')!, { missedBy, deviceless })
     assert.equal(check('ac', gap('keysLost', 2, 2), outage, told(['bob'])), '')

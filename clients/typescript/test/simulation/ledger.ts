@@ -4,7 +4,7 @@
 import type { Attachment } from '@catbird/client'
 import { Excuses } from './excuses.js'
 import type { Draft } from './posts.js'
-import { mayFollowDeletion, mayFollowOwn, mayFollowRemoval, whyHeld } from './limits.js'
+import { mayFollowDeletion, mayFollowOwn, mayFollowRemoval, mayFollowSecondRestore, whyHeld } from './limits.js'
 
 export type Gap = { reason: string; fromSeq: number; toSeq: number; position?: number }
 export type Span = { from: number; to: number }
@@ -67,13 +67,19 @@ export interface Grant {
   at: number
 }
 
+/** A fault that lasts until its effects must have ended. */
+export type Lasting = Span &
+  (
+    | { kind: 'rollback'; device: string; at: number }
+    | { kind: 'absence' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
+    | { kind: 'outage'; account: string }
+  )
+
 export type Cause =
+  | Lasting
   | { kind: 'expiry'; convo: string; upToSeq: number }
   | ({ kind: 'restore' } & Span) // from the start of the backup to the end of the restore
-  | { kind: 'rollback'; device: string; at: number }
-  | { kind: 'absence' | 'newDevice' | 'badKeyPackages' | 'deletedRecord' | 'removedDevice'; device: string }
-  | { kind: 'fullStore'; device: string }
-  | { kind: 'outage'; account: string }
+  | { kind: 'newDevice' | 'fullStore'; device: string }
   | { kind: 'replace' | 'erasedFounder'; convo: string }
   | { kind: 'unfinishedDeletion'; convo: string; device: string }
   | { kind: 'attack'; convo: string; name: string; at: number }
@@ -127,8 +133,9 @@ export class Ledger {
   readonly breakable = new Set<string>()
   /** When a device has first shown each conversation as protected. */
   readonly protectedAt = new Map<string, number>()
-  readonly excuses = new Excuses()
   #time = 0
+
+  constructor(readonly excuses = new Excuses()) {}
 
   now(): number {
     return ++this.#time
@@ -145,9 +152,18 @@ export class Ledger {
     return problems
   }
 
-  /** Reports whether the key of the device, or without one of any device, was deleted instead of retired. */
-  hasLostKey(device?: string): boolean {
-    return this.#befell('removedDevice', device) || this.#befell('deletedRecord', device)
+  /**
+   * Reports whether the key of the device, or without one of any device, was deleted instead of retired. A key that was
+   * published again before the time `since` does not count.
+   */
+  hasLostKey(device?: string, since = 0): boolean {
+    return this.#causes('removedDevice', 'deletedRecord').some(c => c.device === (device ?? c.device) && c.to > since)
+  }
+
+  /** Reports whether the PDS of the account, or without one of any account, was down or seemed so after `since`. */
+  wasDown(account: string | undefined, since: number): boolean {
+    const spans = [...this.#causes('outage'), ...this.failedLookups]
+    return spans.some(span => span.account === (account ?? span.account) && span.to > since)
   }
 
   /** An account that is deleted takes the records of its keys with it. */
@@ -179,8 +195,8 @@ export class Ledger {
       ConvoReplaced: this.#causes('replace').some(c => c.convo === m.convo),
       UnconfirmedMembers: !m.fresh && this.wasInDoubt(m),
       // A restore can undo an upgrade. Devices that have seen it send nothing until the creator has repeated it.
-      NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').length > 0,
-      GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo),
+      NotProtected: !m.fresh && this.breakable.has(m.convo) && this.#causes('restore').some(c => c.from < m.to),
+      GroupBroken: this.breakable.has(m.convo) && this.#wasAttacked(m.convo, m.to),
     }
     const acceptable: Record<string, boolean> = {
       ...refusals,
@@ -189,7 +205,7 @@ export class Ledger {
       StoreFull: m.draft?.files !== undefined && this.#befell('fullStore', m.device),
       OutcomeUnknown:
         this.#causes('expiry').some(c => c.convo === m.convo) ||
-        this.#befell('rollback', m.device) ||
+        this.#mayBeForgotten(m) ||
         (this.#isLost(m) && Object.values(refusals).includes(true)),
     }
     return acceptable[m.outcome] ? [] : [`${m.device} in ${m.convo}: the outcome of ${m.text} is ${m.outcome}`]
@@ -219,10 +235,13 @@ export class Ledger {
       else if (seen.has(text)) yield `shows ${text} twice`
       else {
         const tab = m.inBackground ? `${m.device}, background` : m.device
-        const late = m.from < (latest.get(tab)?.from ?? 0)
+        const newest = latest.get(tab) ?? m
+        const late = m.from < newest.from
         const overtakers = ordered.flatMap(other => (other.seq >= seq ? [other.m] : []))
         const isRepeated = () =>
-          this.excuses.any(`${text} ${view.device}`, { lateRepetition: this.#isSecondChance(m, view) })
+          this.excuses.any(`${text} ${view.device}`, {
+            lateRepetition: this.#isSecondChance(m, view) || mayFollowSecondRestore(this, m, newest, view),
+          })
         if ((late && !isRepeated()) || !this.#mayFollow(m, overtakers, view)) yield `shows ${text} out of order`
         if (this.wasOutside(m, view.account)) yield `shows ${text}, sent while it was no member`
         if (this.#wasRefused(m)) yield `shows ${text}, which was rejected with ${m.outcome}`
@@ -268,7 +287,12 @@ export class Ledger {
   // A store that goes back in time may send a message again, with another outcome.
   #wasRefused(m: Sent): boolean {
     const mayAppear = ['resolved', 'pending', 'abandoned', 'OutcomeUnknown'].includes(m.outcome)
-    return !mayAppear && !this.#befell('rollback', m.device)
+    return !mayAppear && !this.#mayBeForgotten(m)
+  }
+
+  /** Reports whether the sender's store has gone back, and had not recovered when the message was written. */
+  #mayBeForgotten({ device, from }: Sent): boolean {
+    return this.#causes('rollback').some(c => c.device === device && c.to > from)
   }
 
   *#checkGaps(view: View): Generator<string> {
@@ -288,6 +312,7 @@ export class Ledger {
       const subject = `${m.text} ${view.device}`
       const isExcused = () =>
         view.gaps.some(gap => this.excuses.any(subject, { [gap.reason]: this.#covers(gap, m, view) })) ||
+        view.gaps.some(gap => this.excuses.any(subject, { unattested: this.#isUnattested(gap, m, view) })) ||
         this.excuses.any(subject, { untraceable: this.#isUntraceable(m, view, views) })
       const missing = m.fresh ? view.member : this.#isOwed(m, view) && !isExcused()
       if (missing && held > 0 && this.excuses.any(subject, whyHeld(this, m, view))) held--
@@ -317,8 +342,8 @@ export class Ledger {
     return this.accepted.some(a => a.account === account && a.convo === convo && invitedAt < a.at && a.at < end)
   }
 
-  #wasAttacked(convo: string): boolean {
-    return this.#causes('attack').some(c => c.convo === convo)
+  #wasAttacked(convo: string, before = Infinity): boolean {
+    return this.#causes('attack').some(c => c.convo === convo && c.at < before)
   }
 
   /** Reports whether nothing is left from which the device could learn of the message. */
@@ -329,6 +354,19 @@ export class Ledger {
     const senderForgot = this.#causes('rollback').some(c => c.device === m.device && c.at > m.from)
     const replaced = this.#causes('replace').some(c => c.convo === m.convo)
     return !view.member || !senderRemains || senderForgot || replaced
+  }
+
+  /** A message that the device has read attests its key, if the sender is still there and can be looked up. */
+  #isUnattested(gap: Gap, m: Sent, view: View): boolean {
+    const attests = (earlier?: Sent) =>
+      earlier !== undefined &&
+      !earlier.withdrawn &&
+      [earlier.account, m.account].every(account => (this.#periodOf(m, account)?.from ?? Infinity) < earlier.from) &&
+      !this.#causes('outage').some(outage => outage.account === earlier.account && overlaps(outage, m))
+    const read = view.messages.filter(({ seq }) => seq < gap.fromSeq)
+    return (
+      gap.reason === 'keysLost' && this.#covers(gap, m, view) && !read.some(({ text }) => attests(this.sent.get(text)))
+    )
   }
 
   #covers(gap: Gap, m: Sent, view: View): boolean {
@@ -343,30 +381,32 @@ export class Ledger {
 
   /** Reports whether the run explains the gap, and if `sender` is given, for a message of that device. */
   #hasCause(gap: Gap, view: View, sender?: Sent): boolean {
-    const restored = this.#causes('restore').some(
-      restore => restore.from <= (sender?.to ?? Infinity) && this.#precedesRecovery(gap, view, restore),
-    )
-    const outage = (account?: string) => this.#causes('outage').some(c => !account || c.account === account)
+    const explains = (cause: Span) => cause.from <= (sender?.to ?? Infinity) && this.#precedesRecovery(gap, view, cause)
+    const ofDevice = (cause: Span & { device: string }) => cause.device === view.device && explains(cause)
+    const restored = this.#causes('restore').some(explains)
     // A hostile member can take a device's keys. Only its own messages can be untrusted.
     const byAttack = ['keysLost', 'undecryptable', ...(sender ? [] : ['untrusted'])].includes(gap.reason)
-    if (byAttack && this.#wasAttacked(view.convo)) return true
+    if (byAttack && this.#wasAttacked(view.convo, sender?.to)) return true
     switch (gap.reason) {
       case 'expired':
         return this.#causes('expiry').some(c => c.convo === view.convo && c.upToSeq >= gap.fromSeq)
       case 'keysLost':
         return (
           restored ||
-          (outage(view.account) && (!sender || this.#wasLeftOut(sender, view))) ||
-          (['rollback', 'badKeyPackages', 'deletedRecord', 'absence'] as const).some(kind =>
-            this.#befell(kind, view.device),
-          )
+          (this.#causes('outage').some(c => c.account === view.account && explains(c)) &&
+            (!sender || this.#wasLeftOut(sender, view))) ||
+          this.#causes('rollback', 'badKeyPackages', 'deletedRecord', 'absence').some(ofDevice)
         )
       case 'undecryptable':
-        return restored || this.#befell('rollback', view.device) || this.#befell('rollback', sender?.device)
+        return (
+          restored ||
+          this.#causes('rollback').some(ofDevice) ||
+          (sender ? this.#mayBeForgotten(sender) : this.#befell('rollback'))
+        )
       case 'untrusted':
-        return this.hasLostKey(sender?.device) || (!sender && this.hasErasedFounder(view.convo))
+        return this.hasLostKey(sender?.device, sender?.from) || (!sender && this.hasErasedFounder(view.convo))
       case 'unverified':
-        return outage(sender?.account)
+        return this.wasDown(sender?.account, sender?.from ?? 0)
       case 'withheld':
         return !sender && this.#causes('unfinishedDeletion').some(c => c.convo === view.convo && this.#isUnprovable(c))
       default:
@@ -374,11 +414,11 @@ export class Ledger {
     }
   }
 
-  /** A restore can cost an existing device its keys. It has them again once it reads something that was sent later. */
-  #precedesRecovery(gap: Gap, { installedAt, messages }: View, restore: Span): boolean {
-    const isProof = (m?: Sent) => m !== undefined && m.from > restore.to && !this.#isLost(m)
+  /** A fault can cost an existing device its keys. It has them again once it reads something that was sent afterwards. */
+  #precedesRecovery(gap: Gap, { installedAt, messages }: View, fault: Span): boolean {
+    const isProof = (m?: Sent) => m !== undefined && m.from > fault.to && !this.#isLost(m)
     return (
-      installedAt < restore.to && !messages.some(({ text, seq }) => seq < gap.fromSeq && isProof(this.sent.get(text)))
+      installedAt < fault.to && !messages.some(({ text, seq }) => seq < gap.fromSeq && isProof(this.sent.get(text)))
     )
   }
 
@@ -405,8 +445,8 @@ export class Ledger {
     return this.periods.find(p => p.convo === m.convo && p.account === account && p.from < m.from && m.to <= p.to)
   }
 
-  #causes<K extends Cause['kind']>(kind: K) {
-    return this.causes.filter((cause): cause is Cause & { kind: K } => cause.kind === kind)
+  #causes<K extends Cause['kind']>(...kinds: K[]) {
+    return this.causes.filter((cause): cause is Cause & { kind: K } => kinds.some(kind => kind === cause.kind))
   }
 
   /** Reports whether this happened to the device, or to any device if none is given. */

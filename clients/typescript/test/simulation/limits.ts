@@ -1,6 +1,6 @@
 // The rare combinations of docs/typescript.md in which a message appears late, or stays held.
 // The limits of the proof of membership are in docs/security.md.
-import type { Ledger, Sent, View } from './ledger.js'
+import type { Ledger, Sent, Span, View } from './ledger.js'
 
 /** Returns when the conversation became protected, if it was plain when the message was sent. */
 function upgradeAfter({ breakable, protectedAt }: Ledger, { convo, from }: Sent): number | undefined {
@@ -18,6 +18,16 @@ export function mayFollowOwn(ledger: Ledger, m: Sent, overtaker: Sent, { device,
 /** A device cannot recognize its message in a tombstone. It learns the position when it repeats the send. */
 export function mayFollowDeletion(m: Sent, { device }: View): boolean {
   return m.device === device && (m.deletedAt ?? Infinity) < m.to
+}
+
+/** A second restore has lost what kept `m` from being repeated after the first, and `overtaker`, which was already read. */
+export function mayFollowSecondRestore({ causes }: Ledger, m: Sent, overtaker: Sent, { device, gaps }: View): boolean {
+  const readAt = ({ readers }: Sent) => readers?.find(reader => reader.device === device)?.at ?? NaN
+  const restores = causes.filter(cause => cause.kind === 'restore')
+  const first = restores.find(({ from, to }) => from <= m.to && m.from <= to)
+  const isSecond = ({ from, to }: Span) =>
+    from > (first?.to ?? Infinity) && from < overtaker.to && readAt(overtaker) < to && to < readAt(m)
+  return gaps.some(gap => gap.reason === 'restored') && restores.some(isSecond)
 }
 
 /** Reports whether the device has read, before the time `to`, something that was sent after the time `from`. */

@@ -1,4 +1,4 @@
-// Runs many seeds of the simulation: 1 to 200, or those in SEED, such as 7 or 1-20,35.
+// Runs many seeds of the simulation: 1 to 200 and 40 ordinary months, or those in SEED, such as 7 or 1-20,35.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
@@ -7,6 +7,7 @@ import { releasedUrl } from '../support/released.js'
 import { reviewExcuses } from './excuses.js'
 import { simulate } from './run.js'
 import { countEach, summarize, type Tally } from './tally.js'
+import { FIRST_MONTH } from './world.js'
 
 const STEPS = 30
 const MAX_PROCESSES = 4
@@ -27,8 +28,9 @@ async function runHere(seeds: number[]): Promise<boolean> {
   for (const seed of seeds) {
     try {
       const { ledger, views, kind, attacks, imports, tally } = await simulate(cluster, seed, STEPS)
-      tallies.push(tally)
-      process.send?.(tally)
+      // A month has few excuses, and would only raise the ceilings of the other runs.
+      if (seed < FIRST_MONTH) tallies.push(tally)
+      if (seed < FIRST_MONTH) process.send?.(tally)
       const reasons = new Set(views.flatMap(view => view.gaps.map(gap => gap.reason)))
       const shown = views.reduce((sum, view) => sum + view.messages.length, 0)
       console.log(
@@ -56,7 +58,7 @@ async function runInChildren(seeds: number[], count: number): Promise<boolean> {
   return (await Promise.all(exits)).every(([code]) => code === 0)
 }
 
-const seeds = parseSeeds(process.env.SEED || '1-200')
+const seeds = parseSeeds(process.env.SEED || '1-200,1001-1040')
 releasedUrl() // A build during a run would stop all devices.
 const processes = process.send ? 1 : Math.min(seeds.length, availableParallelism(), MAX_PROCESSES)
 process.exitCode = (await (processes > 1 ? runInChildren(seeds, processes) : runHere(seeds))) ? 0 : 1

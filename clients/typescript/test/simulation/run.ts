@@ -6,18 +6,19 @@ import { archivedTexts, archiveProblems, importedTexts, moveHistory } from './ar
 import { copyActions, copyProblems } from './copies.js'
 import { doubts } from './doubts.js'
 import { endConversations, recallCreators } from './endings.js'
-import { faults, type End } from './faults.js'
+import { faults as allFaults, type End } from './faults.js'
 import { fileProblems } from './files.js'
 import type { Hostile } from './hostile.js'
 import { lackProblems } from './lacks.js'
 import type { View } from './ledger.js'
+import { DAY_MS, everydayFaults, everydayStories } from './month.js'
 import { pinActions, pinProblems } from './pins.js'
 import { ask, isPoll, pollActions, pollProblems } from './polls.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
 import { addLatecomer, shareActions } from './shares.js'
 import type { Steps } from './steps.js'
-import { stories } from './stories.js'
+import { stories as allStories } from './stories.js'
 import { reasonsIn } from './tally.js'
 import { timelineProblems } from './timelines.js'
 import { withdrawalProblems } from './withdrawals.js'
@@ -52,7 +53,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
     return {
       ledger: world.ledger,
       views,
-      kind: world.kind,
+      kind: world.isOrdinary ? 'an ordinary month' : world.kind,
       attacks: world.hostile?.successes,
       imports,
       tally: world.tally,
@@ -79,7 +80,8 @@ async function populate(world: World): Promise<void> {
 async function play(world: World, steps: number, untold: string[]): Promise<void> {
   // Each run has only some kinds of faults. With all of them, almost any gap would have a cause.
   const choose = world.random('faults')
-  const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35))
+  const [faults, stories] = world.isOrdinary ? [everydayFaults, everydayStories] : [allFaults, allStories]
+  const kinds = FAULTS ?? Object.keys(faults).filter(() => choose.chance(0.35) || world.isOrdinary)
   for (const kind of kinds) if (!(kind in faults)) throw new Error(`unknown fault ${kind}`)
   const plots = STORIES ?? Object.keys(stories).filter(plot => !untold.includes(plot) && choose.chance(0.7))
   for (const plot of plots) if (!(plot in stories)) throw new Error(`unknown story ${plot}`)
@@ -96,6 +98,7 @@ async function play(world: World, steps: number, untold: string[]): Promise<void
   for (let step = 0; step < steps; step++) {
     const random = world.random(`step ${step}`)
     world.step = step
+    for (const { clock } of world.isOrdinary ? world.devices : []) clock.offsetMs += DAY_MS
     if (world.kind === 'upgraded' && step === Math.floor(steps / 3)) turnOnProtection(world)
     const attack = world.hostile && random.chance(0.5) ? world.hostile.attack() : undefined
     const kind = random.chance(0.45) && random.pick(kinds)

@@ -11,7 +11,7 @@ import { frozenTab } from './tabs.js'
 import { withdrawalStories } from './withdrawals.js'
 import type { Group, World } from './world.js'
 
-type Story = (world: World, random: Random) => Steps
+export type Story = (world: World, random: Random) => Steps
 
 const MAX_INSTALLATIONS = 12
 
@@ -80,10 +80,8 @@ function* deactivation(world: World, random: Random): Steps {
   const devices = world.devicesOf(account)
   world.note(`${account.name} is deactivated`)
   world.count('deactivation')
-  world.ledger.causes.push({ kind: 'outage', account: account.name })
-  account.pds = 'deactivated'
+  world.beginOutage(account, 'deactivated')
   for (const device of devices) {
-    device.impair()
     device.running = false
     void device.close()
   }

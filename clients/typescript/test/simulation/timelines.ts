@@ -62,9 +62,9 @@ const hasMissedNothing = (world: World, device: Device, sent: Sent) =>
     .filter(({ id }) => world.consent.lineage(id).includes(sent.convo))
     .every(({ id }) => device.gaps(id).every(gap => gap.reason === 'newDevice'))
 
-/** After a restore, a change lasts only if its device could repeat it. */
+/** After a restore, a change of an earlier message lasts only if its device could repeat it. */
 export function isLasting(world: World, { by, target }: Amendment): boolean {
-  if (!world.wasRestored) return true
+  if (!world.ledger.causes.some(cause => cause.kind === 'restore' && cause.to > target.from)) return true
   const forgot = world.ledger.causes.some(cause => cause.kind === 'rollback' && cause.device === by.name)
   return !by.retired && !forgot && isMemberSince(world, by, target) && !world.groups.get(target.convo)?.replaced
 }
@@ -81,7 +81,7 @@ function mayDifferInOrder(world: World, amendments: Amendment[]): boolean {
   const reordered =
     causes.some(({ kind }) => kind === 'restore' || kind === 'rollback') ||
     edits.some(({ target }) => failedLookups.some(({ account, to }) => account === target.account && to > target.from))
-  return reordered && new Set(edits.map(a => a.by)).size > 1
+  return reordered && world.ledger.excuses.allows('editOrder') && new Set(edits.map(a => a.by)).size > 1
 }
 
 function* compare(world: World, sent: Sent, views: Shown[], amendments: Amendment[]): Generator<string> {

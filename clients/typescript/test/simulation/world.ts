@@ -5,11 +5,12 @@ import { inRealTime } from './clock.js'
 import { Consent } from './consent.js'
 import type { Copied } from './copies.js'
 import { codeOf, Device, INTERRUPTED } from './device.js'
+import { Excuses, OF_A_MONTH } from './excuses.js'
 import { Files } from './files.js'
 import type { Guest } from './guest.js'
 import { Hostile } from './hostile.js'
 import type { Missed, Renaming } from './lacks.js'
-import { Ledger } from './ledger.js'
+import { Ledger, type Lasting } from './ledger.js'
 import { Membership } from './membership.js'
 import type { Pinning } from './pins.js'
 import type { Asked } from './polls.js'
@@ -21,6 +22,13 @@ import { Withdrawals } from './withdrawals.js'
 /** `upgraded` starts like `plain`, and the apps turn protection on during the run. */
 const KINDS = ['protected', 'plain', 'upgraded', 'protected'] as const
 
+/** The seeds from this one on are ordinary months. */
+export const FIRST_MONTH = 1001
+/** How long, in real time, the requests and the cached results of a fault can outlast it. */
+const AFTERMATH_MS = 5000
+
+type Without<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never
+
 export interface Group {
   id: string
   memberships: Map<Account, Membership>
@@ -30,7 +38,9 @@ export interface Group {
 
 /** The accounts, devices and conversations of one run. */
 export class World {
-  readonly ledger = new Ledger()
+  readonly ledger: Ledger
+  /** Whether the run is an ordinary month. */
+  readonly isOrdinary: boolean
   /** Dave has no device at first. */
   readonly accounts = ['alice', 'bob', 'carol', 'dave'].map(name => new Account(name))
   readonly kind: (typeof KINDS)[number]
@@ -75,15 +85,18 @@ export class World {
   /** The number of successful requests of all devices. */
   responses = 0
   readonly #started = Date.now()
+  readonly #lasting = new Set<{ cause: Lasting; isOver: () => unknown; overSince?: number }>()
 
   constructor(
     readonly cluster: Cluster,
     readonly seed: number,
   ) {
-    this.kind = KINDS[seed % KINDS.length]!
+    this.isOrdinary = seed >= FIRST_MONTH
+    this.ledger = new Ledger(new Excuses(this.isOrdinary ? OF_A_MONTH : undefined))
+    this.kind = this.isOrdinary ? 'protected' : KINDS[seed % KINDS.length]!
     this.protection = this.kind === 'protected' ? 'required' : 'off'
-    this.mayShare = this.kind !== 'plain' && seed % 8 < 4
-    if (seed % 5 === 0 || process.env.ATTACKS) this.hostile = new Hostile(this)
+    this.mayShare = !this.isOrdinary && this.kind !== 'plain' && seed % 8 < 4
+    if ((seed % 5 === 0 && !this.isOrdinary) || process.env.ATTACKS) this.hostile = new Hostile(this)
     this.everybody = [...this.accounts, ...(this.hostile?.accounts ?? [])]
   }
 
@@ -119,8 +132,24 @@ export class World {
 
   /** Records that the device's record is deleted, and with it the retired keys of its deviceId. */
   loseKeys(kind: 'removedDevice' | 'deletedRecord', { account, deviceId }: Device): void {
-    for (const { name } of this.devices.filter(device => device.account === account && device.deviceId === deviceId))
-      this.ledger.causes.push({ kind, device: name })
+    const hasKey = () => account.records.get(deviceId)?.signatureKey.$bytes
+    for (const lost of this.devices.filter(device => device.account === account && device.deviceId === deviceId))
+      this.begin({ kind, device: lost.name }, () => !lost.retired && hasKey())
+  }
+
+  /** Records a fault. It excuses nothing new once `isOver` has held for AFTERMATH_MS. */
+  begin(fault: Without<Lasting, 'from' | 'to'>, isOver: () => unknown, from = this.ledger.now()): void {
+    const cause = { ...fault, from, to: Infinity }
+    this.ledger.causes.push(cause)
+    this.#lasting.add({ cause, isOver })
+  }
+
+  /** Takes the account's PDS down, until its `pds` is 'up' again. */
+  beginOutage(account: Account, state: 'unreachable' | 'deactivated'): void {
+    account.pds = state
+    this.begin({ kind: 'outage', account: account.name }, () => account.pds === 'up')
+    // Only replace(), which no month has, goes on without a device that cannot be looked up.
+    for (const device of this.isOrdinary ? [] : this.devicesOf(account)) device.impair()
   }
 
   /** The devices that have not been removed, signed out or wiped. */
@@ -212,6 +241,12 @@ export class World {
 
   /** Lets the apps continue, and updates what is known about members. */
   async tend(): Promise<void> {
+    for (const fault of this.#lasting) {
+      fault.overSince = fault.isOver() ? (fault.overSince ?? Date.now()) : undefined
+      if (Date.now() - (fault.overSince ?? Infinity) < AFTERMATH_MS) continue
+      fault.cause.to = this.ledger.now()
+      this.#lasting.delete(fault)
+    }
     for (const device of this.devices) device.tend()
     await Promise.all(this.memberships.map(membership => membership.confirm()))
   }
