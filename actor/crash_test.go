@@ -117,16 +117,17 @@ func TestRestartsAreLimited(t *testing.T) {
 // covers a single panic.)
 func TestPanicInTheStore(t *testing.T) {
 	tests := []struct {
-		op             fakestore.Op
-		retry, unknown bool
-	}{{op: fakestore.Append, unknown: true}, {op: fakestore.Peek}, {op: fakestore.Claim, retry: true}, {op: fakestore.Lookup, retry: true}}
+		op      fakestore.Op
+		unknown bool
+	}{{fakestore.Append, true}, {fakestore.Peek, false}, {fakestore.Claim, false}, {fakestore.Lookup, false}}
 	for _, tt := range tests {
 		t.Run(string(tt.op), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newHarness(t, nil)
 				h.store.FailAlways(tt.op, fakestore.Fault{Kind: fakestore.PanicsBefore})
 				r := keyedRequest(convo, alice, "k", send(0, "x"))
-				r.Retry = tt.retry
+				r.Retry = tt.op == fakestore.Lookup
+				h.loadWith(tt.op)
 				calls := h.start(r)
 				if errors.Is(calls[0].err, persistence.ErrOutcomeUnknown) != tt.unknown {
 					t.Errorf("error %v, want unknown: %v", calls[0].err, tt.unknown)

@@ -206,13 +206,18 @@ func TestManyActorsShareATransaction(t *testing.T) {
 	})
 }
 
+// loadWith makes new actors begin with a claim if that is op. They peek only under a trusted session.
+func (h *harness) loadWith(op fakestore.Op) {
+	h.sessions.current.Load().untrusted.Store(op == fakestore.Claim)
+}
+
 // firstSends returns a message for each of n new conversations, which op will load: a peek, or a claim.
 func (h *harness) firstSends(n int, op fakestore.Op) []*conversation.Request {
+	h.loadWith(op)
 	rs := make([]*conversation.Request, n)
 	for i := range rs {
 		h.store.Seed(convoID(i), alice)
 		rs[i] = request(convoID(i), alice, send(0, "x"))
-		rs[i].Retry = op == fakestore.Claim
 	}
 	return rs
 }

@@ -14,7 +14,7 @@ import (
 // It returns false if the actor has stopped. Messages that remain in b.messages take the usual path.
 func (b *batch) claimWithAppend() (alive bool) {
 	session := b.r.cfg.Sessions.Current()
-	if b.a.snap.Load() != nil || session == nil || len(b.messages) == 0 || slices.ContainsFunc(b.messages, (*message).mayNotAppend) {
+	if b.a.snap.Load() != nil || session == nil || !slices.ContainsFunc(b.messages, (*message).isChange) {
 		return true
 	}
 	snap := &snapshot{session: session}
@@ -31,8 +31,12 @@ func (b *batch) claimWithAppend() (alive bool) {
 		return b.claimFailed(persistence.ClaimResult{Outcome: persistence.ClaimOwnedElsewhere, Owner: peek.Owner}, nil)
 	}
 	snap.state, snap.fence = peek.State, peek.Fence
-	d := b.decideAll(snap, nil)
-	for ; d.isBlocked(); d = b.decideAll(snap, nil) {
+	prior, err := b.lookUp() // an attempt that is stored after this makes the append conflict
+	if err != nil {
+		return b.storeFailed(err)
+	}
+	d := b.decideAll(snap, prior)
+	for ; d.isBlocked(); d = b.decideAll(snap, prior) {
 		if snap, err = b.supply(snap, d.need); err != nil {
 			return b.storeFailed(err)
 		}
@@ -57,5 +61,4 @@ func (b *batch) claimWithAppend() (alive bool) {
 	return b.appended(snap, false, d, result)
 }
 
-// mayNotAppend reports whether m only loads the conversation, or may be stored already.
-func (m *message) mayNotAppend() bool { return m.req == nil || m.req.Retry }
+func (m *message) isChange() bool { return m.req != nil }

@@ -163,6 +163,44 @@ func TestFirstChangeIsARepetition(t *testing.T) {
 	}
 }
 
+// A retry reaches a new actor while the first attempt is on its way from a former owner. That attempt
+// arrives before the peek, between the lookup and the append, or last.
+func TestFirstChangeIsARetry(t *testing.T) {
+	for arrival, claims := range []int{1, 1, 0} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newHarness(t, nil)
+			former, claim := h.claimElsewhere(convo)
+			r := request(convo, alice, commit())
+			change, next, err := conversation.Decide(env(), claim.State, r)
+			if err = errors.Join(err, h.store.EndSession(t.Context(), former)); err != nil {
+				t.Fatal(err)
+			}
+			first := conversation.NewWriteBatch(convo, claim.State, claim.Fence)
+			first.Add(change, next)
+			arriveAt := func(step int) {
+				if step != arrival {
+					return
+				}
+				if _, err := h.store.Append(t.Context(), []*conversation.WriteBatch{first}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r.Retry = true
+			arriveAt(0)
+			release := h.holdAppend()
+			calls := h.start(r)
+			arriveAt(1)
+			release()
+			h.checkOK(calls)
+			arriveAt(2)
+			h.checkStoredOnce(calls)
+			if n := h.store.Calls(fakestore.Claim) - 1; n != claims || h.epoch() != 1 {
+				t.Errorf("arrival %d: %d claims and epoch %d, want %d and 1", arrival, n, h.epoch(), claims)
+			}
+		})
+	}
+}
+
 func TestLostResponseToTheFirstAppend(t *testing.T) {
 	for name, f := range map[string]fakestore.Fault{
 		"ran":            {Kind: fakestore.ReplyLost},
