@@ -43,6 +43,7 @@ type batch struct {
 
 // run processes a's mailbox, one batch after another, until it is empty or the actor has stopped.
 func (r *Registry) run(a *actor) {
+	growStack()
 	b := &batch{r: r, a: a}
 	defer func() {
 		if p := recover(); p != nil {

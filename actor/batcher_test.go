@@ -1,6 +1,9 @@
 package actor
 
 import (
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,5 +61,33 @@ func TestSecondCallStartsWhenEnoughRowsWait(t *testing.T) {
 			}
 			close(hold)
 		})
+	}
+}
+
+// On one CPU, a worker could otherwise start before the other requests of a burst have been submitted.
+func TestBurstSharesACall(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const bursts, size = 50, 20
+	var calls atomic.Int64
+	b := batcher[int, int]{
+		call: func(batch []int) ([]int, error) {
+			calls.Add(1)
+			return batch, nil
+		},
+		measure: func(int) (int, int) { return 1, 0 }, maxRows: size, workers: 2,
+	}
+	for range bursts {
+		var burst sync.WaitGroup
+		for i := range size {
+			burst.Go(func() {
+				if got, err := b.submit(i); got != i || err != nil {
+					t.Errorf("got %d, %v, want %d", got, err, i)
+				}
+			})
+		}
+		burst.Wait()
+	}
+	if n := calls.Load(); n > 3*bursts {
+		t.Errorf("%d calls for %d bursts", n, bursts)
 	}
 }
