@@ -96,6 +96,7 @@ func newCluster(t testing.TB) *testCluster {
 type nodeOptions struct {
 	flags     dispatch.Flags
 	noNetwork bool // the node cannot call other nodes
+	noAddress bool // its session has none, like that of a node without Redis
 	configure func(*dispatch.Config)
 	quiet     bool
 }
@@ -108,7 +109,10 @@ func (tc *testCluster) startNode(name string, s nodeOptions) *node {
 	if s.quiet {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	n.sessions = session.NewManager(session.Config{Store: tc.store, Node: name, Address: name, TTL: ttl, Logger: logger})
+	n.sessions = session.NewManager(session.Config{Store: tc.store, Node: name, TTL: ttl, Logger: logger})
+	if !s.noAddress {
+		n.sessions.SetAddress(name)
+	}
 	cfg := dispatch.Config{
 		Node: name, Store: tc.store, Policy: conversation.DefaultPolicy(), Flags: s.flags, Logger: logger, Renewed: n.sessions.RenewedSince,
 		Trusted: func() bool {

@@ -15,7 +15,7 @@ import (
 func TestTwoServersWithoutANetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tc := newCluster(t)
-		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true}), tc.startNode("b", nodeOptions{flags: actorsOn, noNetwork: true})
+		a, b := tc.startNode("a", nodeOptions{flags: actorsOn, noNetwork: true, noAddress: true}), tc.startNode("b", nodeOptions{flags: actorsOn, noNetwork: true, noAddress: true})
 		a.do(request(convo, alice, send(0)))
 		if tc.ownerOf(convo) != "a" {
 			t.Fatalf("owned by %q, want a", tc.ownerOf(convo))

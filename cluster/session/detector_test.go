@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -219,6 +220,59 @@ func TestSlowPollingWithManySessions(t *testing.T) {
 		renewAll(4) // 6.7 s, of which it is overdue for more than 2
 		if slices.Contains(store.Sessions(), "dead") {
 			t.Error("the session was not ended within its TTL and a second")
+		}
+	})
+}
+
+// Whatever the phases of the renewals, few reads observe them as early as a read in every pollInterval would.
+func TestReadsFollowTheRenewals(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 2))
+	upTo := func(d time.Duration) time.Duration { return time.Duration(rnd.Int64N(int64(d))) }
+	for range 30 {
+		synctest.Test(t, func(t *testing.T) {
+			store := newStore(t)
+			var nodes []*Manager
+			for _, name := range []string{"a", "b", "c"} {
+				nodes = append(nodes, startManager(t, store, name))
+				advance(upTo(ttl))
+			}
+			advance(ttl)
+			before := store.Calls(fakestore.LiveSessions)
+			advance(30 * time.Second)
+			if n := (store.Calls(fakestore.LiveSessions) - before) / len(nodes); n > 65 {
+				t.Errorf("%d reads of each node in 30 s, want about two a second", n)
+			}
+			nodes[1].Kill() // only a observes c
+			advance(upTo(ttl))
+			dead, age := nodes[2].Current().ID(), nodes[2].SinceRenewal()
+			nodes[2].Kill()
+			advance(ttl - age - 1)
+			if !slices.Contains(store.Sessions(), dead) {
+				t.Error("ended before its TTL had passed")
+			}
+			advance(pollInterval + 1)
+			if slices.Contains(store.Sessions(), dead) {
+				t.Error("not ended within its TTL and one pollInterval")
+			}
+		})
+	}
+}
+
+// A caller that waits for a renewal learns of the next one, although reads are rare.
+func TestRenewedSinceFindsTheNextRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		a, b := startManager(t, store, "a"), startManager(t, store, "b")
+		for lead := 2 * pollInterval; lead < ttl/3; lead += pollInterval / 2 {
+			advance(2 * ttl)
+			advance(2*(ttl/3) - b.SinceRenewal() - lead)
+			since := time.Now()
+			advance(1)
+			a.RenewedSince(b.Current().ID(), since)
+			advance(lead + pollInterval)
+			if !a.RenewedSince(b.Current().ID(), since) {
+				t.Errorf("the renewal after %v was not observed", lead)
+			}
 		}
 	})
 }

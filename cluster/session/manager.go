@@ -38,9 +38,10 @@ type Config struct {
 }
 
 const (
-	// pollInterval is how often the sessions of other nodes are read. slowPollInterval applies if
-	// there are more than manySessions and none is overdue, because the total cost grows
-	// quadratically with the number of nodes.
+	renewalsPerTTL = 3
+	// pollInterval is how often the sessions of other nodes are read while a renewal is due, and
+	// slowPollInterval how often otherwise. That also applies if there are more than manySessions and
+	// none is overdue, because the total cost grows quadratically with the number of nodes.
 	pollInterval     = 250 * time.Millisecond
 	slowPollInterval = time.Second
 	manySessions     = 100
@@ -65,6 +66,7 @@ type Manager struct {
 	established chan struct{} // closed with the first session
 	wake        chan struct{} // wakes renewLoop; has a buffer of 1
 	requested   chan struct{} // wakes releaseRequestLoop; has a buffer of 1
+	awaited     chan struct{} // wakes detectLoop; has a buffer of 1
 	once        sync.Once
 	cancel      context.CancelCauseFunc
 	wg          sync.WaitGroup
@@ -77,6 +79,7 @@ func NewManager(cfg Config) *Manager {
 	m := &Manager{
 		cfg: cfg, log: cfg.Logger.With("component", "cluster"),
 		established: make(chan struct{}), wake: make(chan struct{}, 1), requested: make(chan struct{}, 1),
+		awaited: make(chan struct{}, 1),
 	}
 	m.metrics = newMetrics(cfg.Registerer, m)
 	return m
@@ -145,9 +148,13 @@ func (m *Manager) SinceRenewal() time.Duration {
 }
 
 // RenewedSince reports whether another session was certainly renewed after since, so that
-// its node was alive then and reached the database.
+// its node was alive then and reached the database. If not, the sessions are read again soon.
 func (m *Manager) RenewedSince(session string, since time.Time) bool {
-	return m.detector.renewedSince(session, since)
+	renewed := m.detector.renewedSince(session, since)
+	if !renewed {
+		signal(m.awaited)
+	}
+	return renewed
 }
 
 // Stop stops renewing and ends the session, which releases all its claims. The caller must
@@ -192,7 +199,7 @@ func (m *Manager) renewLoop(ctx context.Context) {
 		sent := time.Now()
 		wait := retry
 		if m.renew(ctx) { // a slow response does not delay the next renewal
-			wait = max(m.cfg.TTL/3-time.Since(sent), retry)
+			wait = max(m.cfg.TTL/renewalsPerTTL-time.Since(sent), retry)
 		}
 		select {
 		case <-ctx.Done():
@@ -297,8 +304,17 @@ func (m *Manager) trustPeriod() time.Duration {
 }
 
 func (m *Manager) detectLoop(ctx context.Context) {
-	for pause := pollInterval; ctxwait.Sleep(ctx, pause); {
-		pause = m.poll(ctx)
+	for pause := pollInterval; ; pause = m.poll(ctx) {
+		earliest := time.Now().Add(min(pause, pollInterval))
+		select {
+		case <-ctx.Done():
+		case <-m.awaited:
+			ctxwait.Sleep(ctx, time.Until(earliest))
+		case <-time.After(pause):
+		}
+		if ctx.Err() != nil {
+			return
+		}
 	}
 }
 
@@ -320,7 +336,7 @@ func (m *Manager) poll(ctx context.Context) (pause time.Duration) {
 	if slices.ContainsFunc(live, func(s persistence.Session) bool { return s.ID == own && s.ReleaseRequested }) {
 		signal(m.requested)
 	}
-	stalled, overdue := m.detector.observe(sent, time.Now(), live, own)
+	stalled, pause := m.detector.observe(sent, time.Now(), live, own)
 	for _, s := range stalled {
 		// This has no effect if the session was renewed in the meantime.
 		ended, err := m.cfg.Store.EndStalledSession(callCtx, s.ID, s.Counter)
@@ -333,10 +349,7 @@ func (m *Manager) poll(ctx context.Context) (pause time.Duration) {
 			m.log.Warn("ended the expired session of another node", "session", s.ID, "node", s.Node)
 		}
 	}
-	if len(live) > manySessions && !overdue {
-		return slowPollInterval
-	}
-	return pollInterval
+	return pause
 }
 
 func (m *Manager) releaseRequestLoop(ctx context.Context) {

@@ -272,12 +272,12 @@ func TestReleaseRequests(t *testing.T) {
 			t.Fatalf("release requests for %v, want x and y", got)
 		}
 		before := store.Calls(fakestore.LiveSessions)
-		advance(4 * pollInterval)
+		advance(4 * slowPollInterval)
 		if n := store.Calls(fakestore.LiveSessions) - before; n != 4 {
 			t.Errorf("%d reads of the sessions during the callback, want 4", n)
 		}
 		close(stuck)
-		advance(4 * pollInterval)
+		advance(4 * slowPollInterval)
 		if len(got) != 1 {
 			t.Errorf("release requests were repeated: %v", got)
 		}
