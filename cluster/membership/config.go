@@ -35,9 +35,11 @@ func gossipConfig() *memberlist.Config {
 	c.AwarenessMaxMultiplier = 3
 	c.TCPTimeout = streamTimeout
 	c.PushPullInterval = 15 * time.Second
-	c.GossipInterval = 100 * time.Millisecond
-	c.GossipNodes = 4
+	// A round of gossip starts with a probe, so that an idle process wakes once for both. It goes to so many
+	// nodes that one round is enough for a cluster of nine.
+	c.GossipInterval, c.GossipNodes, c.RetransmitMult = probeInterval, 8, 8
 	c.HandoffQueueDepth = 4096
+	c.EnableCompression = false // it costs more than the rest of a probe, and saves nothing on one
 	return c
 }
 

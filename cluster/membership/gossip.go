@@ -63,7 +63,8 @@ const (
 	// updateTimeout bounds how long the library waits until an update is sent. The
 	// update is sent in any case.
 	updateTimeout = 100 * time.Millisecond
-	leaveTimeout  = 2 * time.Second
+	// leaveTimeout covers a round of gossip. In a small cluster, the library would go on to repeat the message.
+	leaveTimeout = probeInterval * 3 / 2
 )
 
 // Gossip is this node's membership in the cluster. Its methods are safe for concurrent use.
@@ -266,8 +267,8 @@ func (g *Gossip) Err() error {
 	}
 }
 
-// Leave notifies the other nodes that this node is leaving. It waits up to 2 s for some of them to
-// receive the message; the others detect the departure themselves. The node responds to gossip
+// Leave notifies the other nodes that this node is leaving. It waits up to half a second for the message
+// to be sent; nodes that miss it detect the departure themselves. The node responds to gossip
 // until Stop is called.
 func (g *Gossip) Leave(ctx context.Context) {
 	g.lifecycle.Lock()
@@ -284,8 +285,8 @@ func (g *Gossip) leaveLocked(ctx context.Context) {
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, max(time.Until(end), time.Millisecond)) // the library treats 0 as no timeout
 	}
-	err := list.Leave(timeout) // fails only by timeout
-	g.log.Info("left gossip", "others_notified", err == nil)
+	_ = list.Leave(timeout) // fails only by timeout
+	g.log.Info("left gossip")
 }
 
 // Stop closes the listeners and waits for all goroutines, until ctx is done. Unless Leave was called

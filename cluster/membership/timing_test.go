@@ -101,6 +101,22 @@ func TestStatesPropagate(t *testing.T) {
 	})
 }
 
+// A message that gossip does not deliver waits for the next exchange of all states, which takes many seconds.
+func TestStatesReachEveryNodeOfNine(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, vc *virtualCluster) {
+		all := vc.cluster("a", "b", "c", "d", "e", "f", "g", "h", "i")
+		for _, changed := range all {
+			changed.SetState(Ready)
+			advance(propagationTime)
+			for _, m := range all {
+				if !slices.Contains(m.View().Ready(), changed.cfg.Name) {
+					t.Errorf("%s does not see that %s is ready", m.cfg.Name, changed.cfg.Name)
+				}
+			}
+		}
+	})
+}
+
 func TestCrashDetectionTime(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, vc *virtualCluster) {
 		all := vc.cluster("a", "b", "c", "d")
