@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -61,16 +63,9 @@ func (u *unreadCounter) take(minWait time.Duration) []string {
 }
 
 func (r *Registry) updateUnreadLoop(ctx context.Context) {
-	t := time.NewTicker(min(r.cfg.UnreadInterval, time.Second))
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			if err := r.updateUnread(ctx, r.cfg.UnreadInterval); err != nil && ctx.Err() == nil {
-				r.log.Warn("unread counts not updated, will retry", "error", err)
-			}
+	for ctxwait.Sleep(ctx, ctxwait.UntilTick(min(r.cfg.UnreadInterval, time.Second))) {
+		if err := r.updateUnread(ctx, r.cfg.UnreadInterval); err != nil && ctx.Err() == nil {
+			r.log.Warn("unread counts not updated, will retry", "error", err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"catbird/cluster/membership"
+	"catbird/internal/ctxwait"
 )
 
 const (
@@ -130,7 +131,7 @@ func (g *Guard) interval() time.Duration {
 	own := view.Self().Database
 	differs := func(m membership.Member) bool { return m.Database.ID != own.ID }
 	if g.Admitted() && own.Connected && !slices.ContainsFunc(view.Members(), differs) {
-		return calmInterval
+		return ctxwait.UntilTick(calmInterval)
 	}
 	return checkInterval
 }

@@ -42,6 +42,7 @@ type stream struct {
 	items   *itemReader     // the body of the response
 	missing features        // what the node does not support
 	large   *http.Transport // for large calls
+	used    chan struct{}   // signaled by each call
 	active  atomic.Bool     // the node has made progress since the last check
 
 	// ctx is canceled, with the reason, when the stream is closed.
@@ -84,7 +85,7 @@ func (p *peer) open(ctx context.Context) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{peer: p, conn: t, calls: map[uint64]*call{}}
+	s := &stream{peer: p, conn: t, used: make(chan struct{}, 1), calls: map[uint64]*call{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.itemQueue, s.large = newItemQueue(s.ctx.Done()), newLargeTransport(s)
 	stop := context.AfterFunc(ctx, func() { _ = t.NetConn().Close() }) // interrupts request
@@ -192,6 +193,7 @@ func (s *stream) begin(message cbor.RawMessage) (uint64, *call, error) {
 		}
 	}
 	s.calls[s.lastID] = c
+	notify(s.used)
 	return s.lastID, c, nil
 }
 
@@ -255,13 +257,13 @@ func (s *stream) drain() {
 	}
 }
 
-// monitor checks at every pingInterval whether the node still responds and whether
-// the stream is still used. It counts intervals instead of reading the clock:
+// monitor checks at every pingInterval whether the node still responds, as long as
+// the stream is used. It counts intervals instead of reading the clock:
 // after a process was suspended, the clock would suggest that its peers did not respond.
 func (s *stream) monitor() {
 	ticker := time.NewTicker(pingInterval)
 	defer ticker.Stop()
-	var silent, idle int
+	var silent int
 	var lastID uint64
 	var written, unsent int64
 	for {
@@ -288,10 +290,6 @@ func (s *stream) monitor() {
 		alive := s.active.Swap(false)
 		unsent, written = n, total
 
-		idle++
-		if used || waiting > 0 {
-			idle = 0
-		}
 		silent++
 		if alive || waiting == 0 {
 			silent = 0
@@ -301,9 +299,22 @@ func (s *stream) monitor() {
 			s.send(itemPing, 0)
 		case silent > 1+int(pingTimeout/pingInterval):
 			s.closeWithError(errUnresponsive)
-		case idle > int(idleTimeout/pingInterval):
-			s.drain()
+		case waiting == 0 && !used:
+			ticker.Stop()
+			s.awaitCall()
+			ticker.Reset(pingInterval)
 		}
+	}
+}
+
+// awaitCall waits until the stream is used again or must be closed. It closes the stream after idleTimeout.
+func (s *stream) awaitCall() {
+	select {
+	case <-s.used:
+	case <-s.done:
+	case <-s.peer.client.ctx.Done():
+	case <-time.After(idleTimeout):
+		s.drain()
 	}
 }
 

@@ -12,7 +12,10 @@ import (
 )
 
 const (
+	// A timer measures a pause only from the moment at which it is due. It runs for pauseProbe if one was late by that
+	// much in the last pauseWindow, and otherwise for calmProbe, because each timer wakes an idle process.
 	pauseProbe = 100 * time.Millisecond
+	calmProbe  = 500 * time.Millisecond
 	// minPause is the shortest delay of a timer that counts as a pause.
 	minPause = 250 * time.Millisecond
 	// A node has a problem if it was paused for maxPausedPercent of the last pauseWindow.
@@ -25,8 +28,9 @@ const (
 type pauseMeter struct {
 	total prometheus.Counter
 
-	mu     sync.Mutex
-	recent []pause // at most pauseWindow / minPause
+	mu       sync.Mutex
+	lastLate time.Time
+	recent   []pause // at most pauseWindow / minPause
 }
 
 type pause struct {
@@ -35,22 +39,27 @@ type pause struct {
 }
 
 func (p *pauseMeter) run(ctx context.Context) {
-	for last := time.Now(); ctxwait.Sleep(ctx, pauseProbe); {
+	for last, probe := time.Now(), calmProbe; ctxwait.Sleep(ctx, probe); {
 		now := time.Now()
-		p.observe(now, now.Sub(last)-pauseProbe)
-		last = now
+		probe, last = ctxwait.UntilTick(p.observe(now, now.Sub(last)-probe)), now
 	}
 }
 
-// observe records that a timer has fired late.
-func (p *pauseMeter) observe(now time.Time, late time.Duration) {
-	if late < minPause {
-		return
-	}
-	p.total.Add(late.Seconds())
+// observe records that a timer has fired late, and returns the duration of the next one.
+func (p *pauseMeter) observe(now time.Time, late time.Duration) (probe time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.recent = append(slices.DeleteFunc(p.recent, func(old pause) bool { return now.Sub(old.end) > pauseWindow }), pause{now, late})
+	if late >= pauseProbe {
+		p.lastLate = now
+	}
+	if late >= minPause {
+		p.total.Add(late.Seconds())
+		p.recent = append(slices.DeleteFunc(p.recent, func(old pause) bool { return now.Sub(old.end) > pauseWindow }), pause{now, late})
+	}
+	if now.Sub(p.lastLate) > pauseWindow {
+		return calmProbe
+	}
+	return pauseProbe
 }
 
 // percent returns [Report.PausedPercent].

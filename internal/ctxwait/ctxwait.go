@@ -27,6 +27,10 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// UntilTick returns the time until the clock shows the next multiple of d. Loops that wait for it wake an idle process
+// together. Waking costs more than what most of them do.
+func UntilTick(d time.Duration) time.Duration { return d - time.Duration(time.Now().UnixNano())%d }
+
 // Call calls f, which takes no context, and stops waiting for it when ctx is done.
 func Call(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
