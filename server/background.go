@@ -95,7 +95,7 @@ func (s *Server) decisionsChanged() {
 // wrote one for each message, and so does a node with a short MESSAGE_RETENTION. Until they have expired, each message
 // with a key is looked up before it is stored.
 func (s *Server) findMessageRecords(ctx context.Context) error {
-	found, err := s.store.HasMessageRecords(ctx)
+	found, err := s.db.HasMessageRecords(ctx)
 	s.noMessageRecords.Store(err == nil && !found)
 	return err
 }

@@ -30,7 +30,7 @@ func (s *Server) openBlobs(ctx context.Context, log *slog.Logger, interval time.
 		dir.Logger, dir.Reserve, s.blobDir = log.With("component", "app"), s.cfg.Attachments.ReserveBytes, dir
 		s.transfers = newTransfers(dir, max(1, s.cfg.Limits.MaxConnections/4), s.cfg.Server.CORSOrigins)
 	}
-	guard := guardConfig(&s.cfg, store, s.store, log)
+	guard := guardConfig(&s.cfg, store, s.db, log)
 	guard.Interval, guard.Excluded, guard.OnOwned = interval, s.excluded, s.wake.expiredFiles.Fire
 	s.files = files.New(guard)
 	s.blobs = s.files

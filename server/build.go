@@ -36,7 +36,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.buildTraces(ctx, log); err != nil {
 		return err
 	}
-	if err := s.openStores(ctx, log); err != nil {
+	if err := s.openStores(ctx, o.Store, log); err != nil {
 		return err
 	}
 	if err := s.buildCredentials(); err != nil {
@@ -54,7 +54,6 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	if err := s.registerDatabaseRejections(); err != nil {
 		return err
 	}
-	s.buildEvents(log)
 	if err := s.buildPush(log); err != nil {
 		return err
 	}
@@ -70,7 +69,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.eraser = erasure.New(erasure.Config{
-		Store: s.eventStore, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.policy().Retention,
+		Store: s.store, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.policy().Retention,
 		Released: s.releaseErased, Logger: s.cleaner.log,
 	})
 	if err := s.buildRecord(o.Store != nil); err != nil {
@@ -102,7 +101,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	s.admin = admin.New(admin.Config{
 		Flags: s.rollback, Actors: node, Cluster: node, Store: store, CheckDatabase: s.checkDatabase, Logger: log,
 		Drain: s.requestDrain, Undrain: s.undrain,
-		Erasures: s.eventStore, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
+		Erasures: s.store, ErasureRequested: s.erasureRequested, Unrecorded: s.record.Unsaved,
 		Service:    s.describeService,
 		Moderation: s.adminModeration(),
 		Files:      adminFiles{s},
@@ -116,19 +115,20 @@ func (s *Server) build(ctx context.Context, o Options) error {
 	return s.buildSite(o.App)
 }
 
-// openStores opens the database, unless Options.Store provides one, and Redis if it is configured.
-func (s *Server) openStores(ctx context.Context, log *slog.Logger) (err error) {
-	if s.store == nil {
-		if s.store, err = OpenStore(ctx, &s.cfg, log); err != nil {
+// openStores opens the database, unless store is a shared one, and Redis if it is configured. It then starts the events.
+func (s *Server) openStores(ctx context.Context, store Store, log *slog.Logger) (err error) {
+	if store == nil {
+		if store, err = OpenStore(ctx, &s.cfg, log); err != nil {
 			return err
 		}
-		s.hooks.Add("store", 0, func(ctx context.Context) error { return ctxwait.Call(ctx, s.store.Close) })
+		s.hooks.Add("store", 0, func(ctx context.Context) error { return ctxwait.Call(ctx, store.Close) })
 	}
 	if s.cfg.Clustered() {
 		if err := s.openRedis(ctx, log); err != nil {
 			return fmt.Errorf("REDIS_URL: %w", err)
 		}
 	}
+	s.buildEvents(store, log)
 	return nil
 }
 
@@ -144,14 +144,14 @@ func (s *Server) openRedis(ctx context.Context, log *slog.Logger) (err error) {
 
 // buildEvents starts the event hub. The hub stops after the cluster, so it publishes every stored
 // change.
-func (s *Server) buildEvents(log *slog.Logger) {
-	cfg := events.Config{Store: s.store, Encode: router.EncodeEvent, Logger: log, Registerer: s.registry}
+func (s *Server) buildEvents(store Store, log *slog.Logger) {
+	cfg := events.Config{Store: store, Encode: router.EncodeEvent, Logger: log, Registerer: s.registry}
 	cfg.MaxSubscriptions = max(1, s.cfg.Limits.MaxConnections*9/10) // leaves room for requests and health checks
 	if s.redis != nil {
 		cfg.Channels = redis.NewChannels(s.redis, s.cfg.Cluster.Label)
 	}
 	s.events = events.New(cfg)
-	s.eventStore = events.NewStore(s.store, s.events)
+	s.db, s.store = store, events.NewStore(store, s.events)
 	s.events.Start()
 	s.hooks.Add("events", 0, s.events.Stop)
 }
@@ -163,7 +163,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		return err
 	}
 	s.cluster, err = cluster.New(cluster.Config{
-		Node: c.NodeName, Version: s.version, Store: s.eventStore, Policy: s.policy(), SessionTTL: c.LeaseTTL,
+		Node: c.NodeName, Version: s.version, Store: s.store, Policy: s.policy(), SessionTTL: c.LeaseTTL,
 		Flags: dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
 		Actors: actor.Config{
 			MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout,

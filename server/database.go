@@ -23,7 +23,7 @@ var processSeed = maphash.MakeSeed()
 // restarted, it makes the node discard what it holds in memory, because the database may have lost its latest writes.
 // An embedded database cannot be replaced while the node runs.
 func (s *Server) watchDatabase() {
-	db, ok := s.store.(replaceableStore)
+	db, ok := s.db.(replaceableStore)
 	if !ok {
 		id := max(1, maphash.String(processSeed, s.cfg.Database.DataDir))
 		s.events.SetDatabase(id)
@@ -45,7 +45,7 @@ func (s *Server) watchDatabase() {
 
 // recheckDatabase asks the store to read the identity of the database again. watchDatabase receives the result.
 func (s *Server) recheckDatabase() {
-	if db, ok := s.store.(replaceableStore); ok {
+	if db, ok := s.db.(replaceableStore); ok {
 		db.RecheckIdentity()
 	}
 }

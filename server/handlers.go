@@ -57,7 +57,7 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 	verifier, err := auth.New(auth.Config{
 		JWTSecret: []byte(s.cfg.Auth.JWTSecret), Resolver: resolver, ServiceDID: s.cfg.Auth.ServiceDID,
 		EnforceLXM: bool(s.cfg.Auth.EnforceLXM), EnforceJTI: bool(s.cfg.Auth.EnforceJTI),
-		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.eventStore,
+		JTITTL: time.Duration(s.cfg.Auth.JTITTL) * time.Second, UsedTokens: usedTokens, AccessTokens: s.store,
 		SessionCreated: sessionCreated, Logger: log, Registerer: s.registry,
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 		return err
 	}
 	api, err := router.New(router.Config{
-		Dispatcher: s.cluster.Dispatcher, Store: s.eventStore, Events: s.events, Verifier: verifier, Policy: s.policy(),
+		Dispatcher: s.cluster.Dispatcher, Store: s.store, Events: s.events, Verifier: verifier, Policy: s.policy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight, CPUBacklog: o.CPUBacklog,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },

@@ -128,7 +128,7 @@ func (s *Server) checks(ctx context.Context) healthChecks {
 		Database: healthy, Redis: "not configured", Cluster: "alone",
 		Actors: actorsHealth{flags.ActorSystem, flags.RolloutPercent, s.cluster.Actors.Active(), s.cfg.Actors.Max},
 	}
-	if db, ok := s.store.(rejectingStore); ok {
+	if db, ok := s.db.(rejectingStore); ok {
 		c.Database = c.addProblems(db.Rejections().Problems())
 	}
 	c.Storage = healthy

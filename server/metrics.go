@@ -31,7 +31,7 @@ func registerPoolMetrics(reg prometheus.Registerer, stats func() persistence.Poo
 
 // registerDatabaseRejections registers the metric of rejected statements, if the store has one.
 func (s *Server) registerDatabaseRejections() error {
-	db, ok := s.store.(rejectingStore)
+	db, ok := s.db.(rejectingStore)
 	if !ok {
 		return nil
 	}

@@ -23,7 +23,7 @@ var errNoLookups = errors.New("a node with DEV_TOKENS looks up no accounts")
 
 // moderator holds the parts of a node that apply bans and quotas, and deliver reports.
 type moderator struct {
-	store    Store
+	store    persistence.Store
 	log      *slog.Logger
 	gate     *moderation.Gate
 	quotas   *moderation.Quotas

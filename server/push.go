@@ -53,7 +53,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 		cfg.Registerer = prometheus.WrapRegistererWithPrefix("web_", s.registry)
 		cfg.TakeRetractions, cfg.RepeatDeletions = s.store.TakeRetractions, webpush.AppleDelay
 		web := push.Start(cfg)
-		s.eventStore.Retracts, s.eventStore.OnDeleted = s.push.subscribed.Load, web.AddDeletion
+		s.store.Retracts, s.store.OnDeleted = s.push.subscribed.Load, web.AddDeletion
 		notifiers = append(notifiers, web)
 	}
 	if len(notifiers) == 0 {
@@ -61,7 +61,7 @@ func (s *Server) buildPush(log *slog.Logger) error {
 	}
 	s.push.notifiers = notifiers
 	s.push.recovery = push.StartRecovery(s.store, s.cfg.Cluster.LeaseTTL, notifiers...)
-	s.eventStore.OnMessageStored, s.eventStore.OnInvited = s.push.recovery.Add, s.push.recovery.AddInvitation
+	s.store.OnMessageStored, s.store.OnInvited = s.push.recovery.Add, s.push.recovery.AddInvitation
 	s.hooks.Add("push notifications", s.cfg.Drain.Timeout/3, func(ctx context.Context) error {
 		s.push.recovery.Stop(ctx)
 		return nil

@@ -31,7 +31,7 @@ var errExcluded = errors.New("the cluster uses another database")
 // bucket if there is one. If it can use neither, it uses Redis.
 func (s *Server) buildRecord(sharedStore bool) error {
 	var tenure func(context.Context) (string, error)
-	if db, ok := s.store.(*postgres.Store); ok && !sharedStore {
+	if db, ok := s.db.(*postgres.Store); ok && !sharedStore {
 		address, err := postgres.Address(s.cfg.Database.URL.Reveal())
 		if err != nil {
 			return fmt.Errorf("DATABASE_URL: %w", err)
@@ -119,7 +119,7 @@ func (a adminDecisions) Resolve(ctx context.Context, count int, repeat bool) err
 // withReserve returns a Place whose writes may use the embedded database's reserve of disk space, so that they succeed
 // when the disk is full.
 func (s *Server) withReserve(p decisions.Place) decisions.Place {
-	if db, ok := s.store.(*sqlite.Store); ok {
+	if db, ok := s.db.(*sqlite.Store); ok {
 		write := p.Write
 		p.Write = func(ctx context.Context, record []byte) error {
 			return db.UseReserve(ctx, func() error { return write(ctx, record) })

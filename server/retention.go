@@ -13,7 +13,7 @@ import (
 
 // withLongRetention returns the store if its default retention is a year, and otherwise nil.
 func (s *Server) withLongRetention() *sqlite.Store {
-	if db, ok := s.store.(*sqlite.Store); ok && db.HasLongRetention() {
+	if db, ok := s.db.(*sqlite.Store); ok && db.HasLongRetention() {
 		return db
 	}
 	return nil

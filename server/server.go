@@ -66,10 +66,10 @@ type Server struct {
 	credentials *transport.Credentials // of this node, for the internal port
 	registry    *prometheus.Registry
 	traces      *telemetry.Traces
-	store       Store
+	db          database
 	redis       *redis.Client // nil without REDIS_URL
 	events      *events.Hub
-	eventStore  *events.Store // wraps store and publishes each change
+	store       *events.Store // wraps db and publishes each change
 	push        pushState
 	cluster     *cluster.Cluster
 	files       *files.Guard // nil if uploads are refused
@@ -152,7 +152,7 @@ func New(ctx context.Context, opts Options) (*Server, error) {
 	}
 	log := opts.Logger.With("component", "app")
 	s := &Server{
-		cfg: cfg, log: log, version: opts.Version, listen: opts.Listen, store: opts.Store,
+		cfg: cfg, log: log, version: opts.Version, listen: opts.Listen,
 		hooks: shutdown.New(log), ready: make(chan struct{}), failed: make(chan error, 5),
 	}
 	if s.version == "" {

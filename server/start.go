@@ -93,7 +93,7 @@ func (s *Server) start(ctx context.Context) error {
 
 // join migrates the database, joins the cluster and makes the node ready.
 func (s *Server) join(ctx context.Context) error {
-	if err := migrateWithRetry(ctx, s.store, s.log); err != nil {
+	if err := migrateWithRetry(ctx, s.db, s.log); err != nil {
 		return err
 	}
 	if err := s.loadRollback(ctx); err != nil { // before other nodes can hand conversations to this one
@@ -131,7 +131,7 @@ func (s *Server) openPort(ctx context.Context, name, variable, host string, port
 
 // migrateWithRetry migrates the database. It retries while the database is unreachable, and
 // fails when ctx is done or the database is set up wrongly.
-func migrateWithRetry(ctx context.Context, store Store, log *slog.Logger) error {
+func migrateWithRetry(ctx context.Context, store database, log *slog.Logger) error {
 	attempts := 0
 	err := retry(ctx, func() error {
 		attempts++

@@ -60,7 +60,7 @@ func (s *Server) buildStorageMonitor() error {
 			Name: "storage_full", Help: "1 while a limit of storage refuses messages or uploads.",
 		}, []string{"limit"}),
 	}
-	m.database, _ = s.store.(diskStore)
+	m.database, _ = s.db.(diskStore)
 	for _, limit := range []storageLimit{limitDatabase, limitDisk, limitTotal} {
 		m.room.WithLabelValues(limit.name).Set(math.Inf(1))
 		m.full.WithLabelValues(limit.name)

@@ -12,11 +12,19 @@ import (
 	"catbird/persistence/postgres"
 	"catbird/persistence/sqlite"
 	"catbird/server/config"
+	"catbird/server/files"
 )
 
 // Store is a database that can migrate itself.
 type Store interface {
 	persistence.Store
+	database
+}
+
+// database is what a [Server] uses of its Store without events.Store. It lacks the writes that publish events, so
+// passing it to a part that makes such a write does not compile.
+type database interface {
+	files.Database
 	// Prepare migrates the database. After an error it may be called again.
 	Prepare(ctx context.Context) error
 	// HasMessageRecords reports whether the idempotency key of any message has a record.
