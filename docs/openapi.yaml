@@ -3063,7 +3063,6 @@ paths:
       x-errors:
         - InvalidCursor
         - InvalidCipherSuite
-        - NotAuthorized
         - InvalidRequest
         - AuthenticationRequired
         - InvalidToken

@@ -54,7 +54,7 @@ var methods = map[string]struct{ text, errors string }{
 	"listKeyPackages":        {"Lists a device's unused key packages.", ""},
 	"getDevices":             {"Lists your devices. With `deviceId`, also returns that device's `status`.", ""},
 	"getDeviceState":         {"Answers the queries that follow a connect, each under its name. Lists have up to 100 entries.", "InvalidCipherSuite"},
-	"getUpdates":             {"Returns the conversations that differ from `known`, with their new entries, and the state of the device. It changes nothing.", "InvalidCursor InvalidCipherSuite NotAuthorized"},
+	"getUpdates":             {"Returns the conversations that differ from `known`, with their new entries, and the state of the device. It changes nothing.", "InvalidCursor InvalidCipherSuite"},
 	"getOutdated":            {"Returns those of your notifications whose conversation you have read, muted or left, or whose message is gone.", ""},
 	"removeDevice":           {"Deletes a device with its key packages, welcomes and sessions, and revokes the account's earlier tokens.", "NotAuthorized"},
 	"getMembers":             {"Lists members with their devices: all of them, or with `since` those who have changed.", memberErrors},

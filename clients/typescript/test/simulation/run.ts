@@ -332,7 +332,7 @@ async function until(world: World, problems: () => string[] | Promise<string[]>)
 }
 
 function report(world: World, error: unknown): string {
-  const failure = ['', `Seed ${world.seed} failed. Repeat it with make test-simulation SEED=${world.seed}`, error]
+  const failure = ['', `Seed ${world.seed} failed. Repeat it with make test STEP=simulation SEED=${world.seed}`, error]
   let text = [...world.steps, ...failure].join('\n')
   for (const [i, id] of [...world.groups.keys()].entries()) text = text.replaceAll(id, `chat${i + 1}`)
   for (const { did, name } of world.everybody) text = text.replaceAll(did, name)
