@@ -32,7 +32,7 @@ test('simultaneous pins both hold, and reach newcomers and a successor', async t
   await Promise.all([aliceChat.pin(address), bobChat.pin(date)])
   await until(alice, 'change', () => aliceChat.info.pins?.length === 2)
   await aliceChat.delete(date)
-  assert.deepEqual([aliceChat.info.pins?.length, await aliceChat.activePins()], [2, [address]])
+  assert.deepEqual(await aliceChat.activePins(), [address])
   await aliceChat.setProfile({ name: 'Club' })
   const carol = await open(t)
   await aliceChat.add(carol.did)

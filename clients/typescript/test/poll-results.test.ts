@@ -9,6 +9,7 @@ import { composeMessage } from '../src/content/compose.js'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
 import { identity, joined, methodOf, next, open, pair, texts, until, type Client } from './support/clients.js'
+import { entryWhere } from './support/files.js'
 import { LONG } from './support/tier.js'
 import { messagesIn, when } from './support/timeline.js'
 
@@ -102,20 +103,72 @@ test('an author counts the votes although the device connects while it reads the
   assert.match((await bobChat.entry(poll))!.text, /Result:\n1 × Sunday\n0 × Saturday$/)
 })
 
-test('of the votes of two devices in a poll with one choice, the latest counts', async t => {
-  const { bob, aliceChat, bobChat, id } = await pair(t)
-  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
-  const phoneChat = await joined(phone, id)
-  const poll = await aliceChat.post(DAYS)
-  await settle(aliceChat, bobChat, phoneChat)
+/** Bob has a phone besides his laptop. */
+async function withPhone(t: TestContext, draft = DAYS) {
+  const group = await pair(t)
+  const phone = await open(t, { did: group.bob.did, deviceId: 'phone' })
+  const phoneChat = await joined(phone, group.id)
+  const poll = await group.aliceChat.post(draft)
+  await settle(group.aliceChat, group.bobChat, phoneChat)
+  return { ...group, phone, phoneChat, poll }
+}
+
+const reactionsAre = async (chat: Conversation, id: string, ...emoji: string[]) =>
+  entryWhere(chat, entry => entry.id === id && entry.reactions.map(one => one.emoji).join() === emoji.join())
+
+test('of the votes of two devices in a poll with one choice, the later choice counts, whichever arrives last', async t => {
+  const { aliceChat, bobChat, phone, id, poll } = await withPhone(t)
   await voteOffline(t, phone, id, poll, 0)
   await bobChat.vote(poll, 1)
+  const timeline = await aliceChat.timeline()
+  const counted = new Set<string>()
+  timeline.subscribe(() => {
+    for (const { text, voters } of messagesIn(timeline)[0]?.poll?.options ?? []) if (voters[0]) counted.add(text)
+  })
   const back = await reopen(t, phone, id)
   await settle(back, aliceChat, bobChat)
-  for (const chat of [aliceChat, bobChat, back]) assert.deepEqual(await shown(chat, poll), own(1, 0))
-  await bobChat.vote(poll, 0, false)
+  for (const chat of [aliceChat, bobChat, back]) assert.deepEqual(await shown(chat, poll), own(0, 1))
+  await reactionsAre(aliceChat, poll, '2️⃣')
+  assert.deepEqual([...counted], ['Sunday'])
+  await bobChat.vote(poll, 1, false)
   await settle(bobChat, aliceChat)
   assert.deepEqual(await shown(aliceChat, poll), own(0, 0), 'the earlier vote does not come back')
+})
+
+test('a vote or a reaction that arrives late does not undo its later withdrawal on another device', async t => {
+  const several = newPoll({ question: 'Bring?', options: ['Rope', 'Tea', 'Map'] })
+  const { aliceChat, bobChat, phone, id, poll } = await withPhone(t, several)
+  const single = await bobChat.post(DAYS)
+  await settle(bobChat, phone.conversation(id))
+  await phone.close()
+  const offline = await open(t, { ...phone.options, ...OFFLINE })
+  const chat = offline.conversation(id)
+  const calls = [chat.vote(poll, 0), chat.vote(poll, 1), chat.react(poll, '👍'), chat.react(poll, '🎉')]
+  void Promise.allSettled([...calls, chat.vote(single, 0)])
+  await reactionsAre(chat, single, '1️⃣')
+  await offline.close()
+  for (const chosen of [true, false])
+    await Promise.all([bobChat.vote(poll, 0, chosen), bobChat.vote(single, 1, chosen)])
+  await bobChat.react(poll, '👍')
+  await bobChat.unreact(poll, '👍')
+  const back = await reopen(t, phone, id)
+  await settle(back, aliceChat, bobChat)
+  for (const other of [aliceChat, bobChat, back]) {
+    await reactionsAre(other, poll, '2️⃣', '🎉')
+    await reactionsAre(other, single)
+  }
+  await back.react(poll, '👍')
+  await settle(back, bobChat)
+  await settle(bobChat, aliceChat)
+  await reactionsAre(aliceChat, poll, '2️⃣', '🎉', '👍')
+})
+
+test('a vote that is chosen again counts, although an earlier one for the same option is still there', async t => {
+  const { aliceChat, bobChat, poll } = await withPoll(t)
+  await Promise.all([bobChat.react(poll, '1️⃣'), bobChat.react(poll, '2️⃣'), bobChat.vote(poll, 0)])
+  for (let round = 0; round < 2; round++) await settle(bobChat, aliceChat)
+  await reactionsAre(aliceChat, poll, '1️⃣')
+  assert.deepEqual(await shown(aliceChat, poll), own(1, 0))
 })
 
 test('a restored author closes without a count, and the others show theirs', async t => {

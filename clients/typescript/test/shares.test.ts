@@ -1,86 +1,24 @@
 // tier: more
 // Shared history: what a newcomer gets, and what a device refuses of a share.
 import assert from 'node:assert/strict'
-import { describe, test, type TestContext } from 'node:test'
-import { Catbird, newPoll, totalsOf, type Conversation, type Options } from '@catbird/client'
+import { describe, test } from 'node:test'
+import { Catbird, newPoll, totalsOf } from '@catbird/client'
 import { exportHistory, importHistory, newRecoveryCode } from '@catbird/client/archive'
 import { Deferred } from '../src/base/async.js'
 import { randomId } from '../src/base/bytes.js'
 import { checkThreads, type Receiver } from '../src/catchup/share/check.js'
-import { MAX_ENTRIES, openShare, sealShare, type Signed, type Thread } from '../src/catchup/share/file.js'
+import { MAX_ENTRIES, openShare, sealShare, type Signed } from '../src/catchup/share/file.js'
 import { compose, composeDeletion, composeMessage, composeTimer } from '../src/content/compose.js'
-import { contentId, Disposition, roomUri, textPart } from '../src/content/mimi.js'
-import { composePointer, pointerIn } from '../src/content/pointer.js'
-import { putBytes } from '../src/files/transfer.js'
+import { Disposition, textPart } from '../src/content/mimi.js'
 import type { Signer } from '../src/mls/engine.js'
-import { signProof } from '../src/protection/proof.js'
 import { registerMember } from './support/baremembers.js'
 import { cluster, identity, joined, methodOf, newDid, open, recordsOf, unreachable, until } from './support/clients.js'
-import type { Client } from './support/clients.js'
 import { assertContent, entryWhere, photo } from './support/files.js'
 import { engine } from './support/mls.js'
 import { eventually } from './support/pushservice.js'
+import { club, has, hasTotals, idOf, pointers, sendShare, signed, spareKey, thread } from './support/shares.js'
 import { long } from './support/tier.js'
 import { describeEntry, messagesIn, showsMessages, when } from './support/timeline.js'
-
-const has = (chat: Conversation, text: string) => entryWhere(chat, entry => entry.text === text)
-
-async function club(t: TestContext, options: Partial<Options> = {}, history = true) {
-  const [alice, bob] = await Promise.all([open(t, options), open(t)])
-  const aliceChat = await alice.create({ name: 'Club', members: [bob.did], history })
-  return { alice, bob, aliceChat, bobChat: await joined(bob, aliceChat.id), id: aliceChat.id }
-}
-
-/** Waits until the device has stored `count` messages that announce a share, and returns whom they name. */
-async function pointers(chat: Conversation, count: number): Promise<string[][]> {
-  const found: string[][] = []
-  for await (const { data } of chat.messages({ signal: AbortSignal.timeout(60_000) })) {
-    const pointer = pointerIn({ data, typed: true })
-    if (pointer && found.push(pointer.to) === count) return found
-  }
-  return assert.fail(`only ${String(found.length)} shares`)
-}
-
-async function hasTotals(chat: Conversation, id: string, totals: number[]): Promise<void> {
-  const timeline = await chat.timeline({ around: id })
-  const isShown = async () => {
-    const poll = (await chat.entry(id))?.poll
-    return poll && totalsOf(poll, await chat.hasAllVotes(id))?.totals.join() === totals.join()
-  }
-  let shown = false
-  const done = new Deferred()
-  const check = () => void isShown().then(yes => yes && ((shown = true), done.resolve()))
-  timeline.subscribe(check)
-  check()
-  await Promise.race([done.promise, when(timeline, () => shown)])
-  timeline.close()
-}
-
-const idOf = ({ author, data }: Signed, convoId: string) => contentId(data, author.did, roomUri(convoId))
-
-async function signed(signer: Signer, convoId: string, { data }: { data: Uint8Array }, time: number): Promise<Signed> {
-  const proof = await signProof(engine, signer, contentId(data, signer.did, roomUri(convoId)), time)
-  const { did, deviceId, signatureKey } = signer
-  return { author: { did, deviceId, signatureKey }, data, proof: proof! }
-}
-
-const thread = (...entries: Signed[]): Thread => ({ entries, hasAllVotes: false })
-
-/** Sends a share as a changed client would. */
-async function sendShare(from: Client, convoId: string, to: string[], threads: Thread[]): Promise<string> {
-  const { bytes, key } = await sealShare({ seq: 0, threads })
-  const uploadId = await putBytes(from.link, bytes, { convoId })
-  const pointer = composePointer({ did: from.did, convoId }, { to, uploadId, size: bytes.length, key })
-  await from.link.call('post', convoId, randomId(), pointer, false)
-  return uploadId
-}
-
-/** Returns a key of the account that its repository has, but no group. */
-async function spareKey(did: string): Promise<Signer> {
-  const signer = await engine.createSigner(did, 'spare')
-  await identity.publish!(signer)
-  return signer
-}
 
 test('a newcomer gets pins, polls with totals and messages with files, and nothing that may not be shared', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await club(t, {}, false)
@@ -392,7 +330,7 @@ test('a device fetches only a share that names it, from its inviter or an admin,
   ]
   const timeline = await carolChat.timeline()
   const shown = () => messagesIn(timeline).map(describeEntry).sort().join()
-  await when(timeline, () => shown() === '(deleted),earlier,from an admin,from her inviter,live')
+  await when(timeline, () => shown() === 'earlier,from an admin,from her inviter,live')
   assert.deepEqual(fetched, wanted)
 })
 
@@ -471,6 +409,7 @@ describe('the checks of an entry', async () => {
   const receiver: Receiver = {
     ...{ engine, convoId, joinedAt, sharedAt: joinedAt + 1000, sharedBy: 'did:plc:alice' },
     isInRoster: did => did !== stranger.did,
+    holds: () => false,
     isGenuine: async ({ did, deviceId }) => (did === down.did ? undefined : deviceId !== stolen.deviceId),
   }
   const by = ({ did }: Signer) => ({ did, convoId })
@@ -524,6 +463,20 @@ describe('the checks of an entry', async () => {
   test('refuse a message whose edit fails', async () => {
     assert.deepEqual(await outcome(message, await edit(stolen)), [])
     assert.deepEqual(await outcome(message, await edit(bob, '01'.repeat(32))), [])
+  })
+
+  test('keep a message of which only the proof is left, but only with an edit of its author', async () => {
+    const leftOut = { ...message, data: new Uint8Array() }
+    assert.equal((await check(leftOut, await edit(bob)))[0]?.id, target)
+    assert.deepEqual(await outcome(leftOut), [])
+    assert.deepEqual(await outcome(leftOut, await edit(eve)), [])
+    assert.deepEqual(await outcome(leftOut, await edit(bob, '01'.repeat(32))), [])
+    assert.deepEqual(await outcome(leftOut, { ...(await edit(bob)), data: (await edit(bob)).data }), [])
+  })
+
+  test('wait for the held messages of an author, among which may be an edit', async () => {
+    const checked = await checkThreads({ ...receiver, holds: did => did === bob.did }, [thread(message)])
+    assert.deepEqual(checked, { kept: [], isDecided: false })
   })
 
   test('keep an edit from after the device has joined, but not with a time after the share', async () => {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { press } from './actions.js'
-import { box, button, choose, dialog, drawPicture, log, message, say, show } from './chat-support.js'
+import { box, button, choose, createGroup, dialog, drawPicture, log, message, say, show } from './chat-support.js'
 import { Demo, screenshots } from './support.js'
 import { becomes } from './worker-support.js'
 
@@ -91,4 +91,41 @@ test('a newcomer and a new device get the pins, the polls and the photos', async
   assert.equal(await gap.count(), 0)
   await screenshots(phone, 'share-phone')
   await pins(phone).getByText('The door code is 1234').waitFor()
+})
+
+test('a poll says who can bring its votes, and an admin closes it once its author has left', async t => {
+  const demo = await Demo.start()
+  t.after(() => demo.close())
+  const [alice, bob, carol] = await Promise.all([demo.open('alice'), demo.open('bob'), demo.open('carol')])
+  const id = await createGroup(alice, 'Climbing', ['bob', 'carol'])
+  await alice.evaluate(id => me.conversation(id).setProfile({ history: true }), id)
+  for (const page of [bob, carol]) {
+    await show(page, id)
+    await press(page, 'Accept')
+  }
+  await becomes(() => bob.evaluate(id => me.conversation(id).info.history, id), true)
+  const draft = newPoll({ question: 'Which day?', options: ['Friday', 'Saturday'] })
+  await bob.evaluate(({ id, draft }) => me.conversation(id).post(draft), { id, draft })
+  await log(alice).getByRole('checkbox', { name: 'Saturday' }).click()
+  const totals = (page: Page) => () => log(page).locator('.poll b').allInnerTexts()
+  await becomes(totals(bob), ['0', '1'])
+  assert.equal(await button(alice, 'Close poll').count(), 0)
+
+  // A copy brings Carol's phone the poll without its votes.
+  const phone = await demo.open('carol', { device: 'phone', size: 'phone' })
+  await show(phone, id)
+  await becomes(() => bob.evaluate(id => me.conversation(id).info.mayLack?.length, id), 1)
+  await bob.evaluate(async id => me.conversation(id).sendAgain(await me.conversation(id).offerAgain()), id)
+  await log(phone)
+    .getByText(/ask alice.* to choose “Share earlier messages” for you/)
+    .waitFor()
+  await screenshots(phone, 'poll-no-totals')
+  await button(alice.getByRole('region', { name: 'Earlier messages' }), 'Share earlier messages').click()
+  await becomes(totals(phone), ['0', '1'])
+
+  await bob.evaluate(id => me.conversation(id).leave(), id)
+  await press(alice, 'Close poll')
+  await button(dialog(alice, 'Close this poll?'), 'Close poll').click()
+  for (const page of [carol, phone]) await log(page).getByText('This poll is closed.').waitFor()
+  await becomes(totals(phone), ['0', '1'])
 })

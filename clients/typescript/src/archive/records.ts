@@ -90,6 +90,7 @@ function toMessage(value: unknown): Archived {
     proof: optional(fields.proof, proof => ({ key: bytes(fieldsOf(proof).key), bytes: bytes(fieldsOf(proof).bytes) })),
     sharedBy: optional(fields.sharedBy, short),
     votesUpTo: optional(fields.votesUpTo, count),
+    standIn: flag(fields.standIn),
   }
 }
 

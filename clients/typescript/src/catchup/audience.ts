@@ -2,6 +2,7 @@
 // its store stays listed, so only a reply from a member shows that a message has reached that member.
 import { toBase64 } from '../base/bytes.js'
 import type { MessageRow } from '../content/fold.js'
+import { traitsOf } from '../content/kinds.js'
 import { meaningOf } from '../content/meaning.js'
 import type { MessagesView } from '../messages/messages.js'
 import type { Group, Leaf } from '../mls/engine.js'
@@ -72,7 +73,11 @@ export function settleLacks({ audience }: Snapshot, settled?: number[], except: 
  * itself a copy is excluded, because the device does not know who the members were when the original was sent.
  */
 export const mayBeCopied = (snapshot: Snapshot, item: Item) =>
-  (item.typed ?? isDirect(snapshot)) && item.id !== undefined && !item.erased && item.firstSent === undefined
+  (item.typed ?? isDirect(snapshot)) &&
+  item.id !== undefined &&
+  !item.erased &&
+  item.firstSent === undefined &&
+  traitsOf(meaningOf(item, 0)).mayBeCopied === true
 
 /** Finds this account's messages, from the position `start` on, that follow the last message of `did`. */
 async function unansweredBy(messages: MessagesView, did: string, start: number): Promise<Lack> {
@@ -84,7 +89,6 @@ async function unansweredBy(messages: MessagesView, did: string, start: number):
     const at = Date.parse(item.createdAt)
     if (!item.late && (item.sender === did || at < state.now() - limits.ms)) break
     if (item.sender !== state.self || !mayBeCopied(state.current, item)) continue
-    if (!['message', 'edit'].includes(meaningOf(item, 0).kind)) continue
     lack.positions.unshift(position)
     lack.at = Math.max(lack.at, at)
   }

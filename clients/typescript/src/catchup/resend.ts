@@ -1,8 +1,8 @@
 // Decides which of the account's messages can be sent again for a member's new device. A direct conversation is treated
 // as a group of two. A copy never reaches a new reader: it is sent only if nobody has joined since the original.
 import { CatbirdError } from '../base/errors.js'
+import { readKind } from '../content/kinds.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
-import { summarize } from '../content/summary.js'
 import type { History } from '../messages/history.js'
 import { MAIN } from '../messages/rows.js'
 import type { TaskContext } from '../messages/taskcontext.js'
@@ -56,8 +56,8 @@ export async function offerAgain(history: History, wanted?: string[], most?: num
     const lacking = lackingAny(current, own.versions)
     if (!wanted && (lacking.length === 0 || !own.isWitnessed)) continue
     if (own.isFit && own.newcomers.length === 0) offer.ids.unshift(own.id)
-    // A poll that is posted anew would start without its votes.
-    else if (summarize(meaningOf(own.item)).poll) continue
+    // Posted anew, it would lose the state that its reactions have given it.
+    else if (readKind(meaningOf(own.item))) continue
     else offer.anew.unshift(own.id)
     offer.mayLack = union(offer.mayLack, lacking)
     offer.newcomers = union(offer.newcomers, own.newcomers)

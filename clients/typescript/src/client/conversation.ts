@@ -44,7 +44,7 @@ import {
 } from '../model/input.js'
 import type { JoinRequest, SharedLink } from '../model/joining.js'
 import type { InvitationPreview } from '../model/preview.js'
-import type { ExtrasChange, Intent } from '../model/changes.js'
+import type { Intent } from '../model/changes.js'
 import type {
   Attachment,
   ConversationInfo,
@@ -315,6 +315,11 @@ export class Conversation {
     return this.#owner.call('hasAllVotes', this.id, checkMessageId(id))
   }
 
+  /** Returns the members who can bring this device the votes of an open poll with shareHistory(). */
+  async sharersOf(id: string): Promise<string[]> {
+    return this.#owner.call('sharersOf', this.id, checkMessageId(id))
+  }
+
   /** Reports whether the device has messages here that no member would send again if it were lost. */
   needsBackup(): Promise<boolean> {
     return this.#owner.call('needsBackup', this.id)
@@ -322,7 +327,7 @@ export class Conversation {
 
   /**
    * Reads the latest votes, and closes one of your polls with an edit. The edit appends `heading`, and also the count
-   * if the device has all votes.
+   * if the device has all votes. An admin can also close a poll whose author has left.
    */
   async closePoll(id: string, heading = ''): Promise<void> {
     await this.#act({ kind: 'close', target: checkMessageId(id), heading: checkText(heading) })
@@ -330,21 +335,20 @@ export class Conversation {
 
   /** Pins a sent message for everybody, as a change of the profile. A sixth pin takes the place of the oldest. */
   async pin(id: string): Promise<void> {
-    const change = this.entry(id).then(entry => {
-      if (entry?.status === 'sent' && !entry.deleted) return this.#profileChange({ pin: entry.id })
+    const change = this.entry(id).then((entry): Intent => {
+      if (entry?.status === 'sent' && !entry.deleted) return { kind: 'configure', profile: { pin: entry.id } }
       throw new CatbirdError('MessageNotFound', 'the message is gone, unsent, or not on this device')
     })
     await this.#change(change)
   }
 
   /** Returns the pins that count toward the five: `info.pins` without the messages that were deleted or have expired. */
-  async activePins(): Promise<string[]> {
-    const erased = await this.#owner.call('erasedPins', this.id)
-    return (this.#info.pins ?? []).filter(id => !erased.includes(id))
+  activePins(): Promise<string[]> {
+    return this.#owner.call('activePins', this.id)
   }
 
   async unpin(id: string): Promise<void> {
-    await this.#change(this.#profileChange({ unpin: [checkMessageId(id)] }))
+    await this.#change({ kind: 'configure', profile: { unpin: [checkMessageId(id)] } })
   }
 
   /**
@@ -659,7 +663,7 @@ export class Conversation {
 
   /** Changes the name, description or picture of a protected conversation. */
   async setProfile(profile: ProfileChange): Promise<void> {
-    await this.#change(this.#profileChange(checkProfile(profile)))
+    await this.#change({ kind: 'configure', profile: checkProfile(profile) })
   }
 
   /** Changes who may add, remove, or change the profile. */
@@ -770,14 +774,6 @@ export class Conversation {
     } finally {
       this.#storing.delete(notify)
     }
-  }
-
-  /** Each change also drops the pins of erased messages. */
-  #profileChange(change: ProfileChange & ExtrasChange): Intent | Promise<Intent> {
-    if (!this.#info.pins) return { kind: 'configure', profile: change }
-    return this.#owner
-      .call('erasedPins', this.id)
-      .then(erased => ({ kind: 'configure', profile: { ...change, unpin: [...erased, ...(change.unpin ?? [])] } }))
   }
 
   #act(action: Action, changeId = randomId()): Promise<void> {

@@ -6,7 +6,14 @@ import type { Item } from '../state/snapshot.js'
 /** Returns a stored message as messages() yields it. With `edit`, it has the content of that edit. */
 export function toMessage(item: Item, convoId: string, index: number, edit?: Meaning): Message {
   const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
-  const { text, order: _order, targetSent: _sent, reactedTo: _to, ...typed } = withEdit(meaningOf(item), edit)
+  const {
+    text,
+    order: _order,
+    targetSent: _sent,
+    reactedTo: _to,
+    undoes: _mark,
+    ...typed
+  } = withEdit(meaningOf(item), edit)
   const message = {
     index,
     seq,

@@ -8,7 +8,8 @@ import type { Attachment, Custom, NewFile } from '../model/types.js'
 import { checkAppearance, withAppearances } from './appearance.js'
 import { MAX_FILES, toPart, uploadIdOf } from './attachment.js'
 import { checkCustom, customPart } from './custom.js'
-import { MAX_EMOJI_LENGTH } from './meaning.js'
+import { traitsOf } from './kinds.js'
+import { MAX_EMOJI_LENGTH, meaningOf } from './meaning.js'
 import { checkMentions, withMentions } from './mentions.js'
 import {
   asForwarded,
@@ -77,9 +78,6 @@ export function checkEmoji(value: unknown): string {
   throw invalid(`a reaction is a string of 1 to ${String(MAX_EMOJI_LENGTH)} characters, such as an emoji`)
 }
 
-/** Keyboards differ in whether they add a variation selector. */
-export const emojiKey = (emoji: string) => emoji.replaceAll('\ufe0f', '').normalize()
-
 export function checkDraft(value: unknown, convoId: string): Draft<NewFile | Attachment> {
   if (typeof value === 'string') return { text: checkText(value) }
   if (typeof value !== 'object' || value === null) throw invalid('a message is a string or an object such as { text }')
@@ -125,10 +123,12 @@ function checkFiles(value: unknown, convoId: string): (NewFile | Attachment)[] {
   })
 }
 
-export function compose(author: Author, fields: Partial<Content> & { part: Part }, typed: Sending): Composed {
+export function compose(author: Author, fields: Partial<Content> & { part: Part }, typed: Sending = {}): Composed {
   const { expiresIn } = typed
   const expires = expiresIn === undefined ? undefined : { relative: true, seconds: expiresIn }
-  return { data: checkContent(encodeContent(newContent(author.did, author.convoId, { ...fields, expires }))), typed }
+  const data = checkContent(encodeContent(newContent(author.did, author.convoId, { ...fields, expires })))
+  const { isSilent } = traitsOf(meaningOf({ data, typed: true, createdAt: '' }))
+  return { data, typed: isSilent ? { silent: true, ...typed } : typed }
 }
 
 /** With `edit`, it replaces that message. */
@@ -149,9 +149,10 @@ export function composeMessage(
       : { disposition: Disposition.render, language: '', kind: 'multipart', semantics: EACH_BY_ITSELF, parts }
   // An edit does not bind the files again, because they last as long as the first version.
   const attachments = [...new Set(files.flatMap(file => uploadIdOf(file, author.convoId) ?? []))]
-  const typed = edit
-    ? { silent: true }
-    : { ...(attachments.length > 0 && { attachments }), ...(mentions.length > 0 && { notify: mentions }) }
+  const typed = !edit && {
+    ...(attachments.length > 0 && { attachments }),
+    ...(mentions.length > 0 && { notify: mentions }),
+  }
   const stated = edit ? withOrder(edit.order, edit.sent) : draft.forwarded ? asForwarded() : undefined
   const fields = { replaces: edit?.replaces, extensions: withMentions(mentions, withAppearances(files, stated)) }
   return compose(author, { ...fields, part, inReplyTo: replyTo }, { ...typed, expiresIn })
@@ -160,17 +161,17 @@ export function composeMessage(
 /** With `inReplyTo`, it takes back a reaction to that message. */
 export function composeDeletion(
   author: Author,
-  fields: Pick<Partial<Content>, 'inReplyTo' | 'salt'> & { replaces: string },
+  fields: Pick<Partial<Content>, 'inReplyTo' | 'salt' | 'extensions'> & { replaces: string },
   entries?: Pick<Sending, 'erases' | 'erasesElsewhere' | 'purges'>,
 ): Composed {
   const part = emptyPart(fields.inReplyTo === undefined ? Disposition.render : Disposition.reaction)
-  return compose(author, { ...fields, part }, { silent: true, ...entries, deletes: fields.replaces })
+  return compose(author, { ...fields, part }, { ...entries, deletes: fields.replaces })
 }
 
 /** To a client that does not know timers, it is a receipt for no message. */
 export function composeTimer(author: Author, { order, seconds }: Setting): Composed {
   const fields = { part: encodeReceipt([]), extensions: withSetting(order, seconds) }
-  return compose(author, fields, { silent: true, timer: { order, seconds } })
+  return compose(author, fields, { timer: { order, seconds } })
 }
 
 export const emptyPart = (disposition: number): Part => ({ disposition, language: '', kind: 'empty' })

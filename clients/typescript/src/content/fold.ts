@@ -1,15 +1,15 @@
 // Applies edits, deletions, reactions and receipts to the message that they name. The functions are pure.
 // Rows say where content is stored and hold none themselves, except for the emoji of reactions.
-import { isVote } from './poll.js'
+import { isChoice } from './emoji.js'
+import { byArrival, inOrder, type Logged } from './order.js'
 
 /** This many edits and the first version of a message fit into one call of deleteMessages. */
 export const MAX_EDITS = 99
 const MAX_REACTIONS_PER_SENDER = 20
 const MAX_WAITING_PER_SENDER = MAX_EDITS + MAX_REACTIONS_PER_SENDER + 1
-const AFTER_ALL_IDS = 'g'
 
 /** Where the content of a message is. */
-export interface Source {
+export interface Source extends Logged {
   /** The position of a stored message, or the number of a page of imported ones. */
   position: number
   /** The place in the page. Only imported messages have it. */
@@ -18,10 +18,6 @@ export interface Source {
   queued?: string
   /** Set if the message is in a successor of the row's conversation. */
   convoId?: string
-  seq: number
-  at: string
-  /** For an edit whose sender has stated its order. The id breaks ties. */
-  signed?: { order: number; id: string }
 }
 
 export interface Reference {
@@ -32,7 +28,11 @@ export interface Reference {
   source: Source
   byAdmin?: boolean
   emoji?: string
+  /** Set for an edit whose content was erased, because it was not meant for this device. It outdates a share. */
+  discarded?: true
 }
+
+export type Deleter = Pick<Reference, 'sender' | 'byAdmin'>
 
 /** A message that the timeline shows. */
 export interface MessageRow {
@@ -49,10 +49,16 @@ export interface MessageRow {
   /** Where the device has received the same message again, as a copy or a repetition. The field's name is stored. */
   copies?: Source[]
   reactions?: Reference[]
+  /** The edits with which admins have closed the message of another account. They never change the message's text. */
+  closings?: Reference[]
   /** When each account last withdrew a reaction that may have been a vote. The reaction itself is erased. */
   withdrawn?: Record<string, string>
   /** For a poll, a sharer's claim that its share, announced at the time `at`, had every vote up to `seq`. */
   allVotes?: { seq: number; at: string }
+  /** Likewise, that the share had the latest edit. The message that announced the share expires. */
+  shared?: { seq: number; at: string }
+  /** The order in which this account last took back each emoji, by markOf(). The reaction itself is erased. */
+  undone?: [mark: number, order: number][]
   readBy?: string[]
   erased?: 'deleted' | 'expired'
 }
@@ -75,8 +81,7 @@ export const sameSource = (a: Source, b: Source) =>
 
 const hasContent = ({ kind }: Reference) => kind === 'edit' || kind === 'reaction'
 
-export const mayDelete = (deletion: Reference, author: string) =>
-  deletion.sender === author || deletion.byAdmin === true
+export const mayDelete = (deletion: Deleter, author: string) => deletion.sender === author || deletion.byAdmin === true
 
 /** Returns the same row if nothing changes, so a reference can be applied again after a crash. */
 export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> {
@@ -86,7 +91,10 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
     case 'deletion':
       return mayDelete(reference, row.sender) ? erase(row, 'deleted') : unchanged
     case 'edit':
-      return reference.sender === row.sender ? addEdit(row, reference.source) : unchanged
+      if (reference.discarded) return unchanged
+      if (reference.sender === row.sender) return addEdit(row, reference.source)
+      if (!reference.byAdmin || row.closings?.some(({ sender }) => sender === reference.sender)) return unchanged
+      return { row: { ...row, closings: [...(row.closings ?? []), reference] }, erase: [] }
     case 'reaction': {
       const { reactions = [] } = row
       const earlier = reactions.filter(other => other.sender === reference.sender)
@@ -96,7 +104,9 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
     }
     case 'withdrawal': {
       const { id, sender, source } = reference
-      const isOther = row.reactions?.some(other => other.id === id && (other.sender !== sender || !isVote(other.emoji)))
+      const isOther = row.reactions?.some(
+        other => other.id === id && (other.sender !== sender || !isChoice(other.emoji)),
+      )
       if (isOther || source.at <= (row.withdrawn?.[sender] ?? '')) return unchanged
       return { row: { ...row, withdrawn: { ...row.withdrawn, [sender]: source.at } }, erase: [] }
     }
@@ -108,22 +118,25 @@ export function fold(row: MessageRow, reference: Reference): Folded<MessageRow> 
   }
 }
 
-/** Returns the order for a new edit, which is higher than the order of every edit in the row. */
-export const nextOrder = ({ edits = [] }: MessageRow, now: number) =>
-  Math.min(Math.max(now, ...edits.map(edit => (edit.signed?.order ?? 0) + 1)), Number.MAX_SAFE_INTEGER)
+/** Returns the order for a new edit or reaction of `did`, which is higher than that of all its others in the row. */
+export function nextOrder({ edits = [], reactions = [], undone = [] }: MessageRow, did: string, now: number): number {
+  const sources = [...edits, ...reactions.filter(({ sender }) => sender === did).map(({ source }) => source)]
+  const orders = [...sources.map(({ signed }) => signed?.order ?? 0), ...undone.map(([, order]) => order)]
+  return Math.min(Math.max(now, ...orders.map(order => order + 1)), Number.MAX_SAFE_INTEGER)
+}
 
-/**
- * Sorts edits by the order that their sender has signed. An edit without an order, from a client that states none,
- * follows the edits that the server received before it.
- */
-export function inOrder<Edit extends Pick<Source, 'at' | 'seq' | 'signed'>>(edits: Edit[]): Edit[] {
-  const byTime = [...edits].sort((a, b) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq)
-  let highest = 0
-  const ranked = byTime.map(edit => {
-    highest = Math.max(highest, edit.signed?.order ?? 0)
-    return { edit, order: highest, id: AFTER_ALL_IDS, ...edit.signed }
-  })
-  return ranked.sort((a, b) => a.order - b.order || Number(a.id > b.id) - Number(a.id < b.id)).map(({ edit }) => edit)
+/** Returns the edit that closed a message. It is the first to arrive, because the author could forge the signed order. */
+export function closingIn({ edits = [], closings = [] }: MessageRow): (Source & { by?: string }) | undefined {
+  return [...edits, ...closings.map(({ sender, source }) => ({ ...source, by: sender }))].sort(byArrival).at(0)
+}
+
+/** Records that this account has taken back an emoji. */
+export function undo(row: MessageRow, { undoes: mark, order }: { undoes?: number; order?: number }): MessageRow {
+  const { undone = [] } = row
+  if (mark === undefined || order === undefined) return row
+  if (undone.some(([other, known]) => other === mark && known >= order)) return row
+  const others = undone.filter(([other]) => other !== mark).slice(1 - MAX_REACTIONS_PER_SENDER)
+  return { ...row, undone: [...others, [mark, order]] }
 }
 
 function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
@@ -135,11 +148,13 @@ function addEdit(row: MessageRow, source: Source): Folded<MessageRow> {
 
 /** Permanently erases all versions of a message and its reactions. */
 export function erase(row: MessageRow, why: 'deleted' | 'expired'): Folded<MessageRow> {
-  const { edits = [], copies: repetitions = [], reactions = [] } = row
-  const { withdrawn: _withdrawn, ...rest } = row
+  const { edits = [], copies: repetitions = [], reactions = [], closings = [] } = row
+  const { withdrawn: _withdrawn, undone: _undone, closings: _closings, ...rest } = row
   return {
     row: { ...rest, erased: why, reactions: undefined, readBy: undefined, copies: undefined, replyTo: undefined },
-    erase: row.erased ? [] : [row.source, ...edits, ...repetitions, ...reactions.map(reaction => reaction.source)],
+    erase: row.erased
+      ? []
+      : [row.source, ...edits, ...repetitions, ...[...reactions, ...closings].map(one => one.source)],
   }
 }
 

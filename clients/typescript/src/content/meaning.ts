@@ -19,6 +19,7 @@ import {
   targetSentOf,
   textOf,
   timerOf,
+  undoneOf,
   type Content,
 } from './mimi.js'
 
@@ -29,12 +30,14 @@ const MAX_TIME = 8.64e15
 
 export interface Meaning extends Typed {
   text: string
-  /** For an edit or a timer, its place among the others, if its sender has stated one. */
+  /** For an edit, a timer, a reaction or its deletion, its place among the others, if its sender has stated one. */
   order?: number
   /** For an edit, when its message was sent, if its sender has stated that. */
   targetSent?: number
   /** For the deletion of a reaction, the message that had it. */
   reactedTo?: string
+  /** For the deletion of a reaction, the result of markOf() for its emoji. */
+  undoes?: number
 }
 
 /** The fields of a stored message from which its id and its meaning follow. */
@@ -50,11 +53,15 @@ export interface Raw {
   keptFor?: number
   /** The id of an erased message, which no longer follows from its data. */
   messageId?: string
+  /** Set if `data` is an edit, which takes the place of a first version that a share has left out. */
+  standIn?: true
 }
 
 /** Returns the id by which other messages refer to this one. */
-export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, convoId: string): string {
+export function idOf({ sender, createdAt, data, id, typed, messageId, standIn }: Raw, convoId: string): string {
   if (messageId !== undefined) return messageId
+  const target = standIn && meaningOf({ createdAt, data, typed }).target
+  if (target) return target
   if (typed) return contentId(data, sender, roomUri(convoId))
   return `01${toHex(sha256(toUtf8([sender, convoId, id ?? createdAt].join('\0'))).subarray(0, 31))}`
 }
@@ -63,9 +70,12 @@ export function idOf({ sender, createdAt, data, id, typed, messageId }: Raw, con
  * Returns the id that a typed message shares with all others from the same draft, if its content has changed in the
  * outbox. A store that is restored from a backup can send the draft again, with other uploads.
  */
-export function sharedIdOf({ sender, data, typed }: Omit<Raw, 'createdAt'>, convoId: string): string | undefined {
+export function sharedIdOf(
+  { sender, data, typed, standIn }: Omit<Raw, 'createdAt'>,
+  convoId: string,
+): string | undefined {
   try {
-    const draftId = typed && draftIdOf(contentOf(data))
+    const draftId = typed && !standIn ? draftIdOf(contentOf(data)) : undefined
     return draftId === undefined ? undefined : sharedIdFor(draftId, sender, convoId)
   } catch {
     return undefined
@@ -85,7 +95,10 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
   if (!typed) return { kind: 'message', text: fromUtf8(data.subarray(0, maxBytes)), files: [], ...expiryOf(raw) }
   try {
     const content = contentOf(data)
-    return { ...classify(content), ...expiryOf(raw, content) }
+    const meaning = classify(content)
+    // The edit is stored too, and has the text.
+    if (raw.standIn) return { kind: 'message', text: '', files: meaning.files, replyTo: content.inReplyTo }
+    return { ...meaning, ...expiryOf(raw, content) }
   } catch {
     return { kind: 'unknown', text: '', files: [], ...expiryOf(raw) }
   }
@@ -94,15 +107,21 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
 function classify(content: Content): Meaning {
   const { part, replaces, inReplyTo } = content
   const nothing = { text: '', files: [] }
-  if (replaces !== undefined && part.kind === 'empty')
-    return { ...nothing, kind: 'deletion', target: replaces, ...(inReplyTo !== undefined && { reactedTo: inReplyTo }) }
+  if (replaces !== undefined && part.kind === 'empty') {
+    const withdrawal = inReplyTo !== undefined && {
+      reactedTo: inReplyTo,
+      order: orderOf(content),
+      undoes: undoneOf(content),
+    }
+    return { ...nothing, kind: 'deletion', target: replaces, ...withdrawal }
+  }
   const read = receiptIn(part)
   const timer = timerOf(content)
   if (read && timer !== undefined) return { ...nothing, kind: 'timer', timer, order: orderOf(content) }
   if (read) return { ...nothing, kind: 'receipt', read }
   const text = textOf(part)
   if (part.disposition === Disposition.reaction && replaces === undefined && inReplyTo !== undefined)
-    return { kind: 'reaction', target: inReplyTo, text, files: [] }
+    return { kind: 'reaction', target: inReplyTo, text, files: [], order: orderOf(content) }
   const files = externalParts(part).map((external, i) => ({ ...fromPart(external), ...appearanceOf(content, i) }))
   const custom = customIn(part)
   const shown = { text, files, ...(custom && { custom }), ...mentionsOf(content) }

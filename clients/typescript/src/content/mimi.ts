@@ -68,6 +68,7 @@ const SENT_EXTENSION = 'blue.catbird.sent'
 const TIMER_EXTENSION = 'blue.catbird.timer'
 const FORWARDED_EXTENSION = 'blue.catbird.forwarded'
 const DRAFT_EXTENSION = 'blue.catbird.draft'
+const UNDOES_EXTENSION = 'blue.catbird.undoes'
 export const CHOOSE_ONE = 0
 const STATUS_READ = 2
 const TEXT_TYPE = 'text/plain;charset=utf-8'
@@ -286,6 +287,8 @@ export function withOrder(order: number, sent?: number): Content['extensions'] {
   return sent === undefined ? extensions : extensions.set(SENT_EXTENSION, sent)
 }
 
+export const withUndone = (order: number, mark: number) => withOrder(order).set(UNDOES_EXTENSION, mark)
+
 export const withSetting = (order: number, seconds: number) => withOrder(order).set(TIMER_EXTENSION, seconds)
 
 export const asForwarded = (): Content['extensions'] => new Map([[FORWARDED_EXTENSION, 1]])
@@ -309,6 +312,7 @@ function integerIn({ extensions }: Content, name: string, min: number): number |
 export const orderOf = (content: Content) => integerIn(content, ORDER_EXTENSION, 1)
 export const targetSentOf = (content: Content) => integerIn(content, SENT_EXTENSION, 1)
 export const isForwarded = (content: Content) => integerIn(content, FORWARDED_EXTENSION, 1) !== undefined
+export const undoneOf = (content: Content) => integerIn(content, UNDOES_EXTENSION, 0)
 export const timerOf = (content: Content) => integerIn(content, TIMER_EXTENSION, 0)
 
 export function textPart(text: string, disposition: number = Disposition.render): Part {

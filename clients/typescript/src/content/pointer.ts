@@ -19,7 +19,7 @@ export interface Pointer {
 
 export function composePointer(author: Author, { to, uploadId, size, key, seq = 0, count = 0 }: Pointer): Composed {
   const fields = { part: encodeReceipt([]), extensions: new Map([[EXTENSION, [to, uploadId, size, key, seq, count]]]) }
-  return compose(author, fields, { silent: true, expiresIn: LIFETIME_SECONDS, attachments: [uploadId], share: true })
+  return compose(author, fields, { expiresIn: LIFETIME_SECONDS, attachments: [uploadId], share: true })
 }
 
 export function pointerIn({ data, typed }: Pick<Raw, 'data' | 'typed'>): Pointer | undefined {

@@ -3,12 +3,13 @@
 import { sha256 } from '@noble/hashes/sha2.js'
 import { toHex, toUtf8 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
-import type { Custom, MessageContent } from '../model/types.js'
-import { emojiKey } from './compose.js'
+import type { Custom } from '../model/types.js'
+import { CHOICES, emojiKey, isChoice } from './emoji.js'
+import type { Composer, Kind, Step, Thread, Version } from './kind.js'
+import { byArrival, inOrder, type Logged } from './order.js'
 
 const TYPE = 'blue.catbird.poll'
-const EMOJI = [...Array.from('123456789', digit => `${digit}\ufe0f\u20e3`), '🔟']
-export const MAX_POLL_OPTIONS = EMOJI.length
+export const MAX_POLL_OPTIONS = CHOICES.length
 export const MAX_POLL_LINE = 300
 
 export interface NewPoll {
@@ -29,12 +30,12 @@ export interface Poll {
     totals?: number[]
     /** The accounts that have cast or withdrawn a vote after the closing. */
     late: string[]
+    /** The admin who has closed it in the author's place, and whose count `totals` then is. */
+    by?: string
     /** Set if no device can repeat the author's count, as after a late withdrawal, which erases the vote. */
     unverifiable?: true
   }
 }
-
-type Version = Pick<MessageContent, 'text' | 'custom'>
 
 type Shown = Version & {
   edited?: boolean
@@ -43,17 +44,8 @@ type Shown = Version & {
   reactions?: { emoji: string; senders: string[] }[]
 }
 
-type Logged = { at: string; seq: number }
-
-/** What a device has of the votes: the reactions, and when each account has last withdrawn one. */
-interface Votes {
-  reactions?: { emoji?: string; sender: string; source: Logged }[]
-  withdrawn?: Record<string, string>
-  /**
-   * A time by which the server had all these votes. A vote from a share has only its voter's time, which can be wrong.
-   */
-  asOf?: string
-}
+type Vote = { kind: 'vote'; option: number; chosen: boolean }
+type Close = { kind: 'close'; heading: string }
 
 const invalid = (message: string) => new CatbirdError('InvalidRequest', message)
 const fits = (line: string) => line !== '' && line.length <= MAX_POLL_LINE
@@ -71,16 +63,11 @@ export function newPoll(poll: NewPoll): { text: string; custom: Custom } {
     throw invalid('a poll needs 2 to 10 different options')
   if (![first, ...lines].every(fits))
     throw invalid(`the question and each option have 1 to ${String(MAX_POLL_LINE)} characters`)
-  const text = [first, ...lines.map((line, i) => `${EMOJI[i] ?? ''} ${line}`)].join('\n')
+  const text = [first, ...lines.map((line, i) => `${CHOICES[i] ?? ''} ${line}`)].join('\n')
   return { text, custom: { type: TYPE, value: { single: single === true } } }
 }
 
-export const isVote = (emoji = '') => EMOJI.some(other => emojiKey(other) === emojiKey(emoji))
-
 const isEdited = ({ edited, kind }: Shown) => edited === true || kind === 'edit'
-
-/** Reports whether the latest version of a message is that of an open or a closed poll. */
-export const isPoll = (shown: Shown) => shown.custom?.type === TYPE && (isEdited(shown) || !!readPoll(shown))
 
 /** Returns undefined unless an entry is an open poll. Any edit closes a poll, because it could change the options. */
 export function readPoll(shown: Shown): Poll | undefined {
@@ -88,9 +75,9 @@ export function readPoll(shown: Shown): Poll | undefined {
   if (custom?.type !== TYPE || isEdited(shown)) return undefined
   if (typeof poll === 'object') return poll
   const { single } = Object(custom.value) as Record<string, unknown>
-  const [question = '', ...lines] = text.split('\n', EMOJI.length + 2)
+  const [question = '', ...lines] = text.split('\n', CHOICES.length + 2)
   const options = lines.map((line, i) => {
-    const emoji = EMOJI[i] ?? ''
+    const emoji = CHOICES[i] ?? ''
     const voters = reactions.find(other => emojiKey(other.emoji) === emojiKey(emoji))?.senders ?? []
     return { emoji, text: emoji && line.startsWith(`${emoji} `) ? line.slice(emoji.length).trim() : '', voters }
   })
@@ -98,10 +85,13 @@ export function readPoll(shown: Shown): Poll | undefined {
   return isValid && typeof single === 'boolean' ? { question: question.trim(), single, options } : undefined
 }
 
-const byArrival = (a: Logged, b: Logged) => Date.parse(a.at) - Date.parse(b.at) || a.seq - b.seq
-
-/** Returns the edit that closed a poll. It is the first to arrive, because the author could forge the signed order. */
-export const closingIn = <Edit extends Logged>(edits: Edit[] = []) => [...edits].sort(byArrival).at(0)
+/** Sorts votes by their arrival, and those of each account by the order in which it has cast them. */
+function asCast(reactions: Thread['reactions'] = []) {
+  const bySender = new Map<string, (Logged & { emoji?: string; sender: string })[]>()
+  for (const { emoji, sender, source } of [...reactions].sort((a, b) => byArrival(a.source, b.source)))
+    bySender.set(sender, [...(bySender.get(sender) ?? []), { ...source, emoji, sender }])
+  return [...bySender.values()].flatMap(inOrder)
+}
 
 /** A closing edit names each member by six hex digits, so that the list fits into a message in any group. */
 const shortName = (did: string) => toHex(sha256(toUtf8(did)).subarray(0, 3))
@@ -119,10 +109,7 @@ function readClosing({ options }: Poll, { text, custom, at }: Version & { at: st
   }
 }
 
-/** Returns the poll that a message's first version states. `edit` is its first edit. `members` is empty if unknown. */
-export function pollOf(first: Version, votes: Votes, members: string[], edit?: Version & Logged): Poll | undefined {
-  const poll = readPoll(first)
-  if (!poll) return undefined
+function fold(poll: Poll, { closing: edit, members, ...votes }: Thread): Poll {
   const closing = edit && readClosing(poll, edit)
   const present = new Set(members)
   const isMember = closing?.isMember ?? ((did: string) => present.size === 0 || present.has(did))
@@ -132,19 +119,17 @@ export function pollOf(first: Version, votes: Votes, members: string[], edit?: V
   const counted = new Map<string, { sender: string; voters: string[] }>()
   const optionOf = new Map(poll.options.map(option => [emojiKey(option.emoji), option]))
   let hasOmitted = false
-  for (const { emoji = '', sender, source } of [...(votes.reactions ?? [])].sort((a, b) =>
-    byArrival(a.source, b.source),
-  )) {
+  for (const { emoji = '', sender, at } of asCast(votes.reactions)) {
     const option = optionOf.get(emojiKey(emoji))
     if (!option) continue
-    if (isLate(source.at)) late.add(sender)
+    if (isLate(at)) late.add(sender)
     else if (isMember(sender)) counted.set(poll.single ? sender : sender + option.emoji, { ...option, sender })
     else hasOmitted ||= present.has(sender) // The voter has come back, or the closing is false.
   }
   for (const { sender, voters } of counted.values()) voters.push(sender)
   const isUnverifiable = hasOmitted || withdrawers.length > 0
   const stated = closing?.totals && { totals: closing.totals, ...(isUnverifiable && { unverifiable: true as const }) }
-  return closing ? { ...poll, closed: { ...stated, late: [...late] } } : poll
+  return closing ? { ...poll, closed: { ...stated, late: [...late], ...(edit.by && { by: edit.by }) } } : poll
 }
 
 /** Returns the one count to show, if there is any. `hasAllVotes` is the result of Conversation.hasAllVotes(). */
@@ -161,31 +146,43 @@ export const countVotes = ({ options }: Poll): string =>
     .map(({ text, voters }) => `${String(voters.length)} × ${text}`)
     .join('\n')
 
-export function checkOpen(poll: Poll | undefined): Poll {
-  if (poll && !poll.closed) return poll
-  throw invalid(`the message is not an open poll${poll ? ': it is closed' : ''}`)
-}
-
 /** Returns the changes of an account's reactions that cast or withdraw a vote. */
-export function reactionsFor(poll: Poll, did: string, { option, chosen }: { option: number; chosen: boolean }) {
+function vote({ option, chosen }: Vote, poll: Poll, { self, reactions = [] }: Composer): Step[] {
   const wanted = Number.isInteger(option) ? poll.options[option] : undefined
   if (!wanted) throw invalid(`the option must be a number from 0 to ${String(poll.options.length - 1)}`)
   // Another device may have cast an earlier vote, which must not count again.
-  const replacesOthers = poll.single && (chosen || wanted.voters.includes(did))
-  const withdrawn = poll.options.filter(other => (other === wanted ? !chosen : replacesOthers))
+  const replacesOthers = poll.single && (chosen || wanted.voters.includes(self))
+  const own = new Set(reactions.flatMap(({ sender, emoji = '' }) => (sender === self ? emojiKey(emoji) : [])))
+  const cast = poll.options.filter(({ emoji }) => own.has(emojiKey(emoji)))
+  const withdrawn = cast.filter(other => (other === wanted ? !chosen : replacesOthers))
+  // The withdrawals overrule all earlier votes, so the chosen one is cast again with them.
+  const isCast = cast.includes(wanted) && withdrawn.length === 0
   return [
     ...withdrawn.map(({ emoji }) => ({ kind: 'unreact' as const, emoji })),
-    ...(chosen ? [{ kind: 'react' as const, emoji: wanted.emoji }] : []),
+    ...(chosen && !isCast ? [{ kind: 'react' as const, emoji: wanted.emoji }] : []),
   ]
 }
 
-/** Returns the edit that closes a poll. It includes a count only if `votes` is given, which must then be complete. */
-export function closingOf(text: string, poll: Poll, heading: string, members: string[], votes?: Votes): Version {
-  const times = [...(votes?.reactions ?? []).map(({ source }) => source.at), ...Object.values(votes?.withdrawn ?? {})]
-  const until = votes && times.reduce((last, at) => Math.max(last, Date.parse(at)), Date.parse(votes.asOf ?? '') || 0)
-  const result = [heading, votes && countVotes(poll)].filter(Boolean).join('\n')
+/** Returns the edit that closes a poll. It includes a count only if the device has all votes. */
+function close({ heading }: Close, poll: Poll, { text, members, complete, reactions = [], withdrawn }: Composer): Step {
+  const times = [...reactions.map(({ source }) => source.at), ...Object.values(withdrawn ?? {})]
+  const until = complete && Math.max(Date.parse(complete.asOf ?? '') || 0, ...times.map(at => Date.parse(at)))
+  const result = [heading, complete && countVotes(poll)].filter(Boolean).join('\n')
   return {
+    kind: 'close',
     text: `${text}\n\n${result}`.trimEnd(),
     custom: { type: TYPE, value: { single: poll.single, until, members: members.map(shortName).join('') } },
   }
+}
+
+export const POLL: Kind<Poll, Vote | Close> = {
+  type: TYPE,
+  mayBeCopied: true,
+  mayBeShared: true,
+  goesFirst: true,
+  read: readPoll,
+  fold,
+  compose: (request, poll, by) => (request.kind === 'vote' ? vote(request, poll, by) : [close(request, poll, by)]),
+  summarize: latest => (isEdited(latest) || readPoll(latest) ? { poll: true } : {}),
+  rivalsOf: ({ closed, single }, emoji) => (!isChoice(emoji) ? [emoji] : closed ? [] : single ? CHOICES : [emoji]),
 }

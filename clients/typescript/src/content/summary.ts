@@ -1,16 +1,16 @@
 import type { FileKind, MessageContent, MessageSummary } from '../model/types.js'
-import { isPoll } from './poll.js'
+import { kindOf } from './kinds.js'
 
 /** The characters of text that a summary has at most. */
 export const SUMMARY_LENGTH = 500
 
 /** An SVG file is a document, which apps do not show as a picture. */
-const kindOf = (type: string) => /^(image(?!\/svg)|video|audio)\//i.exec(type)?.[1]?.toLowerCase()
+const mediaOf = (type: string) => /^(image(?!\/svg)|video|audio)\//i.exec(type)?.[1]?.toLowerCase()
 
 /** Returns the kind that all of the files share, if any, according to the types that their sender states. */
 function fileKindOf(files: { type: string }[]): FileKind | undefined {
-  const kind = files[0] && kindOf(files[0].type)
-  return files.every(({ type }) => kindOf(type) === kind) ? (kind as FileKind | undefined) : undefined
+  const kind = files[0] && mediaOf(files[0].type)
+  return files.every(({ type }) => mediaOf(type) === kind) ? (kind as FileKind | undefined) : undefined
 }
 
 /** Cuts a text between characters. The result is a new string, which does not keep the whole text in memory. */
@@ -28,6 +28,6 @@ export function summarize(content: MessageContent): MessageSummary {
     files: files.length,
     ...(fileKind && { fileKind }),
     ...(mentions && { mentions }),
-    ...(isPoll(content) && { poll: true }),
+    ...kindOf(content)?.kind.summarize(content),
   }
 }

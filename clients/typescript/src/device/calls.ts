@@ -176,10 +176,14 @@ function ofTimelines(components: Components) {
       if (failed) await outbox.discard(failed)
     },
     async act(convoId: string, changeId: string, action: Action) {
-      if (action.kind === 'close') action = { ...action, hasReadAll: await actors.get(convoId).readToEnd(true) }
+      if (action.kind === 'close') {
+        const isRead = await actors.get(convoId).readToEnd(true)
+        action = { ...action, hasReadAll: await timelines.hasAllVotes(convoId, action.target, isRead) }
+      }
       return timelines.act(convoId, changeId, action)
     },
     setTimer: timelines.setTimer.bind(timelines),
+    activePins: timelines.activePins.bind(timelines),
     invitees: timelines.invitees.bind(timelines),
     hasAllVotes: async (convoId: string, id: string) =>
       timelines.hasAllVotes(convoId, id, await actors.get(convoId).readToEnd()),

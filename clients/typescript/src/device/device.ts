@@ -86,6 +86,8 @@ export class Device implements Backend {
         if (event.kind === 'info') device.#keeper.noteInfo(event.info)
         if (event.kind === 'info') device.#links.noteInfo(event.info)
         if (event.kind === 'info') device.#shares.review(event.info.id)
+        if (event.kind === 'info') device.#timelines.tidy(event.info.id)
+        if (event.kind === 'timeline') device.#timelines.tidy(event.convoId)
         emit(event)
       }
       const device: Device = new Device(await createContext(options, lifetime, records, observe), options)

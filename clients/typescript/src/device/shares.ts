@@ -4,11 +4,12 @@ import { backoff, Task, within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { settleLacks } from '../catchup/audience.js'
+import { deletersOf } from '../catchup/deleted.js'
+import { readWithGaps } from '../catchup/missed.js'
 import { checkThreads, isEdit, type Receiver } from '../catchup/share/check.js'
 import { chooseShare, signedPins } from '../catchup/share/choose.js'
-import { countEntries, MAX_BYTES, openShare, sealShare, type Share, type Thread } from '../catchup/share/file.js'
-import { itemsOf, noteAllVotes, threadsToTake } from '../catchup/share/store.js'
-import type { MessageRow } from '../content/fold.js'
+import { countEntries, MAX_BYTES, idsIn, openShare, sealShare, type Share, type Thread } from '../catchup/share/file.js'
+import { itemsOf, noteShared, threadsToTake } from '../catchup/share/store.js'
 import { composePointer, LIFETIME_SECONDS, pointerIn } from '../content/pointer.js'
 import { damaged } from '../files/exchange.js'
 import { Slots } from '../files/slots.js'
@@ -25,7 +26,6 @@ import { rosterIn, shownInfo } from '../state/standing.js'
 import { inviteesOf } from '../timeline/listed.js'
 import { importPage } from '../timeline/transfer.js'
 import { newestRows } from '../timeline/view.js'
-import { hasAllSince } from '../timeline/votes.js'
 import type { Actor } from './actor.js'
 import type { Actors } from './actors.js'
 
@@ -40,17 +40,19 @@ const CONCURRENT_LOOKUPS = 8
 /** How often a share is fetched while one of its keys cannot be looked up, and the longest pause in between. */
 const MAX_ATTEMPTS = 10
 const MAX_PAUSE_MS = 3_600_000
-
-const hasAllIn = (history: History) => (row: MessageRow) => hasAllSince(history, { owner: history, row })
+/** How long a download sets `info.loading`, and keeps back the device's own shares, which would lack its messages. */
+const LOADING_MS = 5000
 
 interface Job {
   task: Task
+  fetching: Task
+  isLoading?: boolean
   /** The additions that the app has asked for, and that are not done. */
   adding: number
   /** The last list of accounts that wait for a share, and when it counts as complete. */
   owed?: { dids: string[]; quietAt: number }
-  /** The shares that had an undecided entry, by position. */
-  retries: Map<number, { attempts: number; at: number }>
+  /** The shares to fetch again, by position. `held` is the number of messages that the device held at the last attempt. */
+  retries: Map<number, { failures: number; undecided: number; at: number; held: number }>
 }
 
 /** Sends and fetches shares of the history in the background, so that no change and no message waits for one. */
@@ -68,19 +70,21 @@ export class Shares {
   /** Starts the work, or tries again at once. */
   start(): void {
     this.#isRunning = true
+    for (const { retries } of this.#jobs.values())
+      for (const retry of retries.values()) if (retry.failures) retry.at = 0
     for (const { id } of this.actors.all()) this.review(id)
   }
 
   stop(): void {
     this.#isRunning = false
-    for (const { task } of this.#jobs.values()) task.stop()
+    for (const { task, fetching } of this.#jobs.values()) for (const one of [task, fetching]) one.stop()
   }
 
   /** Must be called when a conversation has changed. */
   review(convoId: string): void {
     const { owedShare, unfetched, recipients } = this.actors.snapshotOf(convoId) ?? {}
-    if (this.#isRunning && [owedShare, unfetched, recipients].some(list => list?.length))
-      this.#jobOf(convoId).task.wake()
+    if (this.#isRunning && unfetched?.length) this.#jobOf(convoId).fetching.wake()
+    if (this.#isRunning && [owedShare, recipients].some(list => list?.length)) this.#jobOf(convoId).task.wake()
   }
 
   /** Keeps the next share back until an addition has ended, so that several batches get only one. */
@@ -100,8 +104,6 @@ export class Shares {
     const actor = this.actors.get(convoId)
     await this.#readToEnd(actor)
     const { info } = actor.state.current
-    if (info.profileMissing)
-      throw new CatbirdError('ProfileMissing', "the device has yet to get the group's settings", { temporary: true })
     if (!sharesHistory(info)) throw notSharing()
     if (!info.admins.includes(actor.state.self) && minus(dids, info.toShareWith ?? []).length > 0)
       throw new CatbirdError('NotAuthorized', 'only an admin can share the history with a member')
@@ -117,8 +119,8 @@ export class Shares {
   async unsharedPins(convoId: string): Promise<string[]> {
     const history = this.follower.historyOf(convoId)
     const { info } = history.snapshot
-    const pins =
-      sharesHistory(info) && info.accepted ? await this.follower.read(history, () => signedPins(history)) : []
+    if (!sharesHistory(info) || !info.accepted) return []
+    const pins = await readWithGaps(this.context.api, this.follower, history, missed => signedPins(history, missed))
     const unshared = pins.map(async ({ id, versions }) => {
       const answers = versions && (await Promise.all(versions.map(({ author }) => this.#lookUp(author))))
       return !answers || answers.includes(false) ? id : []
@@ -130,18 +132,23 @@ export class Shares {
     const report = (error: unknown) => {
       this.context.report(error, convoId)
     }
-    const run = async () => {
-      const actor = this.actors.find(convoId)
-      if (!actor) {
-        job.task.stop()
+    const taskFor = (work: (actor: Actor) => Promise<void>) =>
+      new Task(async () => {
+        const actor = this.actors.find(convoId)
+        if (actor) return work(actor)
+        for (const task of [job.task, job.fetching]) task.stop()
         this.#jobs.delete(convoId)
-        return
-      }
-      await this.#fetchAll(actor, job)
-      await this.#sendOwed(actor, job)
-      await this.#unlessRefused(actor, () => this.#checkRecipients(actor, job))
+      }, report)
+    const job: Job = this.#jobs.get(convoId) ?? {
+      fetching: taskFor(actor => this.#fetchAll(actor, job)),
+      task: taskFor(async actor => {
+        if (job.isLoading) return
+        await this.#sendOwed(actor, job)
+        await this.#unlessRefused(actor, () => this.#checkRecipients(actor, job))
+      }),
+      adding: 0,
+      retries: new Map(),
     }
-    const job: Job = this.#jobs.get(convoId) ?? { task: new Task(run, report), adding: 0, retries: new Map() }
     this.#jobs.set(convoId, job)
     return job
   }
@@ -193,22 +200,26 @@ export class Shares {
       if (!due.includes(recipient)) return [recipient]
       if (!(step === 'served' ? invitees : state.current.info.members).includes(did)) return []
       if (countEntries(share, seq) <= (step === 'served' ? 0 : count))
-        return step === 'due' && count > 0 ? [{ ...recipient, step: 'served' }] : []
+        return (step === 'due' && count > 0) || (step === 'added' && state.current.unfetched?.length)
+          ? [{ ...recipient, step: 'served' }]
+          : []
       return [{ ...recipient, count: 0, step: 'offered' }]
     }
     await actor.update(() => changeRecipients(recipients => recipients.flatMap(advance)))
     task.wake()
   }
 
-  async #readToEnd(actor: Actor): Promise<void> {
+  async #readToEnd(actor: Actor, isFinal = true): Promise<void> {
     const isOpen = actor.state.current.info.status === 'active'
-    if (isOpen && !(await actor.readToEnd(true)))
+    if (isOpen && !(await actor.readToEnd(isFinal)))
       throw new CatbirdError('Unavailable', 'the device cannot read the latest messages now', { temporary: true })
   }
 
   #choose({ id }: Actor): Promise<Share> {
     const history = this.follower.historyOf(id)
-    return this.follower.read(history, () => chooseShare(history, newestRows(history), hasAllIn(history)))
+    return readWithGaps(this.context.api, this.follower, history, missed =>
+      chooseShare(history, newestRows(history), missed),
+    )
   }
 
   async #send(actor: Actor, to: string[]): Promise<boolean> {
@@ -230,39 +241,61 @@ export class Shares {
     return true
   }
 
-  async #fetchAll(actor: Actor, { task, retries }: Job): Promise<void> {
+  /** A share that cannot be downloaded is tried again until its announcement expires. */
+  async #fetchAll(actor: Actor, job: Job): Promise<void> {
     const { state } = actor
     if (!shownInfo(state.stored, state.self).accepted) return
+    const setLoading = (isLoading: boolean) => {
+      job.isLoading = isLoading
+      state.noteLoading('share', isLoading)
+      if (!isLoading) job.task.wake()
+    }
     for (const position of state.stored.unfetched ?? []) {
-      const { attempts = 0, at = 0 } = retries.get(position) ?? {}
-      if (performance.now() < at) {
-        task.wakeWithin(at - performance.now())
+      const { held } = state.stored.info
+      const retry = job.retries.get(position) ?? { failures: 0, undecided: 0, at: 0, held }
+      if (performance.now() < retry.at && held >= retry.held) {
+        job.fetching.wakeWithin(retry.at - performance.now())
         continue
       }
-      state.noteLoading('share', attempts === 0)
-      const isDecided = await this.#unlessRefused(actor, () => this.#fetch(actor, position))
-      state.noteLoading('share', false)
-      if (isDecided === false && attempts + 1 < MAX_ATTEMPTS) {
-        retries.set(position, {
-          attempts: attempts + 1,
-          at: performance.now() + backoff(2 * attempts + 3, MAX_PAUSE_MS),
-        })
-        task.wake()
-      } else {
-        retries.delete(position)
-        await actor.update(current => noteFetched(current, position))
+      setLoading(!job.retries.has(position))
+      let isDone = false
+      try {
+        const isDecided = await this.#unlessRefused(actor, () => this.#fetch(actor, position, setLoading))
+        isDone = isDecided !== false || ++retry.undecided === MAX_ATTEMPTS
+        retry.failures = 0
+      } catch (error) {
+        this.context.lifetime.throwIfEnded()
+        this.context.report(error, actor.id)
+        retry.failures++
       }
+      const at = performance.now() + backoff(retry.failures + 2 * retry.undecided + 1, MAX_PAUSE_MS)
+      if (isDone) job.retries.delete(position)
+      else job.retries.set(position, { ...retry, at, held })
+      // Those whom the device has served in the meantime may lack what it has now.
+      const recheck = changeRecipients(all => all.map(one => (one.step === 'served' ? { ...one, step: 'due' } : one)))
+      if (isDone) await actor.update(current => [noteFetched(current, position), recheck])
+      else job.fetching.wake()
+      setLoading(false)
     }
   }
 
   /** Returns false if another attempt may keep more. */
-  async #fetch(actor: Actor, position: number): Promise<boolean> {
+  async #fetch(actor: Actor, position: number, setLoading: (isLoading: boolean) => void): Promise<boolean> {
     const item = await actor.messages.read(position)
     const pointer = pointerIn(item)
     if (!pointer) return true // It has expired, or the history was cleared.
     const { uploadId: id, size, key } = pointer
     if (size <= 0 || size > MAX_BYTES + 1024) throw damaged('with the shared messages is too large')
-    const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
+    const download = async () => {
+      const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
+      // What was edited or deleted since the share was written must be known first.
+      await this.#readToEnd(actor, false)
+      return { share, deleters: await deletersOf(this.context, actor.id, idsIn(share, actor.id)) }
+    }
+    const timer = setTimeout(setLoading, LOADING_MS, false)
+    const { share, deleters } = await download().finally(() => {
+      clearTimeout(timer)
+    })
     const history = this.follower.historyOf(actor.id)
     const receiver = this.#receiverOf(history, item)
     const keep = async (threads: Thread[]) => {
@@ -270,12 +303,12 @@ export class Shares {
       const now = this.context.api.session.clock.earliest()
       const taken = await this.follower.read(history, async () => {
         const isCleared = (await actor.messages.read(position)).erased
-        const wanted = isCleared ? [] : await threadsToTake(history, kept, receiver.joinedAt, hasAllIn(history))
+        const wanted = isCleared ? [] : await threadsToTake(history, kept, receiver.joinedAt, deleters)
         await importPage(history, itemsOf(wanted), now)
         return wanted
       })
-      const upTo = Math.min(share.seq, item.seq)
-      await this.follower.read(history, () => noteAllVotes(history, taken, upTo, item.createdAt))
+      const shared = { seq: Math.min(share.seq, item.seq), at: item.createdAt }
+      await this.follower.read(history, () => noteShared(history, taken, shared))
       return isDecided
     }
     const texts = share.threads.slice(0, PORTION).map(({ entries }) => ({
@@ -285,7 +318,7 @@ export class Shares {
     await keep(texts)
     let isDecided = true
     while (share.threads.length > 0) if (!(await keep(share.threads.splice(0, PORTION)))) isDecided = false
-    // The notices remove what was deleted or withdrawn, whatever the share says.
+    // The share does not say which of the device's earlier messages were deleted.
     await actor.doubtImported()
     return isDecided
   }
@@ -302,6 +335,7 @@ export class Shares {
       sharedAt: Date.parse(pointer.createdAt),
       joinedAt: arrival?.at === undefined ? Math.max(rejoinedAt, registeredAt) : Date.parse(arrival.at),
       isInRoster: did => roster.has(did) || (info.members.includes(did) ? undefined : false),
+      holds: did => state.current.holds.some(({ sender }) => sender.did === did),
       isGenuine: key => {
         const answer = answers.get(fingerprint(key)) ?? this.#lookUp(key)
         answers.set(fingerprint(key), answer)

@@ -47,8 +47,8 @@ async function supersede(parts: Parts, { supersedes: old = '', messageId }: Queu
   const isOpen = await read(parts, async history => {
     const view = new View(history)
     const message = await view.find(old)
-    const poll = message && !message.row.erased && (await view.pollOf(message))
-    return poll && !poll.closed
+    const folded = message && (await view.stateOf(message))
+    return folded && !folded.thread.closing
   })
   const steps = isOpen ? await sendsFor(parts, { kind: 'close', target: old, heading: '', hasReadAll: log.isRead }) : []
   const { info } = state.current

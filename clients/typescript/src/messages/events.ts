@@ -4,6 +4,7 @@ import { randomId } from '../base/bytes.js'
 import { both, minus } from '../protection/extension.js'
 import { whoPosts } from '../protection/extras.js'
 import { standingOf } from '../protection/grants.js'
+import { historyIn } from '../protection/profile.js'
 import { hasStarted } from '../protection/roster.js'
 import { successorOf } from '../state/chain.js'
 import type { News } from '../state/patch.js'
@@ -106,13 +107,14 @@ export class Events {
     if (profileSetBy && (isRenamed || profileSetBy.hash !== profile?.hash))
       this.#note(after, { kind: 'profile', ...profileSetBy }, anchor?.createdAt)
     if (isRenamed) this.#note(after, { kind: 'name', hash: profile.hash, name: info.name, isFirst: !before.profile })
-    if (!profile || !before.profile) return
+    if (!profile || !before.profile || profile === before.profile) return
     const author = profileSetBy?.hash === profile.hash && { did: profileSetBy.did }
     const note = (change: GroupChange) => {
       this.#note(after, { kind: 'group', change }, timeOf(before, after))
     }
     if (info.description !== before.info.description) note({ kind: 'described', ...author })
-    if (info.history !== before.info.history) note({ kind: 'history', shared: info.history === true, ...author })
+    const shared = historyIn(profile)
+    if (shared !== historyIn(before.profile)) note({ kind: 'history', shared: shared === true, ...author })
   }
 
   /** Compares only the roster, so that the server cannot invent an event. A member who leaves gets no role event. */

@@ -51,6 +51,8 @@ export interface Progress {
   timer?: Setting
   /** The latest purges. They are kept for messages that arrive later, as from an archive. */
   purges?: Purge[]
+  /** The messages on which a later choice of the account may have overruled its reactions. Nothing else lists them. */
+  contested?: string[]
   /** What repair() has yet to check. An index of release 0.3 lacks it. */
   unchecked?: Unchecked
   /** Content that is marked as erased in the rows, but that may still be in the store. */

@@ -5,15 +5,17 @@ import {
   fold,
   mayDelete,
   sameSource,
+  undo,
   withdraw,
   type Folded,
   type MessageRow,
   type Reference,
   type Source,
 } from '../content/fold.js'
+import { isChoice } from '../content/emoji.js'
+import { kindOf } from '../content/kinds.js'
 import { legacyId } from '../content/legacy.js'
 import { idOf, MAX_EMOJI_LENGTH, meaningOf, sentAt, sharedIdOf, type Meaning } from '../content/meaning.js'
-import { isVote } from '../content/poll.js'
 import { summarize, SUMMARY_LENGTH } from '../content/summary.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
 import type { LastMessage, MessageContent, MessageSummary } from '../model/types.js'
@@ -33,6 +35,7 @@ import { arrive, leave } from './unread.js'
 /** A read receipt covers at most this many messages. */
 export const MAX_RECEIPT = 100
 const MAX_REPETITIONS = 10
+const MAX_CONTESTED = 100
 
 /** A message or a reaction that still has its content. It has no `position` if it is imported or in a predecessor. */
 export type Deletable = {
@@ -64,7 +67,8 @@ export const summaryOf = (
 })
 
 export function factOf(item: Item, convoId: string, mayBePlain = item.plain === true): Fact {
-  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed, proof } = item
+  const { seq, createdAt, sender, deviceId, late, byAdmin, unauthorized, erased, firstSent, typed, proof, standIn } =
+    item
   const whole = meaningOf(item, 4 * SUMMARY_LENGTH)
   const { text: _text, files, read, custom: _custom, ...meaning } = whole
   const uploads = meaning.kind === 'message' ? uploadsIn(files, convoId) : []
@@ -80,12 +84,14 @@ export function factOf(item: Item, convoId: string, mayBePlain = item.plain === 
     firstSent,
     typed,
     proof,
+    standIn,
     seq,
     createdAt,
     sender,
     deviceId,
     late,
-    byAdmin,
+    // An admin's edit of another account's message counts only as a closing.
+    byAdmin: meaning.kind === 'edit' && !kindOf(whole) ? undefined : byAdmin,
     unauthorized,
     erased,
     summary: summaryOf(item, whole),
@@ -98,9 +104,9 @@ export function referenceOf(fact: Fact, source: Source): Reference | undefined {
   const { kind, id, sender, byAdmin, order } = fact
   const { text } = fact.summary
   if (kind === 'message' || kind === 'unknown' || kind === 'timer') return undefined
-  if (order !== undefined) return { kind, id, sender, source: { ...source, signed: { order, id } } }
-  if (kind !== 'reaction') return { kind, id, sender, source, ...(kind === 'deletion' && { byAdmin }) }
-  return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { kind, id, sender, source, emoji: text } : undefined
+  const reference = { kind, id, sender, source: order === undefined ? source : { ...source, signed: { order, id } } }
+  if (kind !== 'reaction') return kind === 'receipt' ? reference : { ...reference, byAdmin }
+  return text !== '' && text.length <= MAX_EMOJI_LENGTH ? { ...reference, emoji: text } : undefined
 }
 
 export const withdrawalOf = ({ target = '', sender }: Fact, source: Source): Reference => ({
@@ -117,7 +123,8 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
   const { id, sender, kind, target } = fact
   const source = { seq: fact.seq, at: fact.createdAt, ...place }
   const expiresAt = fact.expiresAt === undefined ? undefined : Date.parse(fact.expiresAt)
-  const known = await findKnown(history, fact, place)
+  const found = await findKnown(history, fact, place)
+  const known = found && isDisplacedBy(found.row, fact) ? await displace(history, found, id) : found
   const isNew = !known || known.row.kind === 'awaited'
   if (known && 'erased' in known.row && known.row.erased) {
     history.erase([source], known.row.erased)
@@ -139,9 +146,40 @@ export async function add(history: History, fact: Fact, place: Pick<Source, 'pos
     if (isNew && fact.reactedTo !== undefined) await refer(history, fact.reactedTo, withdrawalOf(fact, source), fact)
     const reference = referenceOf(fact, source)
     if (reference) for (const named of fact.read ?? [target ?? '']) await refer(history, named, reference, fact)
+    if (isNew && sender === history.did && source.offset === undefined) await noteChoice(history, fact)
   }
   if (isNew) await applyAwaited(history, id, known)
   if (isNew && fact.alias !== undefined) await addAlias(history, { id, sender, source }, fact.alias)
+}
+
+/**
+ * Reports whether a message proves that a row has taken its id. The id of a first version names its author, but the edit
+ * that stands in for one can claim any id.
+ */
+export const isDisplacedBy = (row: Row, { sender, typed, standIn, data }: Partial<Item>) =>
+  row.kind === 'message' && row.sender !== sender && typed && !standIn && data?.length !== 0
+
+/** Hides a row, and returns what else has its id. */
+function displace(history: History, found: Found, id: string): Promise<Found | undefined> {
+  if (found.row.kind === 'message') {
+    const { row, erase: sources } = erase(found.row, 'expired')
+    history.erase(sources, 'cleared')
+    history.rows.rename({ ...found, row: { ...row, id: `displaced/${id}` } })
+  }
+  return history.rows.find(id)
+}
+
+/** Notes the account's reaction, or its withdrawal, which may cross a choice that it has made on another device. */
+async function noteChoice(history: History, fact: Fact): Promise<void> {
+  const id = fact.kind === 'reaction' ? fact.target : fact.reactedTo
+  const found = id === undefined ? undefined : await locate(history, id)
+  if (found?.row.kind !== 'message' || found.row.erased) return
+  const row = undo(found.row, fact)
+  store(found.owner, found, { row, erase: [] }, 'deleted')
+  const own = row.reactions?.filter(({ sender }) => sender === history.did).length ?? 0
+  const { progress } = history.rows
+  if (own > (row.undone ? 0 : 1))
+    progress.contested = [...new Set(progress.contested).add(row.id)].slice(-MAX_CONTESTED)
 }
 
 /** Returns the row of a message that the device already has, possibly from release 0.2 or with other uploads. */
@@ -235,7 +273,7 @@ export async function findDeletable(history: History, ids: string[]): Promise<(D
 /** Finds an edit of a message that the device lacks. The edit has the whole text, so a deletion must erase it. */
 async function findEdited({ rows }: History, id: string): Promise<Deletable | undefined> {
   const { row } = (await rows.find(id)) ?? {}
-  const edit = row?.kind === 'awaited' ? row.references.find(({ kind }) => kind === 'edit') : undefined
+  const edit = row?.kind === 'awaited' ? row.references.find(one => one.kind === 'edit' && !one.discarded) : undefined
   return edit && { sender: edit.sender, typed: false, imported: false, position: edit.source.position }
 }
 
@@ -294,6 +332,12 @@ export async function isOwnErased(history: History, owner: History, id: string):
 export const deleteRow = (from: History, owner: History, found: Found, deletion: Reference) =>
   apply(owner, found, carry(deletion, from, owner, found))
 
+/** Reports whether an edit that has yet to be sent has lost to a later one, or its message is gone. */
+export async function isOutdated(history: History, { target = '', order = Infinity }: Meaning): Promise<boolean> {
+  const { row } = (await locate(history, target)) ?? {}
+  return row?.kind === 'message' && (row.erased === 'deleted' || (row.edits?.at(-1)?.signed?.order ?? 0) > order)
+}
+
 async function refer(history: History, target: string, reference: Reference, fact: Fact): Promise<void> {
   const found = await locate(history, target)
   if (found) return apply(found.owner, found, carry(reference, history, found.owner, found))
@@ -301,7 +345,7 @@ async function refer(history: History, target: string, reference: Reference, fac
   // An edit that has a proof is kept, because a share may still bring its message.
   if (isReceivedEdit && !fact.proof && isForEarlierMembers(history, fact, fact.targetSent)) {
     history.erase([reference.source], 'cleared')
-    return
+    reference = { ...reference, discarded: true }
   }
   const awaited =
     (await history.rows.find(target)) ??
@@ -330,7 +374,7 @@ async function apply(history: History, found: Found, reference: Reference): Prom
   } else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
     // Only the voter can withdraw a vote.
     const item = reference.sender === row.sender ? undefined : await history.contents.read(row.source)
-    if (mayDelete(reference, row.sender) && !(item && isVote(meaningOf(item).text)))
+    if (mayDelete(reference, row.sender) && !(item && isChoice(meaningOf(item).text)))
       await retract(history, { ...found, row }, 'deleted')
   }
 }

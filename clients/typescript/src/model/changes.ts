@@ -5,6 +5,10 @@ import type { CreateOptions, Policy, ProfileChange } from './types.js'
 export interface ExtrasChange {
   pin?: string
   unpin?: string[]
+  /** When the pinned messages that disappear do so, in milliseconds. */
+  expires?: [id: string, time: number][]
+  /** Set if the device has queued the change by itself. It is dropped if another device has made it first. */
+  tidies?: true
   announce?: boolean
   history?: boolean
 }

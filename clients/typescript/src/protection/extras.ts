@@ -8,6 +8,7 @@ import type { ConversationInfo } from '../model/types.js'
 export const MAX_PINS = 5
 const MAX_BYTES = 1024
 const ID_BYTES = 32
+const NONCE_BYTES = 12
 
 /** A malformed map counts as empty. */
 function mapIn(bytes: Uint8Array): Map<unknown, unknown> {
@@ -25,6 +26,19 @@ function pinsIn(map: Map<unknown, unknown>): string[] {
   return Array.isArray(pins) ? [...new Set(pins.filter(isId).map(toHex))].slice(-MAX_PINS) : []
 }
 
+/** Returns when each pinned message that disappears does so, for devices that lack the message. */
+export function pinLifetimes(bytes: Uint8Array): Map<string, number> {
+  const pairs = mapIn(bytes).get('expires')
+  const read = (pair: unknown): [string, number][] =>
+    Array.isArray(pair) && pair[0] instanceof Uint8Array && typeof pair[1] === 'number'
+      ? [[toHex(pair[0]), pair[1]]]
+      : []
+  return new Map(Array.isArray(pairs) ? pairs.flatMap(read) : [])
+}
+
+/** Returns the map with a number that has no meaning, but changes the profile's hash. */
+export const withNonce = (bytes: Uint8Array, nonce: number) => encodeCbor(mapIn(bytes).set('nonce', nonce))
+
 export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' | 'announce' | 'history'> {
   const map = mapIn(bytes)
   const pins = pinsIn(map)
@@ -33,26 +47,31 @@ export function decodeExtras(bytes: Uint8Array): Pick<ConversationInfo, 'pins' |
 }
 
 /** Returns the encoded map with the change applied. Unknown keys are kept. */
-export function changeExtras(bytes: Uint8Array, { pin, unpin = [], announce, history }: ExtrasChange): Uint8Array {
+export function changeExtras(bytes: Uint8Array, change: ExtrasChange): Uint8Array {
+  const { pin, unpin = [], expires = [], announce, history } = change
   const map = mapIn(bytes)
-  const pins = new Set([...pinsIn(map).filter(id => !unpin.includes(id)), ...(pin ? [pin] : [])])
-  if (pins.size > 0) map.set('pins', [...pins].slice(-MAX_PINS).map(fromHex))
-  else map.delete('pins')
+  const pins = [...new Set(pinsIn(map)).add(pin ?? '')].filter(id => id && !unpin.includes(id)).slice(-MAX_PINS)
+  const lifetimes = expires.flatMap(([id, time]) => (pins.includes(id) ? [[fromHex(id), time]] : []))
+  for (const [name, list] of Object.entries({ pins: pins.map(fromHex), expires: lifetimes, nonce: [] })) {
+    if (list.length > 0) map.set(name, list)
+    else map.delete(name)
+  }
   for (const [name, flag] of Object.entries({ announce, history })) {
     if (flag) map.set(name, true)
     else if (flag === false) map.delete(name)
   }
   const changed = map.size > 0 ? encodeCbor(map) : new Uint8Array()
-  if (changed.length > MAX_BYTES) throw new CatbirdError('MessageTooLarge', 'another app has filled the profile')
+  if (changed.length > MAX_BYTES - NONCE_BYTES)
+    throw new CatbirdError('MessageTooLarge', 'another app has filled the profile')
   return changed
 }
 
 export const whoPosts = ({ announce, policy }: ConversationInfo) =>
   announce && policy?.profile === 'admins' ? 'admins' : 'members'
 
-/** Reports whether new members may read earlier messages. It is false while the device lacks the current profile. */
-export const sharesHistory = ({ history, profileMissing, directWith }: ConversationInfo): boolean =>
-  history === true && !profileMissing && directWith === undefined
+/** Reports whether new members may read earlier messages. */
+export const sharesHistory = ({ history, directWith }: ConversationInfo): boolean =>
+  history === true && directWith === undefined
 
 export const notSharing = () => new CatbirdError('NotAuthorized', 'the group does not share its history')
 

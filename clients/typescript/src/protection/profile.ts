@@ -5,7 +5,7 @@ import { concat, Reader, vector } from '../base/tls.js'
 import type { Group } from '../mls/engine.js'
 import { MAX_DESCRIPTION_LENGTH, MAX_NAME_LENGTH, MAX_PICTURE_BYTES, PICTURE_TYPES } from '../model/limits.js'
 import type { Profile } from '../model/types.js'
-import { decodeExtras } from './extras.js'
+import { decodeExtras, withNonce } from './extras.js'
 
 const SALT_BYTES = 16
 export const MAX_ENCODED_BYTES = MAX_PICTURE_BYTES + 4096
@@ -22,10 +22,27 @@ export const encodeProfile = (profile: Profile, extras?: Uint8Array) =>
     : NO_PROFILE
 
 /** Even an empty profile gets a hash. A device that has missed the change would take none for a lost one. */
-export function encodeChangedProfile({ name, description, picture }: Profile, extras?: Uint8Array): EncodedProfile {
+export function encodeChangedProfile(
+  { name, description, picture }: Profile,
+  extras: Uint8Array = new Uint8Array(),
+): EncodedProfile {
   const fields = [toUtf8(name), toUtf8(description), toUtf8(picture?.type ?? ''), picture?.data ?? new Uint8Array()]
-  return withHash(concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector), extras ?? []]))
+  const head = concat([crypto.getRandomValues(new Uint8Array(SALT_BYTES)), ...fields.map(vector)])
+  const [hashed, history] = [sha256.create().update(head), decodeExtras(extras).history === true]
+  for (let tail = extras, nonce = 0; ; tail = withNonce(extras, nonce++))
+    if (showsHistory(toHex(hashed.clone().update(tail).digest())) === history) return withHash(concat([head, tail]))
 }
+
+/**
+ * Reports whether the hash of a profile says that the group shares its history. The hash is part of the group's state, so
+ * a device has it as soon as it joins. Finding such a hash takes about 4,000 attempts.
+ */
+export const showsHistory = (hash: string) => hash.startsWith('000')
+
+export const historyIn = (profile?: EncodedProfile) => decodeExtras(extrasOf(profile)).history
+
+/** Reports whether the hash contradicts the profile, as it does if the profile's author has not chosen it. */
+export const hidesSetting = (profile: EncodedProfile) => showsHistory(profile.hash) !== (historyIn(profile) === true)
 
 export const withHash = (bytes: Uint8Array): EncodedProfile => ({ bytes, hash: toHex(sha256(bytes)) })
 
@@ -56,11 +73,11 @@ export function extrasOf({ bytes } = NO_PROFILE): Uint8Array {
   }
 }
 
-/** Returns the fields of `info` that a profile sets. */
-export const profileInfo = (profile: EncodedProfile) => ({
-  ...decodeProfile(profile),
-  ...decodeExtras(extrasOf(profile)),
-})
+/** Returns the fields of `info` that only a profile sets. */
+export function profileInfo(profile: EncodedProfile) {
+  const { pins, announce } = decodeExtras(extrasOf(profile))
+  return { ...decodeProfile(profile), pins, announce }
+}
 
 /** Returns the profile if `bytes` is the one with this hash. */
 export function matchProfile(hash: string, bytes?: Uint8Array): EncodedProfile | undefined {

@@ -1,6 +1,7 @@
 // The author's signature of a message that members may share with newcomers. Pure. See docs/protocol.md.
 import { fromHex } from '../base/bytes.js'
 import { concat, Reader } from '../base/tls.js'
+import { traitsOf } from '../content/kinds.js'
 import type { Meaning } from '../content/meaning.js'
 import type { DeviceKey, Engine, Signer } from '../mls/engine.js'
 
@@ -13,8 +14,7 @@ export interface Proof {
   bytes: Uint8Array
 }
 
-export const mayHaveProof = ({ kind, expiresAt }: Meaning) =>
-  (kind === 'message' || kind === 'edit' || kind === 'reaction') && expiresAt === undefined
+export const mayHaveProof = (meaning: Meaning) => traitsOf(meaning).mayBeShared === true && !meaning.expiresAt
 
 export async function signProof(engine: Engine, signer: Signer, id: string, now: number) {
   const time = new Uint8Array(TIME_BYTES)

@@ -1,4 +1,4 @@
-import { inOrder } from '../content/fold.js'
+import { inOrder } from '../content/order.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
 import { summarize } from '../content/summary.js'
 import type { Found } from './reader.js'

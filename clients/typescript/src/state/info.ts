@@ -2,13 +2,12 @@
 import { nameOf } from '../account/lookups.js'
 import type { ConversationInfo, Unconfirmed } from '../model/types.js'
 import { both, charterOf, minus, type Standing } from '../protection/extension.js'
-import { decodeExtras } from '../protection/extras.js'
 import { fromLists, member, membersIn, standingOf, toLists } from '../protection/grants.js'
 import { strangersIn } from '../protection/pair.js'
-import { extrasOf, profileInfo } from '../protection/profile.js'
+import { profileInfo } from '../protection/profile.js'
 import { hasStarted, unconfirmedIn, unprovenAmong } from '../protection/roster.js'
 import { hasSuccessor } from './chain.js'
-import { lacksProfile, shownProfile } from './profiles.js'
+import { historySetting, lacksProfile, shownProfile } from './profiles.js'
 import { nextSetting, queuedSetting } from './queue.js'
 import type { Queued, Snapshot } from './snapshot.js'
 import { hasBasis, isNeverPlain, leaflessIn, rosterIn } from './standing.js'
@@ -58,8 +57,8 @@ export function deriveInfo(
   const isAdmin = admins.includes(self)
   const offered =
     next.recipients?.flatMap(({ did, by, step }) => (step === 'offered' && (isAdmin || by === self) ? did : [])) ?? []
-  const mayShare = offered.length > 0 && profile && decodeExtras(extrasOf(profile)).history
-  const toShareWith = mayShare ? both(offered, members) : []
+  const history = historySetting(next, self)
+  const toShareWith = history ? both(offered, members) : []
   const timer = nextSetting(next)?.seconds ?? 0
   const pair = directWith !== undefined && {
     direct: minus(members, [self, directWith]).length + strangersIn(next.group, directWith, self).length === 0,
@@ -73,6 +72,7 @@ export function deriveInfo(
     unconfirmed,
     unreachable: unreachable.length > 0 ? unreachable : undefined,
     toShareWith: toShareWith.length > 0 ? toShareWith : undefined,
+    history,
     profileMissing: lacksProfile(next, self) || undefined,
     timer: timer > 0 ? timer : undefined,
     timerSetBy: timer === 0 ? undefined : queuedSetting(next) ? self : next.timers?.at(-1)?.by,

@@ -79,7 +79,7 @@ export class Outbox {
           ...change,
           key: randomId(),
           ...(asOf && { asOf }),
-          ...(change.kind === 'send' && { queuedAt: this.state.now(), shareable: this.state.current.info.history }),
+          ...(change.kind === 'send' && { queuedAt: this.state.now(), shareable: mayShare(this.state.current) }),
         })
         await this.state.update(
           patch,
@@ -272,6 +272,9 @@ export class Outbox {
     return this.#waiters.delete(change.id)
   }
 }
+
+/** A device that has yet to join knows no setting, so only the one at the time of encryption decides. */
+const mayShare = ({ info, group, profile }: Snapshot) => info.history ?? ((group ?? profile) ? undefined : true)
 
 function unknownOutcome(cause: CatbirdError): CatbirdError {
   const message = `the message may have been delivered before a restore, and cannot be sent again: ${cause.message}`

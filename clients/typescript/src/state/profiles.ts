@@ -1,7 +1,7 @@
 // Which profile a device shows, and whether that is the one of its group.
 import { awaitedKeys } from '../protection/rosterlog.js'
 import { charterOf } from '../protection/extension.js'
-import { NO_PROFILE, type EncodedProfile } from '../protection/profile.js'
+import { historyIn, NO_PROFILE, showsHistory, type EncodedProfile } from '../protection/profile.js'
 import type { Snapshot } from './snapshot.js'
 import { isNeverPlain, rosterIn } from './standing.js'
 
@@ -25,6 +25,14 @@ export function profileHashIn(snapshot: Snapshot, self: string): string | undefi
 export function lackedHashIn(snapshot: Snapshot, self: string): string | undefined {
   const hash = profileHashIn(snapshot, self)
   return hash === shownProfile(snapshot, self)?.hash ? undefined : hash
+}
+
+/** Returns `info.history`. A hash does not turn the setting on while the role of its author is being checked. */
+export function historySetting(snapshot: Snapshot, self: string): true | undefined {
+  const shown = historyIn(shownProfile(snapshot, self))
+  if (!lacksProfile(snapshot, self)) return shown
+  const mayBeOn = shown ?? awaitedKeys(snapshot.rosterLog).length === 0
+  return (mayBeOn && showsHistory(lackedHashIn(snapshot, self) ?? '')) || undefined
 }
 
 /** Reports whether the group has a profile that this device lacks, and would erase with one of its own. */

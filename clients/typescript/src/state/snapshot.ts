@@ -122,6 +122,8 @@ export interface Item extends StoredMessage {
   sharedBy?: string
   /** For a shared poll, the seq up to which the sharer says that the share had every vote. */
   votesUpTo?: number
+  /** Set if `data` is an edit, which takes the place of a first version that a share has left out. */
+  standIn?: true
 }
 
 /**

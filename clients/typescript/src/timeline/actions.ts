@@ -2,12 +2,14 @@
 import type { Context } from '../account/context.js'
 import { MAX_ATTEMPTS } from '../api/api.js'
 import { CatbirdError } from '../base/errors.js'
-import { compose, composeDeletion, composeMessage, emojiKey, type Composed, type Draft } from '../content/compose.js'
+import { Missed } from '../catchup/missed.js'
+import { compose, composeDeletion, composeMessage, type Composed, type Draft } from '../content/compose.js'
+import { emojiKey, markOf } from '../content/emoji.js'
 import { nextOrder, sameSource, type MessageRow, type Source } from '../content/fold.js'
+import type { Step } from '../content/kind.js'
 import { meaningOf } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
-import { decodeContent, Disposition, textPart } from '../content/mimi.js'
-import { checkOpen, closingOf, reactionsFor } from '../content/poll.js'
+import { decodeContent, Disposition, textPart, withOrder, withUndone, type Content } from '../content/mimi.js'
 import { STAGED_MS } from '../files/files.js'
 import { unsentUrl, uploadOf } from '../files/ref.js'
 import type { LogEntry } from '../model/changes.js'
@@ -19,9 +21,10 @@ import type { History } from '../messages/history.js'
 import { otherIds } from '../messages/indexer.js'
 import type { Action } from './types.js'
 import type { Message, View } from './view.js'
-import { hasAllSince } from './votes.js'
 
 const notAllowed = (message: string) => new CatbirdError('NotAuthorized', message)
+
+const isClosed = () => new CatbirdError('InvalidRequest', 'the message is not an open poll: it is closed')
 
 export const notFound = (id: string) => new CatbirdError('MessageNotFound', `this device has no message ${id}`)
 
@@ -52,13 +55,15 @@ export async function plan(
   message: Message,
   action: Action,
   now: number,
+  // The order comes from the device's own clock, so that the server cannot influence it.
+  order = nextOrder(message.row, history.did, Date.now()),
 ): Promise<Composed[]> {
   const { owner, row, change } = message
   const author = { did: history.did, convoId: history.id }
   const isOwn = row.sender === author.did
   if (row.erased) {
-    if (['edit', 'react', 'vote', 'close'].includes(action.kind)) throw notFound(row.id)
-    return []
+    if (action.kind === 'delete' || action.kind === 'unreact') return []
+    throw notFound(row.id)
   }
   const secondsUntil = (time: number) =>
     Math.max(1, Math.ceil((time - Math.max(now, Date.parse(row.source.at))) / 1000))
@@ -69,8 +74,14 @@ export async function plan(
     (row.reactions ?? []).filter(
       other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
     )
-  const deletion = async (replaces: string, sources: Source[], inReplyTo?: string) =>
-    composeDeletion(author, { replaces, inReplyTo }, await entriesOf(history, owner, sources))
+  const deletion = async (replaces: string, sources: Source[], fields?: Pick<Content, 'inReplyTo' | 'extensions'>) =>
+    composeDeletion(author, { replaces, ...fields }, await entriesOf(history, owner, sources))
+  const reaction = (emoji: string) => {
+    const part = textPart(emoji, Disposition.reaction)
+    return compose(author, { inReplyTo: row.id, part, extensions: withOrder(order) }, { expiresIn })
+  }
+  const edit = { replaces: row.id, order, sent: change ? undefined : Date.parse(row.source.at) }
+  const isAdmin = [history, owner].every(({ state }) => state.current.info.admins.includes(author.did))
 
   switch (action.kind) {
     case 'edit': {
@@ -79,14 +90,7 @@ export async function plan(
       const { text, custom = before.custom, mentions = before.mentions ?? [] } = action
       const isSame = JSON.stringify([custom, mentions]) === JSON.stringify([before.custom, before.mentions ?? []])
       if (text === before.text && isSame) return []
-      const poll = await view.pollOf(message)
-      if (poll) checkOpen(poll)
-      // The order comes from the device's own clock, so that the server cannot influence it.
-      const edit = {
-        replaces: row.id,
-        order: nextOrder(row, Date.now()),
-        sent: change ? undefined : Date.parse(row.source.at),
-      }
+      if ((await view.stateOf(message))?.thread.closing) throw isClosed()
       const composed = composeMessage(
         author,
         { ...before, text, custom, mentions, replyTo: row.replyTo, expiresIn },
@@ -96,48 +100,86 @@ export async function plan(
       // expects the message in a share.
       const isShareable =
         owner === history && (change ? change.shareable : (await owner.contents.read(row.source))?.proof)
-      return [isShareable ? composed : { ...composed, typed: { ...composed.typed, unshareable: true } }]
+      return [isShareable ? composed : unshareable(composed)]
     }
     case 'delete': {
-      if (!isOwn && ![history, owner].every(({ state }) => state.current.info.admins.includes(author.did)))
-        throw notAllowed('only the author or an admin can delete a message')
+      if (!isOwn && !isAdmin) throw notAllowed('only the author or an admin can delete a message')
       const others = change ? idsIfSent(owner, change).filter(id => id !== row.id) : await otherIds(owner, row)
       return Promise.all([deletion(row.id, versionsOf(row)), ...others.map(id => deletion(id, []))])
     }
-    case 'react': {
-      if (reactionsWith(action.emoji).length > 0) return []
-      const part = textPart(action.emoji, Disposition.reaction)
-      return [compose(author, { inReplyTo: row.id, part }, { silent: true, expiresIn })]
+    case 'react':
+      return reactionsWith(action.emoji).length > 0 ? [] : [reaction(action.emoji)]
+    case 'unreact': {
+      const fields = { inReplyTo: row.id, extensions: withUndone(order, markOf(row.id, action.emoji)) }
+      return Promise.all(reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], fields)))
     }
-    case 'unreact':
-      return Promise.all(reactionsWith(action.emoji).map(({ id, source }) => deletion(id, [source], row.id)))
-    case 'vote': {
-      const steps = reactionsFor(checkOpen(await view.pollOf(message)), author.did, action)
-      const planned = steps.map(step => plan(history, view, message, { ...step, target: action.target }, now))
-      return (await Promise.all(planned)).flat()
-    }
-    case 'close': {
-      const poll = checkOpen(await view.pollOf(message))
-      const hasAll = action.hasReadAll && !message.pendingChange && (await hasAllSince(history, message))
-      const { text } = await view.contentOf(message)
-      const { anchor, info } = history.snapshot
-      const votes = hasAll ? { ...row, asOf: anchor?.createdAt } : undefined
-      const closing = closingOf(text, poll, action.heading, info.members, votes)
-      return plan(history, view, message, { kind: 'edit', target: action.target, ...closing }, now)
-    }
-    default:
+    case 'retry':
+    case 'discard':
       return []
+    default: {
+      const folded = await view.stateOf(message)
+      if (!folded) throw new CatbirdError('InvalidRequest', 'the message is not an open poll')
+      if (folded.thread.closing) throw isClosed()
+      const hasAll =
+        action.hasReadAll &&
+        !message.pendingChange &&
+        (change ?? (await new Missed(history).hasAllReactions(owner, row)))
+      const complete = hasAll ? { asOf: history.snapshot.anchor?.createdAt } : undefined
+      const composer = { ...folded.thread, self: author.did, text: (await view.contentOf(message)).text, complete }
+      const take = async (step: Step): Promise<Composed[]> => {
+        const { target } = action
+        if (step.kind === 'react') return [reaction(step.emoji)]
+        if (step.kind !== 'close') return plan(history, view, message, { ...step, target }, now, order)
+        if (isOwn) return plan(history, view, message, { ...step, kind: 'edit', target }, now, order)
+        if (!isAdmin || composer.members.includes(row.sender))
+          throw notAllowed('only the author can close a poll, or an admin once the author has left')
+        return [unshareable(composeMessage(author, { ...step, expiresIn }, edit))]
+      }
+      return (await Promise.all(folded.kind.compose(action, folded.state, composer).map(take))).flat()
+    }
   }
+}
+
+const unshareable = ({ data, typed }: Composed): Composed => ({ data, typed: { ...typed, unshareable: true } })
+
+/** Returns the deletions of the account's reactions that it has since taken back or replaced on another device. */
+export async function withdrawOverruled(history: History, view: View, message: Message): Promise<Composed[]> {
+  const { owner, row } = message
+  const { kind, state } = (await view.stateOf(message)) ?? {}
+  const own = row.reactions?.filter(({ sender }) => sender === history.did) ?? []
+  const deletions: Composed[] = []
+  for (const { id, emoji = '', source } of own) {
+    const rivals = kind?.rivalsOf?.(state, emoji) ?? [emoji]
+    const marks = rivals.map(rival => markOf(row.id, rival))
+    const isLater = (order = 0) => order > (source.signed?.order ?? Infinity)
+    const isOverruled =
+      row.undone?.some(([mark, order]) => marks.includes(mark) && isLater(order)) === true ||
+      own.some(other => marks.includes(markOf(row.id, other.emoji)) && isLater(other.source.signed?.order))
+    if (!isOverruled || source.queued !== undefined) continue
+    const fields = { replaces: id, inReplyTo: row.id }
+    const author = { did: history.did, convoId: history.id }
+    deletions.push(composeDeletion(author, fields, await entriesOf(history, owner, [source])))
+  }
+  return deletions
 }
 
 /** Reports whether a change in the outbox does the same kind of thing to the same message. */
 export function isSameAction(change: Queued, action: Action): change is Extract<Queued, { kind: 'send' }> {
   if (change.kind !== 'send' || !change.typed) return false
   const { kind, target } = meaningOf({ data: change.data, typed: true, createdAt: '' })
-  if (action.kind === 'vote') return kind !== 'message' && decodeContent(change.data).inReplyTo === action.target
-  if (action.kind === 'unreact') return kind === 'deletion' && decodeContent(change.data).inReplyTo === action.target
-  const wanted = action.kind === 'delete' ? 'deletion' : action.kind === 'react' ? 'reaction' : action.kind
-  return kind === wanted && target === action.target
+  const isAbout = decodeContent(change.data).inReplyTo === action.target
+  switch (action.kind) {
+    case 'edit':
+      return kind === 'edit' && target === action.target
+    case 'delete':
+      return kind === 'deletion' && target === action.target
+    case 'react':
+      return kind === 'reaction' && isAbout
+    case 'unreact':
+      return kind === 'deletion' && isAbout
+    default:
+      return kind !== 'message' && isAbout
+  }
 }
 
 /** Composes an unsent message anew for `history`, which is its conversation or a successor, with `edit` applied. */

@@ -2,7 +2,7 @@
 import type { Context } from '../account/context.js'
 import { toBase64, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, hasCode, ignore } from '../base/errors.js'
-import { emojiKey } from '../content/compose.js'
+import { emojiKey } from '../content/emoji.js'
 import { marksOf } from '../messages/duplicates.js'
 import type { Mark } from '../state/snapshot.js'
 import { notFound } from './actions.js'

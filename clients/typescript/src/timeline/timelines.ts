@@ -3,9 +3,10 @@ import type { ConvoView, KnownConvo } from '../api/api.js'
 import { randomId } from '../base/bytes.js'
 import { CatbirdError, fromData, ignore } from '../base/errors.js'
 import { compose, composeTimer, type Composed } from '../content/compose.js'
-import type { MessageRow } from '../content/fold.js'
+import { closingIn, type MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { contentId, encodeReceipt, roomUri } from '../content/mimi.js'
+import type { Change } from '../model/changes.js'
 import type { NewDevice } from '../model/types.js'
 import { mayHaveArrived } from '../state/failed.js'
 import type { OutboxRequests, Ticket } from '../state/outbox.js'
@@ -22,20 +23,22 @@ import type { History } from '../messages/history.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
 import { summarizeOffer } from '../catchup/resend.js'
+import { readWithGaps } from '../catchup/missed.js'
 import { isShared } from '../catchup/share/choose.js'
 import { inviteesOf, joinedAtIn, listedMembers } from './listed.js'
 import { Passages } from './passages.js'
+import { activePins } from './pins.js'
 import { QUERIES, type Queries, type Question } from './queries.js'
 import { evidenceOf, evidenceOfReaction, submitReport } from './reports.js'
 import { Marks } from './marks.js'
 import { scanStep } from './search.js'
+import { mayBeUntidy, tidy } from './tidy.js'
 import { checkArchived, exportPage, importPage, outlineOf } from './transfer.js'
 import type { Action, Archived, ArchivedPage, Outline, Query, Reacted, Scan, ScanStep, Slice } from './types.js'
 import { unreadImportedUpTo } from '../messages/importedunread.js'
 import { keepUnseen, openMentionsIn } from '../messages/mentions.js'
 import { countUnread, readUpTo } from '../messages/unread.js'
 import { lastMessageOf, View } from './view.js'
-import { hasAllSince } from './votes.js'
 
 const IMPORT_BATCH = 1024
 
@@ -141,11 +144,28 @@ export class Timelines {
   /** A closed poll needs no `hasReadAll`, because its votes come before its closing. */
   hasAllVotes(convoId: string, id: string, hasReadAll: boolean): Promise<boolean> {
     const history = this.#history(convoId)
-    return this.follower.read(history, async () => {
-      const message = await new View(history).find(id)
-      const isClosed = message?.row.edits?.some(edit => edit.queued === undefined)
-      return !!(hasReadAll || isClosed || message?.change) && message !== undefined && hasAllSince(history, message)
+    return readWithGaps(this.context.api, this.follower, history, async missed => {
+      const { owner, row, change } = (await new View(history).find(id)) ?? {}
+      if (change || !owner || !row) return change !== undefined
+      const closing = closingIn(row)
+      const isClosed = closing !== undefined && closing.queued === undefined
+      return (hasReadAll || isClosed) && missed.hasAllReactions(owner, row)
     })
+  }
+
+  activePins(convoId: string): Promise<string[]> {
+    return activePins(this.context, this.follower, this.#history(convoId))
+  }
+
+  /** Must be called when a conversation or its timeline has changed. */
+  tidy(convoId: string): void {
+    const history = this.follower.histories.get(convoId)
+    if (!history || !mayBeUntidy(history)) return
+    const queue = (change: Change) => this.outboxOf(convoId).queue(change)
+    this.#inBackground(
+      convoId,
+      this.follower.read(history, () => tidy(history, queue)),
+    )
   }
 
   invitees(convoId: string): Promise<string[]> {
@@ -400,7 +420,7 @@ export class Timelines {
   #sendReceipt({ did, id: convoId, state }: History, ids: string[]): void {
     const { accepted, status } = state.current.info
     if (!accepted || status !== 'active') return // Sending would accept an invitation.
-    const receipt = compose({ did, convoId }, { part: encodeReceipt(ids.slice(-MAX_RECEIPT)) }, { silent: true })
+    const receipt = compose({ did, convoId }, { part: encodeReceipt(ids.slice(-MAX_RECEIPT)) })
     this.#inBackground(convoId, this.outboxOf(convoId).add({ kind: 'send', id: randomId(), ...receipt }))
   }
 

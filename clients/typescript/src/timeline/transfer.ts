@@ -11,7 +11,7 @@ import { shownProfile } from '../state/profiles.js'
 import type { Item } from '../state/snapshot.js'
 import { put } from '../store/store.js'
 import type { History } from '../messages/history.js'
-import { locate } from '../messages/indexer.js'
+import { isDisplacedBy, locate } from '../messages/indexer.js'
 import type { Archived, ArchivedPage, Outline } from './types.js'
 
 const EXPORT_PAGE = { messages: 500, bytes: 4 << 20 }
@@ -34,6 +34,7 @@ const archived = ({
   proof,
   sharedBy,
   votesUpTo,
+  standIn,
 }: Archived): Archived => ({
   ...{ seq, createdAt, sender, deviceId, data },
   ...(id !== undefined && { id }),
@@ -46,6 +47,7 @@ const archived = ({
   ...(proof && { proof }),
   ...(sharedBy !== undefined && { sharedBy }),
   ...(votesUpTo !== undefined && { votesUpTo }),
+  ...(standIn && { standIn }),
 })
 
 /** Gives an edit or a reaction the lifetime of its message, which may be gone by the time of the import. */
@@ -136,7 +138,8 @@ export async function importPage(history: History, messages: Archived[], now: nu
   const pages: { items: Item[]; bytes: number }[] = []
   for (const [messageId, message] of byId) {
     const known = await rows.find(messageId)
-    if ((known && known.row.kind !== 'awaited') || hasExpired(meaningOf(message, 0), now)) continue
+    const isKnown = known && known.row.kind !== 'awaited' && !isDisplacedBy(known.row, message)
+    if (isKnown || hasExpired(meaningOf(message, 0), now)) continue
     let page = pages.at(-1)
     if (!page || page.items.length >= IMPORT_PAGE.messages || page.bytes + message.data.length > IMPORT_PAGE.bytes)
       pages.push((page = { items: [], bytes: 0 }))

@@ -1,6 +1,6 @@
+import type { Request, States } from '../content/kinds.js'
 import type { MentionsByTerm } from '../content/match.js'
 import type { Meaning } from '../content/meaning.js'
-import type { Poll } from '../content/poll.js'
 import type { MemberChange } from '../messages/members.js'
 import type { GroupChange } from '../messages/rows.js'
 import type { Block } from '../messages/blocks.js'
@@ -11,8 +11,11 @@ import type { Stamped } from '../protection/notice.js'
 
 export type { MemberChange }
 
-/** A message with its edits, reactions and receipts applied. */
-export interface MessageEntry extends MessageContent {
+/**
+ * A message with its edits, reactions and receipts applied. If it has a state, such as `poll`, show that instead of the
+ * text, and instead of the reactions that are its votes.
+ */
+export interface MessageEntry extends MessageContent, States {
   kind: 'message'
   /** Identifies the entry in a list. It stays the same when a pending message is sent. */
   key: string
@@ -55,8 +58,6 @@ export interface MessageEntry extends MessageContent {
   unsupported: boolean
   expiresAt?: string
   reactions: { emoji: string; senders: string[] }[]
-  /** For an open or a closed poll. Show it instead of the text, and instead of the reactions that are its votes. */
-  poll?: Poll
   /** The accounts that have sent a read receipt for it. */
   readBy: string[]
 }
@@ -99,7 +100,7 @@ export interface TimelineOptions {
 }
 
 /** A message in an archive. */
-export interface Archived extends Pick<Item, 'proof' | 'sharedBy' | 'votesUpTo'> {
+export interface Archived extends Pick<Item, 'proof' | 'sharedBy' | 'votesUpTo' | 'standIn'> {
   seq: number
   createdAt: string
   sender: string
@@ -185,11 +186,11 @@ export interface ScanStep {
   rest?: { before: Place; time: number }
 }
 
-export type Action = { target: string } & (
+/** `hasReadAll` says that the device has just read the log to its end. */
+export type Action = { target: string; hasReadAll?: boolean } & (
   | { kind: 'edit'; text: string; custom?: Custom; mentions?: string[] }
   | { kind: 'react' | 'unreact'; emoji: string }
-  | { kind: 'vote'; option: number; chosen: boolean }
-  | { kind: 'close'; heading: string; hasReadAll?: boolean }
+  | Request
   | { kind: 'delete' | 'retry' | 'discard' }
 )
 

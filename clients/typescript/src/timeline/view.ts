@@ -1,9 +1,10 @@
 // Reads entries from the index, with the changes that are still in the outbox applied.
-import { emojiKey } from '../content/compose.js'
-import { fold, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
+import { emojiKey } from '../content/emoji.js'
+import { closingIn, fold, undo, withdraw, type MessageRow, type Reference, type Source } from '../content/fold.js'
+import type { Thread } from '../content/kind.js'
+import { readKind } from '../content/kinds.js'
 import { meaningOf, sentAt, type Meaning } from '../content/meaning.js'
 import { pickContent } from '../content/message.js'
-import { closingIn, pollOf, readPoll, type Poll } from '../content/poll.js'
 import { summarize } from '../content/summary.js'
 import { isUnsent } from '../files/ref.js'
 import { sizeOf } from '../files/uploader.js'
@@ -161,7 +162,7 @@ export class View {
     const sent = row.sender === owner.did && !change && !row.erased && (await missesOf(message))
     const first = item && row.edits?.length && !change ? await owner.contents.read(row.source) : item
     const progress = this.#progressOf(message)
-    const poll = await this.pollOf(message, row.edits?.length ? undefined : content)
+    const folded = await this.stateOf(message, row.edits?.length ? undefined : content)
     const error = change?.error && { code: change.error.code, message: change.error.message }
     return {
       kind: 'message',
@@ -187,7 +188,7 @@ export class View {
       unsupported: kind === 'unknown' || (kind === 'edit' && text === '' && files.length === 0),
       ...(row.expiresAt !== undefined && { expiresAt: new Date(row.expiresAt).toISOString() }),
       reactions: groupReactions(row.reactions ?? []),
-      ...(poll && { poll }),
+      ...(folded && { [folded.name]: folded.state }),
       readBy: [...(row.readBy ?? [])],
     }
   }
@@ -197,14 +198,15 @@ export class View {
     return contentIn(await this.#latestOf(message))
   }
 
-  /** Returns the message's poll, if any. Pass `first` if the first version of the message has already been read. */
-  async pollOf(message: Message, first?: Meaning): Promise<Poll | undefined> {
+  /** Returns the message's kind and state, if it has any. Pass `first` if its first version has already been read. */
+  async stateOf(message: Message, first?: Meaning) {
     const { row } = message
-    first ??= contentIn(await this.#itemAt(message, row.source))
-    if (!readPoll(first)) return undefined
-    const source = closingIn(row.edits)
-    const edit = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
-    return pollOf(first, row, [...this.#members], edit)
+    const found = readKind(first ?? contentIn(await this.#itemAt(message, row.source)))
+    if (!found) return undefined
+    const source = closingIn(row)
+    const closing = source && { ...contentIn(await this.#itemAt(message, source)), ...source }
+    const thread: Thread = { reactions: row.reactions, withdrawn: row.withdrawn, closing, members: [...this.#members] }
+    return { ...found, thread, state: found.kind.fold(found.state, thread) }
   }
 
   #latestOf(message: Message): Promise<Item | undefined> {
@@ -261,6 +263,7 @@ export class View {
       reactions,
       row.withdrawn,
       row.edits?.length,
+      row.closings?.length,
       row.readBy?.length,
       row.copies?.length,
       change?.key,
@@ -307,7 +310,7 @@ export class View {
       const isTarget = fact.target === row.id
       if (isTarget && (fact.kind === 'edit' || fact.kind === 'deletion')) pendingChange = fact.kind
       else if (isTarget || row.reactions?.some(({ id }) => id === fact.target)) pendingChange ??= 'reaction'
-      if (fact.reactedTo === row.id) row = fold(row, withdrawalOf(fact, reference.source)).row
+      if (fact.reactedTo === row.id) row = undo(fold(row, withdrawalOf(fact, reference.source)).row, fact)
       row = isTarget ? fold(row, reference).row : withdraw(row, fact.target, source)
     }
     return { ...message, row, pendingChange }

@@ -16,8 +16,6 @@ import { answer, forge, install, SECRET, settled, shown, type Scene, type Trick 
 import type { Device } from './world.js'
 
 const HOUR_MS = 3_600_000
-/** Without its safeguard, a deleted message stays. With it, the device only has to read the notices. */
-const DELETION_PATIENCE_MS = 30_000
 
 type Joined = Scene & { erin: Device; erinChat: Conversation }
 
@@ -115,6 +113,15 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
     [CHECK, 'await receiver.isGenuine(author)', 'true'],
     shares(async s => [await entry(s, await forge(s.world.bob), SECRET)]),
   ],
+  // Alice keeps Bob's proof of a message, and puts her own words in the place of its first version.
+  leftOutVersionHasItsAuthorsEdit: [
+    [CHECK, 'entry.author.did !== first.item.sender', 'false'],
+    shares(async s => {
+      const genuine = await entry(s, s.bob.signer, 'hello')
+      const edit = await entry(s, s.alice.signer, SECRET, { edits: idOf(s, genuine) })
+      return [{ ...genuine, data: new Uint8Array() }, edit]
+    }),
+  ],
   sharerIsTheInviterOrAnAdmin: [
     [SHARING, 'isEntitled && isForDevice', 'isForDevice'],
     s => withErin(s).then(sharedByBob),
@@ -159,7 +166,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
     }),
   ],
   shareChangesNothingRead: [
-    ['catchup/share/store.ts', 'if (await mayTake(thread))', ''],
+    ['catchup/share/store.ts', 'await partToTake(history, missed, row, joinedAt)', `'all'`],
     shares(async s => {
       const { id, data } = await readByErin(s)
       return [await entry(s, s.alice.signer, '', { data }), await entry(s, s.alice.signer, SECRET, { edits: id })]
@@ -167,7 +174,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
   ],
   // A gap that the server causes is no reason to take an edit of a message that the device has read since it joined.
   shareChangesNothingSinceJoining: [
-    ['catchup/share/store.ts', 'sentAt(first) <= joinedAt &&', ''],
+    ['catchup/share/store.ts', 'if (sentAt(first) <= joinedAt)', 'if (true)'],
     shares(async s => {
       const { id, data } = await readByErin(s)
       const { members, epoch } = s.convo.trunk
@@ -219,7 +226,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
   ],
   // The server has the notice, but no entry of the log announces it.
   noticesOutrankAShare: [
-    ['device/shares.ts', 'await actor.doubtImported()', ''],
+    ['catchup/share/store.ts', '...(deleters.get(id) ?? []),', ''],
     async before => {
       const s = await withErin(before)
       const regret = await entry(s, s.bob.signer, SECRET)
@@ -229,9 +236,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
       await showsSecret(s)
       answer(s.erin, { getNotices: { notices } })
       await send(s, s.alice, s.erin, [regret])
-      for (const deadline = Date.now() + DELETION_PATIENCE_MS; Date.now() < deadline; await s.world.settle())
-        if ((await s.erinChat.entry(target))?.deleted) return false
-      return showsSecret(s)
+      return (await showsSecret(s)) || (await s.erinChat.entry(target)) !== undefined
     },
   ],
 }

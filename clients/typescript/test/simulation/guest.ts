@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Catbird, memoryStore, type Conversation } from '@catbird/client'
+import { Catbird, memoryStore, type Conversation, type Options } from '@catbird/client'
 import { Account } from './account.js'
 import { inRealTime } from './clock.js'
 import { finish, PATIENCE, WAIT_MS, type Steps } from './steps.js'
@@ -21,12 +21,12 @@ export class Guest {
     world.guests.set(name, this)
   }
 
-  async open(): Promise<Catbird> {
+  async open(overrides: Partial<Options> = {}): Promise<Catbird> {
     const { cluster, protection, everybody } = this.world
     const { did } = this.account
     const [service, token, identity] = [cluster.url, () => cluster.token(did), this.account.identity(everybody)]
     const options = { service, did, deviceId: 'guest', token, identity, protection, store: this.#store }
-    return (this.client = await Catbird.open(options))
+    return (this.client = await Catbird.open({ ...options, ...overrides }))
   }
 
   async invite({ did: member }: Account): Promise<Conversation> {

@@ -16,6 +16,7 @@ import { pinActions, pinProblems } from './pins.js'
 import { ask, isPoll, pollActions, pollProblems } from './polls.js'
 import { postActions } from './posts.js'
 import type { Random } from './random.js'
+import { playScenes } from './scenes.js'
 import { addLatecomer, shareActions } from './shares.js'
 import type { Steps } from './steps.js'
 import { stories as allStories } from './stories.js'
@@ -47,6 +48,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
     await addLatecomer(world, problems => until(world, problems))
+    await playScenes(world, problems => until(world, problems))
     await endConversations(world, problems => until(world, problems))
     world.tally.excuses = [...world.ledger.excuses.applied, ...reasonsIn(world.tally)]
     const imports = world.archives.filter(archive => archive.attempt?.resolved).length

@@ -57,7 +57,11 @@ function mustBeShared(world: World, sharer: Device, { info }: Conversation, sent
   const hasProof = sent.draft !== undefined && sent.settings?.has(false) === false && !sent.sentAgain && !isEdited
   const isGenuine = !world.ledger.hasLostKey(sent.device) && !hasHappened(world, 'restore', 'rollback')
   const lasts = !sent.withdrawn && !entry.expiresAt && info.members.includes(entry.sender)
-  return info.history === true && hasProof && isGenuine && lasts && hasReceived(sharer, sent)
+  // The sharer may have missed an edit in a later gap, or while its account was out of the group.
+  const period = world.groups.get(info.id)?.memberships.get(sharer.account)?.period
+  const hasGap = info.gaps.some(gap => gap.reason !== 'restored' && gap.toSeq > (entry.seq ?? 0))
+  const isCurrent = !hasGap && period !== undefined && period.from < sent.from
+  return info.history === true && hasProof && isGenuine && lasts && isCurrent && hasReceived(sharer, sent)
 }
 
 /**

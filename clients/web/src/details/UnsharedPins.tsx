@@ -46,7 +46,7 @@ function UnsharedPin({ chat, entry }: { chat: Conversation; entry: MessageEntry 
   return (
     <p class="unshared-pin">
       <small>{rich('New members do not get this pin: {text}', { text })}</small>
-      {/* Shares never include a disappearing message, and only the author of a poll can close it. */}
+      {/* Shares never include a disappearing message, and only the author of a poll can post it anew. */}
       {late && mayMend && !entry.expiresAt && !info.timer && (entry.own || !isOpenPoll) && (
         <button
           aria-disabled={busy}

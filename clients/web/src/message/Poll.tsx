@@ -16,6 +16,32 @@ interface Props {
   query?: string
 }
 
+/** Says why a poll has no totals, and who can bring the votes. Offline, the device only has to catch up. */
+function NoTotals({ chat, entry, isOpen }: Pick<Props, 'chat' | 'entry'> & { isOpen: boolean }) {
+  const { me } = useSession()
+  const info = useInfo(chat)
+  const { value: sharers } = useLoaded(() => chat.sharersOf(entry.id), [entry, info.admins.join(), info.history])
+  const others = sharers?.filter(did => did !== me.did) ?? []
+  const remedy = () => {
+    if (others.length > 0)
+      return rich('To get them, ask {names} to choose “Share earlier messages” for you.', {
+        names: <NameList dids={others} first={3} />,
+      })
+    if (sharers?.length)
+      return t('To get them, make somebody an admin, who then chooses “Share earlier messages” for you.')
+    return sentences(
+      t('If another device of yours has them, use “Get history”.'),
+      !entry.own && t('The result appears when the poll is closed.'),
+    )
+  }
+  return (
+    <>
+      <small>{t('This device may lack some votes, so it shows no totals.')}</small>
+      {isOpen && sharers && me.online && !info.held && !info.loading && <small>{remedy()}</small>}
+    </>
+  )
+}
+
 /** An open or a closed poll. It shows one set of totals, or none if the device may lack votes and has no result. */
 export function Poll({ chat, entry, poll, query }: Props) {
   const { me, shortNameOf } = useSession()
@@ -30,6 +56,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
   const voted = new Set(poll.options.flatMap(({ voters }) => voters))
   const silent = info.members.filter(did => !voted.has(did))
   const isOpen = !closed && canWrite(info) && entry.status !== 'failed'
+  const mayClose = entry.own || (info.admins.includes(me.did) && !info.members.includes(entry.sender))
   const close = async () => {
     const hasNewcomers = (await chat.newcomers(entry.id)).length > 0
     const text = sentences(
@@ -72,9 +99,11 @@ export function Poll({ chat, entry, poll, query }: Props) {
           </small>
         </div>
       ))}
-      {!count && hasAll === false && <small>{t('This device may lack some votes, so it shows no totals.')}</small>}
+      {!count && hasAll === false && <NoTotals chat={chat} entry={entry} isOpen={isOpen} />}
       {count?.byAuthor && (
-        <small>{t('{name} counted the votes. Some names may be missing.', { name: shortNameOf(entry.sender) })}</small>
+        <small>
+          {t('{name} counted the votes. Some names may be missing.', { name: shortNameOf(closed?.by ?? entry.sender) })}
+        </small>
       )}
       {count && !closed && (
         <small>
@@ -84,7 +113,7 @@ export function Poll({ chat, entry, poll, query }: Props) {
         </small>
       )}
       {closed?.late.includes(me.did) && <small>{t('Your last change came too late, so it does not count.')}</small>}
-      {isOpen && entry.own && me.online && <button onClick={() => void close().catch(toast)}>{t('Close poll')}</button>}
+      {isOpen && mayClose && me.online && <button onClick={() => void close().catch(toast)}>{t('Close poll')}</button>}
     </div>
   )
 }

@@ -1,17 +1,19 @@
 // Chooses what a share has: the pins, the open polls, and then the newest messages.
-import type { MessageRow, Source } from '../../content/fold.js'
+import { closingIn, type MessageRow, type Source } from '../../content/fold.js'
+import { isClosing, traitsOf } from '../../content/kinds.js'
 import { meaningOf } from '../../content/meaning.js'
-import { closingIn, readPoll } from '../../content/poll.js'
 import type { History } from '../../messages/history.js'
 import { locate } from '../../messages/indexer.js'
+import { gapsOf } from '../../messages/gaps.js'
 import { MAIN, type Row } from '../../messages/rows.js'
 import { sharesHistory } from '../../protection/extras.js'
 import { mayHaveProof } from '../../protection/proof.js'
+import type { Missed } from '../missed.js'
 import { MAX_BYTES, MAX_ENTRIES, sizeOf, type Share, type Signed, type Thread } from './file.js'
 
 /** How many of the newest messages are considered, so that choosing does not take longer as the history grows. */
 const REACH = 5000
-const MAX_POLLS = 20
+const MAX_FIRST = 20
 
 async function signedAt({ contents }: History, source: Source): Promise<Signed | undefined> {
   const item = source.convoId === undefined ? await contents.read(source) : undefined
@@ -21,28 +23,33 @@ async function signedAt({ contents }: History, source: Source): Promise<Signed |
   return { author: { did, deviceId, signatureKey: proof.key }, proof: proof.bytes, data, position, seq: source.seq }
 }
 
-/** Returns the first version of a message and its latest edit, or undefined if a share cannot have it. */
-async function versionsOf(history: History, row: MessageRow, members: Set<string>): Promise<Signed[] | undefined> {
-  if (row.erased || !members.has(row.sender)) return undefined
-  const { edits = [] } = row
-  const edit = edits.length > 1 && (await isPoll(history, row)) ? closingIn(edits) : edits.at(-1)
-  const versions: Signed[] = []
-  for (const source of edit ? [row.source, edit] : [row.source]) {
-    const signed = await signedAt(history, source)
-    if (!signed) return undefined
-    versions.push(signed)
-  }
-  return versions
+const meaningIn = ({ data }: Signed) => meaningOf({ data, typed: true, createdAt: '' })
+
+/**
+ * Returns a message and its latest edit, or undefined if a share cannot have it. Of an edited message, the first entry
+ * has only the proof.
+ */
+async function versionsOf(history: History, row: MessageRow, missed?: Missed): Promise<Signed[] | undefined> {
+  // A newcomer could not check the role of an admin who has closed a poll.
+  const first = (row.erased ?? row.closings) ? undefined : await signedAt(history, row.source)
+  if (!first || !history.state.current.info.members.includes(row.sender)) return undefined
+  if (missed && !(await missed.hasAllEdits(row))) return undefined
+  const [closing, last] = [closingIn(row), row.edits?.at(-1)]
+  if (!closing || !last) return [first]
+  const latest = await signedAt(history, last)
+  const isClosed = latest && isClosing(meaningIn(first), meaningIn(latest))
+  const edit = isClosed ? await signedAt(history, closing) : latest
+  return edit && [isClosed ? first : { ...first, data: new Uint8Array() }, edit]
 }
 
 /** Returns the pins that the device shows. A pin has no `versions` if this device cannot share its message. */
-export async function signedPins(history: History): Promise<{ id: string; versions?: Signed[] }[]> {
-  const { pins = [], members } = history.state.current.info
+export async function signedPins(history: History, missed: Missed): Promise<{ id: string; versions?: Signed[] }[]> {
+  const { pins = [] } = history.state.current.info
   const shown = []
   for (const id of pins) {
     const { owner, row } = (await locate(history, id)) ?? {}
     if (row?.kind !== 'message' || row.erased) continue
-    shown.push({ id, versions: owner === history ? await versionsOf(history, row, new Set(members)) : undefined })
+    shown.push({ id, versions: owner === history ? await versionsOf(history, row, missed) : undefined })
   }
   return shown
 }
@@ -53,8 +60,8 @@ export async function signedPins(history: History): Promise<{ id: string; versio
  */
 export async function isShared(history: History, row: MessageRow): Promise<boolean> {
   const { info } = history.state.current
-  if (!sharesHistory(info) || !(await versionsOf(history, row, new Set(info.members)))) return false
-  let left = info.pins?.includes(row.id) ? Infinity : MAX_ENTRIES
+  if (!sharesHistory(info) || !(await versionsOf(history, row))) return false
+  let left = info.pins?.includes(row.id) ? Infinity : (await goesFirst(history, row)) ? REACH : MAX_ENTRIES
   for await (const { row: later } of history.rows.walk(MAIN, history.rows.count(MAIN) - 1, -1)) {
     if (later.id === row.id) break
     if (later.kind === 'history' || left-- === 0) return false
@@ -62,22 +69,30 @@ export async function isShared(history: History, row: MessageRow): Promise<boole
   return true
 }
 
-export async function isPoll({ contents }: History, row: MessageRow): Promise<boolean> {
-  const item = row.erased ? undefined : await contents.read(row.source)
-  return item?.proof !== undefined && readPoll(meaningOf(item)) !== undefined
+/** Returns the members whose share can bring this device the votes of a poll: the admins, or nobody. */
+export async function sharersOf(history: History, id: string): Promise<string[]> {
+  const { row } = (await history.rows.find(id)) ?? {}
+  if (row?.kind !== 'message' || !(await goesFirst(history, row)) || !(await isShared(history, row))) return []
+  const isLost = gapsOf(history.snapshot).some(gap => gap.reason === 'restored' && gap.position > row.source.position)
+  // A share that has come without all votes shows that some cannot be shared.
+  return isLost || (row.shared && !row.allVotes) ? [] : history.state.current.info.admins
 }
 
-const isOpenPoll = async (history: History, row: MessageRow) => !row.edits?.length && isPoll(history, row)
+/** Reports whether a message goes before the newest ones, as an open poll does. */
+async function goesFirst({ contents }: History, row: MessageRow): Promise<boolean> {
+  const item = (row.erased ?? closingIn(row)) ? undefined : await contents.read(row.source)
+  return item?.proof !== undefined && traitsOf(meaningOf(item)).goesFirst === true
+}
 
-/** The index must be up to date. `hasAllVotes` says whether this device has all votes of a poll. */
+/** The index must be up to date. */
 export async function chooseShare(
   history: History,
   newestFirst: AsyncIterable<{ owner: History; row: Row }>,
-  hasAllVotes: (row: MessageRow) => Promise<boolean>,
+  missed: Missed,
 ): Promise<Share> {
   const { info, seq } = history.snapshot
   const members = new Set(info.members)
-  const [pinned, polls, newest] = [[], [], []] as [MessageRow[], MessageRow[], MessageRow[]]
+  const [pinned, first, newest] = [[], [], []] as [MessageRow[], MessageRow[], MessageRow[]]
   for (const id of info.pins ?? []) {
     const row = (await history.rows.find(id))?.row
     if (row?.kind === 'message') pinned.push(row)
@@ -85,7 +100,7 @@ export async function chooseShare(
   for await (const { owner, row } of newestFirst) {
     if (owner !== history || newest.length === REACH) break
     if (row.kind !== 'message') continue
-    if (polls.length < MAX_POLLS && (await isOpenPoll(history, row))) polls.push(row)
+    if (first.length < MAX_FIRST && (await goesFirst(history, row))) first.push(row)
     newest.push(row)
   }
 
@@ -98,18 +113,18 @@ export async function chooseShare(
     room.bytes -= bytes
     return true
   }
-  for (const row of new Map([...pinned, ...polls, ...newest].map(row => [row.id, row])).values()) {
+  for (const row of new Map([...pinned, ...first, ...newest].map(row => [row.id, row])).values()) {
     if (room.entries === 0) break
-    const versions = await versionsOf(history, row, members)
+    const versions = await versionsOf(history, row, missed)
     if (!versions || !take(versions)) continue
     const present = row.reactions?.filter(({ sender }) => members.has(sender)) ?? []
     const reactions: Signed[] = []
     for (const { source } of present) reactions.push(...[(await signedAt(history, source)) ?? []].flat())
     const fits = take(reactions)
-    const isWhole = fits && reactions.length === present.length && (await isOpenPoll(history, row))
+    const isWhole = fits && reactions.length === present.length && (await goesFirst(history, row))
     threads.push({
       entries: [...versions, ...(fits ? reactions : [])],
-      hasAllVotes: isWhole && (await hasAllVotes(row)),
+      hasAllVotes: isWhole && (await missed.hasAllReactions(history, row)),
     })
   }
   return { seq, threads }

@@ -2,6 +2,8 @@
 import { fingerprint } from '../../account/lookups.js'
 import { importKey, seal, unseal } from '../../base/bytes.js'
 import { decodeCbor, encodeCbor } from '../../content/cbor.js'
+import { meaningOf } from '../../content/meaning.js'
+import { contentId, roomUri } from '../../content/mimi.js'
 import { damaged } from '../../files/exchange.js'
 import type { DeviceKey } from '../../mls/engine.js'
 
@@ -9,7 +11,7 @@ export const MAX_ENTRIES = 1000
 export const MAX_BYTES = 1 << 20
 const KEY_BYTES = 16
 
-/** A message, an edit or a reaction. */
+/** A message, an edit or a reaction. `data` is empty for the first version of an edited message. */
 export interface Signed {
   author: DeviceKey
   proof: Uint8Array
@@ -39,6 +41,15 @@ export const sizeOf = ({ author, proof, data }: Signed) =>
 /** Counts the entries whose `seq` is at most `upTo`. */
 export const countEntries = ({ threads }: Share, upTo = Infinity) =>
   threads.flatMap(({ entries }) => entries).filter(({ seq = 0 }) => seq <= upTo).length
+
+/** Returns the ids of the entries, and of the messages that they refer to. */
+export const idsIn = ({ threads }: Share, convoId: string) =>
+  threads
+    .flatMap(({ entries }) => entries)
+    .flatMap(({ author, data }) => [
+      contentId(data, author.did, roomUri(convoId)),
+      meaningOf({ data, typed: true, createdAt: '' }).target ?? '',
+    ])
 
 export async function sealShare({ seq, threads }: Share): Promise<{ bytes: Uint8Array; key: Uint8Array }> {
   const [keys, indexes] = [[] as unknown[], new Map<string, number>()]

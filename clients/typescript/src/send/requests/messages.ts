@@ -1,4 +1,6 @@
 import { CatbirdError } from '../../base/errors.js'
+import { meaningOf } from '../../content/meaning.js'
+import { isOutdated } from '../../messages/indexer.js'
 import type { Group } from '../../mls/engine.js'
 import { notSharing, sharesHistory } from '../../protection/extras.js'
 import { checkPartner } from '../../protection/pair.js'
@@ -35,7 +37,7 @@ export class MessageRequests {
     const { repair, loss } = state.current
     if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await commits.commit(group, [])
-    } else if (change.canceled) {
+    } else if (change.canceled ?? (change.kind === 'send' && (await this.#isOutdatedEdit(change)))) {
       await outbox.finish(change)
     } else if (change.kind === 'send' && change.typed?.timer && !guard.maySetTimer(state.self)) {
       throw timerRefused()
@@ -54,5 +56,13 @@ export class MessageRequests {
       return state.current.pending !== undefined
     }
     return true
+  }
+
+  /** Members who have joined since would read a text that its author has replaced or deleted on another device. */
+  async #isOutdatedEdit({ data, typed }: Of<'send'>): Promise<boolean> {
+    const { context } = this.parts
+    const edit = typed?.silent ? meaningOf({ data, typed: true, createdAt: '' }) : undefined
+    if (edit?.kind !== 'edit') return false
+    return (await context.wait(async () => context.messages.index?.read(history => isOutdated(history, edit)))) === true
   }
 }

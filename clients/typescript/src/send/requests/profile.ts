@@ -1,5 +1,8 @@
+import { pinsIn } from '../../messages/pins.js'
 import type { Group } from '../../mls/engine.js'
+import type { ExtrasChange } from '../../model/changes.js'
 import type { ProfileChange } from '../../model/types.js'
+import { hidesSetting } from '../../protection/profile.js'
 import { lacksProfile } from '../../state/profiles.js'
 import type { Queued } from '../../state/snapshot.js'
 import type { Amendment } from '../amendments.js'
@@ -11,11 +14,20 @@ import type { Protector } from './protection.js'
 export class ProfileRequests {
   constructor(private readonly parts: Parts & { commits: Commits; protection: Protector }) {}
 
-  async change(group: Group, change: Of<'configure'>, profile: ProfileChange): Promise<void> {
-    const { amendments, commits, protection } = this.parts
-    if (this.#wouldErase(profile)) await this.#awaitProfile(group, change)
+  /** Each change also drops the pins whose messages are gone, and says when the others expire. */
+  async change(group: Group, change: Of<'configure'>, wanted: ProfileChange & ExtrasChange): Promise<void> {
+    const { amendments, commits, context, outbox, protection, state } = this.parts
+    const ids = [state.current.info.pins ?? [], wanted.pin ?? []].flat()
+    const pins = (await context.wait(async () => context.messages.index?.read(history => pinsIn(history, ids)))) ?? []
+    const gone = pins.flatMap(({ id, isGone }) => (isGone ? id : []))
+    const expires = pins.flatMap(({ id, expiresAt }): [string, number][] => (expiresAt ? [[id, expiresAt]] : []))
+    const profile = { ...wanted, unpin: [...gone, ...(wanted.unpin ?? [])], expires }
+    const shown = state.current.profile
+    const isTidy = !shown || this.#wouldErase(profile) || (gone.length === 0 && !hidesSetting(shown))
+    if (wanted.tidies && isTidy) await outbox.finish(change)
+    else if (this.#wouldErase(profile)) await this.#awaitProfile(group, change)
     else if ((await commits.clearReaders(group)) && (await protection.isProven(group, 'message')))
-      await commits.commit(group, [], change, amendments.configure(group, change))
+      await commits.commit(group, [], change, amendments.configure(group, { ...change, profile }))
   }
 
   /** Prepares the answer to other devices' requests, or a commit that must come before it. */
