@@ -4,6 +4,7 @@ import { actions, createGroup, refusals, replaceGroup, send, type Action } from 
 import { disagreements } from './agreement.js'
 import { archivedTexts, archiveProblems, importedTexts, moveHistory } from './archives.js'
 import { copyActions, copyProblems } from './copies.js'
+import { decideElsewhere } from './decisions.js'
 import { doubts } from './doubts.js'
 import { endConversations, recallCreators } from './endings.js'
 import { faults as allFaults, type End } from './faults.js'
@@ -47,6 +48,7 @@ export async function simulate(cluster: Cluster, seed: number, steps: number, un
     await recallCreators(world, problems => until(world, problems))
     if (world.hostile) await expel(world, world.hostile)
     const views = await settle(world)
+    if (seed % 4 === 3) await decideElsewhere(world, problems => until(world, problems), !untold.includes('oldRelease'))
     await addLatecomer(world, problems => until(world, problems))
     await playScenes(world, problems => until(world, problems))
     await endConversations(world, problems => until(world, problems))
