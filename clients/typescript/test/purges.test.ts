@@ -147,32 +147,44 @@ test('a purge that a restore has lost is repeated', long, async t => {
   await isPurged((await open(t, carol.options)).conversation(id), 'Done')
 })
 
-test('release 0.7 keeps the messages until it is updated, and its unfinished removal then goes on', long, async t => {
+test('release 0.7 keeps the messages until it is updated, and its unfinished removals then go on', long, async t => {
   const released = await importClient(releasedUrl())
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
-  const [carol, erin] = await Promise.all([open(t), open(t)])
+  const [carol, erin, frank] = await Promise.all([open(t), open(t), open(t)])
   await carol.close()
   const network = new Network()
   const options = { ...carol.options, deviceId: 'old', store: released.memoryStore() }
   const old = (await released.Catbird.open({ ...options, fetch: network.fetch })) as Client
   t.after(() => old.close())
-  await aliceChat.add(carol.did, erin.did)
+  await aliceChat.add(carol.did, erin.did, frank.did)
   const [oldChat, erinChat] = [await joined(old, id), await joined(erin, id)]
+  const frankChat = await joined(frank, id)
   await aliceChat.appoint(carol.did)
   await bobChat.post('Spam')
   await erinChat.post('More spam')
   await aliceChat.remove(bob.did, { deleteMessages: true })
-  await aliceChat.post('Done')
-  await showsMessages(oldChat, 'Spam', 'More spam', 'Done')
+  const done = await aliceChat.post('Done')
+  await showsMessages(frankChat, '(deleted)', 'More spam', 'Done')
+  await frankChat.react(done, '💩')
+  await frankChat.post('Last spam')
+  await showsMessages(oldChat, 'Spam', 'More spam', 'Done 💩1', 'Last spam')
   assert.deepEqual(gapsOf(oldChat), [])
 
-  network.cut()
-  const refused = network.refused.promise
-  const removal = assert.rejects(oldChat.remove(erin.did, { deleteMessages: true }), { code: 'Closed' })
-  await refused
+  // Frank's removal is done and its deletions are not. Erin's removal is still queued.
+  const removals: Promise<void>[] = []
+  for (const [{ did }, refused] of [
+    [frank, 'sendMessage'],
+    [erin, undefined],
+  ] as const) {
+    network.refuses = method => refused === undefined || method === refused
+    const failed = network.refused.promise
+    removals.push(assert.rejects(oldChat.remove(did, { deleteMessages: true }), { code: 'Closed' }))
+    await failed
+  }
   await old.close()
-  await removal
+  await Promise.all(removals)
   const updated = await open(t, options)
-  for (const chat of [updated.conversation(id), aliceChat]) await showsMessages(chat, '(deleted)', '(deleted)', 'Done')
+  for (const chat of [updated.conversation(id), aliceChat])
+    await showsMessages(chat, '(deleted)', '(deleted)', 'Done', '(deleted)')
   assert.deepEqual(aliceChat.info.members.toSorted(), [alice.did, carol.did].sort())
 })

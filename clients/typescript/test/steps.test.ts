@@ -48,6 +48,17 @@ test('a pinned poll that is posted as new while offline is closed with its count
   assert.equal((await pollIn(bobChat, anew))?.closed, undefined)
 })
 
+test('a poll that postAnew() has closed is still shared with newcomers', async t => {
+  const [alice, bob] = await Promise.all([open(t), open(t)])
+  const chat = await alice.create({ history: true })
+  const old = await chat.post(newPoll({ question: 'Day?', options: ['Fri', 'Sat'] }))
+  const anew = await chat.postAnew(old)
+  await chat.add(bob.did)
+  const bobChat = await joined(bob, chat.id)
+  await until(bob, 'change', () => bobChat.info.lastMessage?.id === anew)
+  assert.ok((await pollIn(bobChat, old))?.closed)
+})
+
 test('a new message that is deleted before it is sent leaves the old one as it is', async t => {
   const network = new Network()
   const { alice, aliceChat } = await pair(t, { fetch: network.fetch })
@@ -99,7 +110,7 @@ test('decline() with a block goes on after a restart, also between the two', asy
   }
 })
 
-test('deleteMessagesOf() for a member goes on after a restart, and spares later messages', async t => {
+test('deleteMessagesOf() for a member goes on after a restart', async t => {
   const network = new Network()
   const { alice, bob, aliceChat, bobChat, id } = await pair(t, { fetch: network.fetch })
   await bobChat.post('One')
@@ -108,4 +119,13 @@ test('deleteMessagesOf() for a member goes on after a restart, and spares later 
   const again = await interrupted(t, alice, network, () => aliceChat.deleteMessagesOf(bob.did))
   await again.conversation(id).post('Done')
   await showsMessages(bobChat, '(deleted)', '(deleted)', 'Done')
+})
+
+test('signOut() first finishes deleteMessagesOf() for a member', async t => {
+  const { alice, bob, aliceChat, bobChat } = await pair(t)
+  await bobChat.post('One')
+  const last = await bobChat.post('Two')
+  await until(alice, 'change', () => aliceChat.info.lastMessage?.id === last)
+  await Promise.all([aliceChat.deleteMessagesOf(bob.did), alice.signOut()])
+  await showsMessages(bobChat, '(deleted)', '(deleted)')
 })

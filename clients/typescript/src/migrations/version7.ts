@@ -11,6 +11,7 @@ type Stored = Record<string, unknown> & {
     missed?: object
     purges?: { did: string; removes: boolean }[]
   }
+  members?: string[]
   knownMembers?: { members: { did: string; joinedAt: string }[] }
 }
 
@@ -33,7 +34,10 @@ function withPurgesQueued(stored: Stored): Stored {
       converted[`c.${removal}`] = { ...changeAt(removal), next: [{ kind: 'purge', did }] }
       continue
     }
-    const returnedAt = removes ? stored.knownMembers?.members.find(member => member.did === did)?.joinedAt : undefined
+    const hasReturned = removes && stored.members?.includes(did)
+    const returnedAt = hasReturned
+      ? stored.knownMembers?.members.find(member => member.did === did)?.joinedAt
+      : undefined
     const until = Date.parse(returnedAt ?? main.anchor?.createdAt ?? '') || 0
     const key = randomId()
     converted[`c.${key}`] = { kind: 'purge', id: key, key, did, until }

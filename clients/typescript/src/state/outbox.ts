@@ -114,14 +114,17 @@ export class Outbox {
     await Promise.allSettled(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id)))
   }
 
-  /** Resolves once no deletion is queued, or no change has finished for `patience` milliseconds. */
+  /** Resolves once no deletion is queued or planned, or no step has finished for `patience` milliseconds. */
   async deletionsSent(patience: number): Promise<void> {
-    for (let moves = true; moves && this.state.current.outbox.some(isDeletion);) {
-      const next = Promise.race(this.state.current.outbox.map(({ id }) => this.#outcomeOf(id).catch(() => undefined)))
+    const deletes = (change: Queued) =>
+      isDeletion(change) || [change, ...(change.next ?? [])].some(({ kind }) => kind === 'purge' || kind === 'delete')
+    for (let moves = true; moves && this.state.current.outbox.some(deletes);) {
+      const { outbox } = this.state.current
+      const next = Promise.race(outbox.map(({ id }) => this.#outcomeOf(id).catch(() => undefined)))
       moves = await this.lifetime.limit(
         patience,
         () => next.then(() => !this.lifetime.reason),
-        () => false,
+        () => outbox.some(({ key }) => !this.find(key)),
       )
     }
   }

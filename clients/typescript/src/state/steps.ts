@@ -26,7 +26,7 @@ export function afterStep(change: Queued, error?: CatbirdError): { change: Queue
 
 /** Puts the first of `steps` in the place of a change. The rest follow it. */
 export function proceed({ outbox }: Snapshot, change: Queued, [first, ...next]: [Intent, ...Intent[]]): Patch {
-  const { id, messageId, supersedes, leftOut } = change
-  const step: Queued = { ...first, id, messageId, supersedes, leftOut, next, key: randomId() }
+  const { id, messageId, supersedes, leftOut, queuedAt, shareable } = change
+  const step: Queued = { ...first, id, messageId, supersedes, leftOut, queuedAt, shareable, next, key: randomId() }
   return patchQueue({ outbox: outbox.map(other => (other.key === change.key ? step : other)) })
 }

@@ -4,6 +4,7 @@ import type { Queued, Snapshot } from './snapshot.js'
 
 function isUnsent(change: Queued): boolean {
   if (change.kind === 'resend') return !change.forRejoined
+  if (change.kind === 'purge' || change.kind === 'delete') return true
   if (change.kind !== 'send' || change.canceled) return false
   if (!change.typed?.silent) return true
   const { kind } = meaningOf({ createdAt: '', data: change.data, typed: true })
