@@ -90,7 +90,7 @@ func (p Policy) RetentionCoversIdempotency() bool {
 
 // DefaultPolicy returns the default settings.
 func DefaultPolicy() Policy {
-	return Policy{MaxMembers: 1000, Retention: ShortRetention}
+	return Policy{MaxMembers: 1000, Retention: LongRetention}
 }
 
 // CipherSuites are the supported cipher suites: the seven of RFC 9420 section 17.1 and X-Wing.

@@ -2,15 +2,12 @@ package conversation
 
 import "time"
 
-// The defaults for how long application messages and their files are kept.
 const (
-	// ShortRetention is the default with PostgreSQL, and for an embedded database that release 0.6 or an earlier one
-	// has created. Messages and files that are younger than this are never evicted, that is, deleted early to free
-	// space.
-	ShortRetention = 30 * 24 * time.Hour
-	// LongRetention is the default for other embedded databases. Messages that are stored under this default can be
-	// evicted.
+	// LongRetention is the default for how long application messages and their files are kept.
 	LongRetention = 365 * 24 * time.Hour
+	// ShortRetention is the age from which the embedded database may evict messages and files that were stored under
+	// the default, that is, delete them early to free space.
+	ShortRetention = 30 * 24 * time.Hour
 )
 
 // MinRetention returns how long messages and files are kept even if space runs out. Zero means forever.

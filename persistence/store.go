@@ -261,6 +261,8 @@ type Operations interface {
 	// Owner returns the owner of a conversation. owned is false if no live session has
 	// claimed it.
 	Owner(ctx context.Context, convo string) (owner Owner, owned bool, err error)
+	// Growth returns the size of the database, and estimates how fast it grows.
+	Growth(ctx context.Context) (Growth, error)
 	// Integrity checks the log rows written since the given time, or all rows if since is zero.
 	Integrity(ctx context.Context, since time.Time) (Integrity, error)
 	// DeleteExpired deletes one batch of each kind of expired rows. It also updates

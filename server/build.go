@@ -61,7 +61,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.watchDatabase()
-	if s.cleaner, err = newCleaner(s.store, s.policy().Retention, s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
+	if s.cleaner, err = newCleaner(s.store, s.cfg.Policy.Retention(), s.cfg.Policy.CommitRetention, log, s.registry); err != nil {
 		return err
 	}
 	s.fileCleaner = newFileCleaner(s.store, s.blobs, s.cleaner)
@@ -69,7 +69,7 @@ func (s *Server) build(ctx context.Context, o Options) error {
 		return err
 	}
 	s.eraser = erasure.New(erasure.Config{
-		Store: s.store, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.policy().Retention,
+		Store: s.store, Dispatcher: s.cluster.Dispatcher, Lease: erasure.DefaultLease, Retention: s.cfg.Policy.Retention(),
 		Released: s.releaseErased, Logger: s.cleaner.log,
 	})
 	if err := s.buildRecord(o.Store != nil); err != nil {
@@ -163,7 +163,7 @@ func (s *Server) buildCluster(log *slog.Logger, unreadInterval time.Duration) er
 		return err
 	}
 	s.cluster, err = cluster.New(cluster.Config{
-		Node: c.NodeName, Version: s.version, Store: s.store, Policy: s.policy(), SessionTTL: c.LeaseTTL,
+		Node: c.NodeName, Version: s.version, Store: s.store, Policy: s.cfg.ConversationPolicy(), SessionTTL: c.LeaseTTL,
 		Flags: dispatch.Flags{ActorSystem: bool(s.cfg.Actors.Enable), RolloutPercent: s.cfg.Actors.RolloutPercent},
 		Actors: actor.Config{
 			MaxActors: s.cfg.Actors.Max, MailboxSize: s.cfg.Actors.MailboxSize, IdleTimeout: s.cfg.Actors.IdleTimeout,

@@ -83,7 +83,7 @@ func (d *diagnosis) Settings() map[string]string {
 	s := d.node
 	c, flags := s.cfg, s.cluster.Dispatcher.Flags()
 	c.Actors.Enable, c.Actors.RolloutPercent = config.Switch(flags.ActorSystem), flags.RolloutPercent
-	c.Policy.MessageRetention = new(s.policy().Retention)
+	c.Policy.MessageRetention = new(s.cfg.Policy.Retention())
 	c.Moderation.Private = new(config.Switch(s.moderator.gate.Private()))
 	c.Log.Level = d.LogLevel().Level
 	shown := c.Shown()

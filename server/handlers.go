@@ -68,7 +68,7 @@ func (s *Server) buildAPI(log *slog.Logger, o Options) error {
 		return err
 	}
 	api, err := router.New(router.Config{
-		Dispatcher: s.cluster.Dispatcher, Store: s.store, Events: s.events, Verifier: verifier, Policy: s.policy(),
+		Dispatcher: s.cluster.Dispatcher, Store: s.store, Events: s.events, Verifier: verifier, Policy: s.cfg.ConversationPolicy(),
 		RequestTimeout: s.cfg.Limits.RequestTimeout, MaxInFlight: s.cfg.Limits.MaxInFlight, CPUBacklog: o.CPUBacklog,
 		RateLimit: s.cfg.Limits.RateRPS, RateBurst: s.cfg.Limits.RateBurst, TrustedProxies: proxies, BehindProxy: s.cfg.Site.ProxyPort != 0,
 		Draining:         func() bool { return s.State() >= Leaving },

@@ -4,39 +4,28 @@ import (
 	"context"
 	"fmt"
 
-	"catbird/conversation"
 	"catbird/internal/disk"
 	"catbird/persistence"
 	"catbird/persistence/sqlite"
 	"catbird/server/eviction"
 )
 
-// withLongRetention returns the store if its default retention is a year, and otherwise nil.
-func (s *Server) withLongRetention() *sqlite.Store {
-	if db, ok := s.db.(*sqlite.Store); ok && db.HasLongRetention() {
-		return db
+// logRetention says how to keep less than the default, because a year takes much space.
+func (s *Server) logRetention() {
+	if s.cfg.Policy.MessageRetention == nil {
+		s.log.Info("new messages and files are kept for a year: to keep them for 30 days, set MESSAGE_RETENTION=30d")
 	}
-	return nil
 }
 
-// policy returns the settings for conversations, with the default retention of the database.
-func (s *Server) policy() conversation.Policy {
-	p := s.cfg.ConversationPolicy()
-	if s.cfg.Policy.MessageRetention == nil && s.withLongRetention() != nil {
-		p.Retention, p.Evictable = conversation.LongRetention, true
-	}
-	return p
-}
-
-// buildEvictor creates the evictor if the database's default retention is a year. It does so even if MESSAGE_RETENTION
-// is set, because messages that were stored before that setting stay evictable.
+// buildEvictor creates the evictor of the embedded database. It does so even if MESSAGE_RETENTION is set, because
+// messages that were stored before that setting stay evictable.
 func (s *Server) buildEvictor() error {
 	evicted := eviction.NewMetric()
 	if err := s.registry.Register(evicted); err != nil {
 		return fmt.Errorf("registering the metric of evictions: %w", err)
 	}
-	db := s.withLongRetention()
-	if db == nil {
+	db, embedded := s.db.(*sqlite.Store)
+	if !embedded {
 		return nil
 	}
 	s.evictor = eviction.New(eviction.Config{

@@ -7,6 +7,7 @@ import (
 
 	catbird "catbird/clients/go"
 	"catbird/conversation"
+	"catbird/persistence"
 	"catbird/server/config"
 	"catbird/test/harness"
 )
@@ -42,4 +43,30 @@ func TestARetryIsStoredOnceAfterTheRetentionHasChanged(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheDefaultIsAYearAndTheNodeReportsItsGrowth(t *testing.T) {
+	harness.ForEachDatabase(t, func(t *testing.T, database harness.Option) {
+		n := harness.Start(t, database)
+		operator, client := n.Admin(t), harness.Client(t, nil, n.URL)
+		if service, err := operator.Service(t.Context()); err != nil || service.RetentionSeconds != 365*86400 || service.Evictable != service.Embedded {
+			t.Errorf("got %+v, %v; want a year, in which only the embedded database evicts", service, err)
+		}
+		if !n.Logged("MESSAGE_RETENTION=30d") {
+			t.Error("the log does not say how to keep 30 days")
+		}
+		if got, err := operator.Growth(t.Context()); err != nil || got.Bytes == 0 || got.DailyBytes != 0 {
+			t.Errorf("without messages: got %+v, %v", got, err)
+		}
+		const count, size = 3, 10_000
+		g := harness.NewGroup(t, client, 2)
+		for range count {
+			if _, err := client.As(g.Members[0]).SendMessage(t.Context(), catbird.SendMessage{ConvoID: g.ID, Ciphertext: make([]byte, size)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := operator.Growth(t.Context()); err != nil || got.DailyBytes != count*(size+persistence.EntryOverhead) {
+			t.Errorf("after %d messages of %d bytes: got %+v, %v", count, size, got, err)
+		}
+	})
 }

@@ -16,7 +16,7 @@ func (s *Server) describeService() admin.Service {
 	d := admin.Service{
 		DID: did, URL: s.cfg.Server.PublicURL, App: s.cfg.Site.Domain != "", Upload: s.largestUpload(), Embedded: s.cfg.Embedded(),
 		Push: s.push.health.Services(), Allowed: len(s.moderator.gate.Allowed()),
-		RetentionSeconds: int64(s.policy().Retention.Seconds()), Evictable: s.policy().Evictable,
+		RetentionSeconds: int64(s.cfg.Policy.Retention().Seconds()), Evictable: s.cfg.ConversationPolicy().Evictable,
 	}
 	host, isWeb := strings.CutPrefix(did, "did:web:")
 	switch {

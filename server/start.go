@@ -32,6 +32,7 @@ func (s *Server) Start(ctx context.Context) error {
 	s.log.Info("node started", "version", s.version, "node", s.cfg.Cluster.NodeName,
 		"clients", s.Addr(), "internal", s.InternalAddr(), "embedded", s.cfg.Embedded(),
 		"actor_system", bool(s.cfg.Actors.Enable), "rollout_percent", s.cfg.Actors.RolloutPercent)
+	s.logRetention()
 	return nil
 }
 

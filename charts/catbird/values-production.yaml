@@ -32,9 +32,6 @@ config:
   # Multiplied by maxReplicas, this must fit into PostgreSQL's max_connections.
   DATABASE_MAX_CONNECTIONS: 20
   RATE_LIMIT_RPS: 50
-  # Choose how long messages and files are kept, such as 30d or 1y, or 0 for ever. A member who is away
-  # for longer loses messages, and a restored phone lacks older photos. Size the database and the bucket for it.
-  MESSAGE_RETENTION: ""
   # The bucket for attachments. Without these settings and s3Secret, clients cannot send files.
   S3_BUCKET: catbird-attachments
   S3_ENDPOINT: https://s3.example.com

@@ -176,10 +176,7 @@ func eachRelease(t *testing.T, f func(t *testing.T, r *chart.Release)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openChart(t).Render(production, chart.Options{}); err == nil || !strings.Contains(err.Error(), "MESSAGE_RETENTION: choose") {
-		t.Errorf("the production values without a retention: got %v, want a request to choose one", err)
-	}
-	all := map[string]chart.Values{"production": chart.Merge(production, parseValues(t, `config: {MESSAGE_RETENTION: 1y}`))}
+	all := map[string]chart.Values{"production": production}
 	for name, text := range matrix {
 		all[name] = parseValues(t, text)
 	}

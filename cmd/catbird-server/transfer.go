@@ -23,8 +23,7 @@ const progressInterval = time.Second
 type transferCmd struct {
 	embeddedFlags `embed:""`
 	bucketFlags   `embed:""`
-	URL           config.Secret  `name:"database-url" env:"DATABASE_URL" help:"The PostgreSQL database to copy to: postgresql://…"`
-	Retention     *time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" help:"How long the nodes will keep new messages and files. Required if the embedded database keeps them for a year by default, because PostgreSQL does not."`
+	URL           config.Secret `name:"database-url" env:"DATABASE_URL" help:"The PostgreSQL database to copy to: postgresql://…"`
 }
 
 // Run copies the embedded database to PostgreSQL, and its files to the bucket.
@@ -34,9 +33,6 @@ func (c *transferCmd) Run(ctx context.Context, s streams) error {
 	}
 	cfg, err := c.settings(c.DataDir, c.URL)
 	if err != nil {
-		return err
-	}
-	if err := c.checkRetention(ctx); err != nil {
 		return err
 	}
 	printer := progressPrinter{out: s.err}
@@ -56,24 +52,7 @@ func (c *transferCmd) Run(ctx context.Context, s streams) error {
 	default:
 		fmt.Fprintf(s.out, "Copied and verified %d rows.\n", result.Rows)
 	}
-	if c.Retention != nil {
-		fmt.Fprintln(s.out, "Give every node the same MESSAGE_RETENTION as this command. Without it, new messages and files are deleted after 30 days.")
-	}
 	return withDatabase(ctx, cfg, true, func(db persistence.Store) error { return transferRest(ctx, s, cfg, db) })
-}
-
-// checkRetention refuses a transfer that would shorten the time for which messages are kept, unless the operator has
-// set MESSAGE_RETENTION.
-func (c *transferCmd) checkRetention(ctx context.Context) error {
-	if c.Retention != nil {
-		return nil
-	}
-	long, err := sqlite.HasEvictableMessages(ctx, c.DataDir)
-	if long {
-		return &usageError{errors.New("MESSAGE_RETENTION: this database keeps messages and files for a year, but the default with PostgreSQL is 30 days: " +
-			"set it to 1y or another time, for this command and for every node")}
-	}
-	return err
 }
 
 // transferRest transfers the data that is outside the embedded database: the record of bans and erasures, and the

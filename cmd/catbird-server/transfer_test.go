@@ -54,8 +54,6 @@ func TestTransferSurvivesSIGKILL(t *testing.T) {
 		BaseURLs: []string{"http://a"}, HTTP: &http.Client{Transport: c.Transport()}, Conversations: 8, Members: 3, Clients: 4,
 	})
 	load.AwaitMore(t, 200)
-	expectExit(t, env, exitUsage, "MESSAGE_RETENTION: this database keeps messages and files for a year", "transfer")
-	env = append(env, "MESSAGE_RETENTION=1y")
 	expectExit(t, env, exitFailure, "stop the node", "transfer")
 	if _, err := c.Kill("a"); err != nil {
 		t.Fatal(err)

@@ -163,7 +163,7 @@ func TestUrgentStatus(t *testing.T) {
 	h.write("catbird.starts", strings.Repeat(time.Now().Format(time.RFC3339)+"\n", 3))
 	h.expectUnit("watch", exitCheckFailed, "keeps crashing: 2 times")
 	_, out := h.run("status")
-	for _, want := range []string{"deleted after 1 year", "set BACKUP_SHARE_FILES=true"} {
+	for _, want := range []string{"deleted after 1 year", "a day, which is", "set BACKUP_SHARE_FILES=true"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("want %q in:\n%s", want, out)
 		}

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"math"
-	"path/filepath"
 	"time"
 
 	"catbird/conversation"
@@ -17,11 +15,6 @@ import (
 const evictionBatch = 1000
 
 const (
-	markLongRetention = `BEGIN;
-		CREATE TABLE catbird_long_retention (id INTEGER PRIMARY KEY) STRICT;
-		INSERT INTO catbird_long_retention VALUES (1);
-		COMMIT`
-
 	// evictable is an SQL condition on the row g of messages. It is true if the message may be evicted now.
 	evictable = `g.catbird_evictable AND g.created_at < @old AND g.expires_at > @now`
 
@@ -59,23 +52,6 @@ const (
 			WHERE expires_at BETWEEN @now + @retention - 86400000000 AND @now + @retention)
 		FROM pragma_page_count, pragma_freelist_count, pragma_page_size`
 )
-
-// readLongRetention reports whether the database has no tables yet, and whether [conversation.LongRetention] is its
-// default.
-func readLongRetention(c *conn) (empty, long bool, err error) {
-	if err := c.row(`SELECT count(*) = 0 FROM sqlite_schema`).scan(&empty); err != nil || empty {
-		return empty, empty, err
-	}
-	if found, err := hasTable(c, "catbird_long_retention"); !found {
-		return false, false, err
-	}
-	long, err = c.row(`SELECT id FROM catbird_long_retention`).found(new(int))
-	return false, long, err
-}
-
-// HasLongRetention reports whether [conversation.LongRetention] is the default of this database. That is so unless
-// release 0.6 or an earlier one has created it. It may be called before Prepare.
-func (s *Store) HasLongRetention() bool { return s.longRetention }
 
 func evictionArgs(account string, limit int) []any {
 	now := time.Now()
@@ -235,21 +211,4 @@ func (s *Store) DailyBackupBytes(ctx context.Context) (bytes int64, err error) {
 		return c.row(dailyBackupBytes, evictionArgs("", 0)...).scan(&bytes)
 	})
 	return bytes, err
-}
-
-// HasEvictableMessages reports whether the database in dir has messages that were stored under
-// [conversation.LongRetention] as its default.
-func HasEvictableMessages(ctx context.Context, dir string) (found bool, err error) {
-	r, err := OpenReader(ctx, filepath.Join(dir, fileName))
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	err = r.use(func(c *conn) error {
-		if migrated, err := hasTable(c, "catbird_long_retention"); !migrated {
-			return err
-		}
-		return c.row(`SELECT EXISTS (SELECT 1 FROM messages WHERE catbird_evictable)`).scan(&found)
-	})
-	return found, err
 }

@@ -49,8 +49,6 @@ type Store struct {
 	instance string // new each time that the database is opened
 	reserve  reserve
 
-	empty         bool // the database has no tables; used by the holder of the writing connection
-	longRetention bool
 	// quotaEvictions is the next result of TakeQuotaEvictions.
 	quotaEvictions atomic.Int64
 
@@ -126,9 +124,6 @@ func (s *Store) open(ctx context.Context) error {
 		return err
 	}
 	s.writers = newPool(writer)
-	if s.empty, s.longRetention, err = readLongRetention(writer); err != nil {
-		return err
-	}
 	if s.readDB, err = openDB(s.path, "query_only(1)"); err != nil {
 		return err
 	}
@@ -163,12 +158,6 @@ func (s *Store) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	if s.empty {
-		if _, err := db.ExecContext(ctx, markLongRetention); err != nil {
-			return err
-		}
-		s.empty = false
-	}
 	p, err := goose.NewProvider(goose.DialectSQLite3, db, files,
 		goose.WithTableName(versionTable), goose.WithDisableGlobalRegistry(true), goose.WithSlog(s.log),
 		goose.WithGoMigrations(goose.NewGoMigration(127, &goose.GoFunc{RunTx: keepProposals}, nil)))

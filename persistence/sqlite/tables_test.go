@@ -13,7 +13,7 @@ func TestEveryTableIsListedForExportErasureAndExpiry(t *testing.T) {
 	openStore(t, dir)
 	var names string
 	err := openRaw(t, dir).QueryRowContext(t.Context(), `SELECT string_agg(name, ' ') FROM sqlite_schema
-		WHERE type = 'table' AND name NOT LIKE 'sqlite%' AND name NOT IN ('catbird_schema_version', 'catbird_long_retention')`).Scan(&names)
+		WHERE type = 'table' AND name NOT LIKE 'sqlite%' AND name <> 'catbird_schema_version'`).Scan(&names)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,6 +63,10 @@ func (f *fakeNode) Overview(_ context.Context, convo string) (persistence.Overvi
 	return persistence.Overview{ID: convo, Members: []persistence.OverviewMember{}, ByEpoch: []persistence.EpochSummary{}}, f.err
 }
 
+func (f *fakeNode) Growth(context.Context) (persistence.Growth, error) {
+	return persistence.Growth{}, nil
+}
+
 func (f *fakeNode) Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error) {
 	f.since = since
 	if f.check != nil {

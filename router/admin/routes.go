@@ -29,6 +29,8 @@ func (a *API) newRoutes() http.Handler {
 	// last deleted old data (`evictedAt`), and the recently used
 	// `push` services with their `failures`.
 	a.route(engine, "GET /service", a.getService)
+	// The size of the database in `bytes`, and an estimate of the `dailyBytes` that messages add.
+	a.route(engine, "GET /growth", a.getGrowth)
 	// All nodes as the queried node sees them. `activeActors`, `ringVersion` and `checks` are `null` if a node does not
 	// respond within a second. `private` is `true` for a node that applies the list of allowed accounts.
 	// `checks.problems` has the problems of a node's `/health`, one on each line. Each of the cluster's `findings` has a

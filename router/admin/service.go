@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"catbird/events/push"
+	"catbird/persistence"
 )
 
 // Service describes the service that a node provides to its users. catbirdctl status checks it.
@@ -54,4 +55,14 @@ func (a *API) getService(*http.Request) (int, any, error) {
 // Service returns the description of the service that the node provides to its users.
 func (c *Client) Service(ctx context.Context) (s Service, err error) {
 	return s, c.do(ctx, http.MethodGet, "/service", nil, &s)
+}
+
+func (a *API) getGrowth(r *http.Request) (int, any, error) {
+	growth, err := a.cfg.Store.Growth(r.Context())
+	return http.StatusOK, growth, err
+}
+
+// Growth returns the size of the database, and how fast it grows.
+func (c *Client) Growth(ctx context.Context) (g persistence.Growth, err error) {
+	return g, c.do(ctx, http.MethodGet, "/growth", nil, &g)
 }

@@ -80,6 +80,7 @@ type Actors interface {
 // Store is the part of [persistence.Store] that the API uses.
 type Store interface {
 	Overview(ctx context.Context, convo string) (persistence.Overview, error)
+	Growth(ctx context.Context) (persistence.Growth, error)
 	Integrity(ctx context.Context, since time.Time) (persistence.Integrity, error)
 	Owner(ctx context.Context, convo string) (owner persistence.Owner, owned bool, err error)
 }

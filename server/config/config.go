@@ -77,15 +77,14 @@ type Cluster struct {
 type Policy struct {
 	MaxMembers       int            `name:"max-members" env:"MAX_MEMBERS" default:"1000" help:"Maximum number of active members of a conversation."`
 	RemovePolicy     string         `name:"remove-policy" env:"REMOVE_POLICY" default:"creator" help:"Who can remove other members: creator, or member for every member."`
-	MessageRetention *time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" help:"How long application messages and their files are kept. 0 keeps them forever. A change affects only new messages. If empty, 30 days with PostgreSQL or an embedded database from before 0.7. Otherwise a year, but those over 30 days old are deleted early if space runs out."`
+	MessageRetention *time.Duration `name:"message-retention" env:"MESSAGE_RETENTION" help:"How long application messages and their files are kept. 0 keeps them forever. A change affects only new messages. If empty, a year, but the embedded database deletes those over 30 days old early if space runs out."`
 	CommitRetention  time.Duration  `name:"commit-retention" env:"COMMIT_RETENTION" default:"0s" help:"How long commits are kept. 0 keeps them forever."`
 }
 
-// Retention returns MESSAGE_RETENTION, or 30 days if it is not set. A node with a new embedded database has another
-// default.
+// Retention returns MESSAGE_RETENTION, or a year if it is not set.
 func (p Policy) Retention() time.Duration {
 	if p.MessageRetention == nil {
-		return conversation.ShortRetention
+		return conversation.LongRetention
 	}
 	return *p.MessageRetention
 }
@@ -147,6 +146,7 @@ func (c *Config) ConversationPolicy() conversation.Policy {
 		AnyMemberRemoves: c.Policy.RemovePolicy == RemoveMember,
 		NoCommitLimit:    c.Limits.RateRPS == 0,
 		Retention:        c.Policy.Retention(),
+		Evictable:        c.Policy.MessageRetention == nil && c.Embedded(),
 	}
 }
 

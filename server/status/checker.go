@@ -79,6 +79,7 @@ func (c *Checker) Run(ctx context.Context) (r Report) {
 		r.add(checkDisk(service.Disk)...)
 		r.add(checkPush(service.Push), checkAccess(state.Private, service.Allowed, c.Machine))
 		r.add(checkRetention(service.RetentionSeconds, service.Evictable)...)
+		r.add(checkGrowth(ctx, node, service.RetentionSeconds))
 	}
 	r.add(cluster...)
 	if c.Machine != nil {

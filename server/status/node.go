@@ -1,12 +1,14 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
+	"catbird/conversation"
 	"catbird/events/push"
 	"catbird/router/admin"
 	"catbird/server/backups"
@@ -119,6 +121,17 @@ func checkRetention(seconds int64, evictable bool) []Finding {
 	default:
 		return []Finding{ok("retention", "New messages and files are deleted after %s.", config.InWords(time.Duration(seconds)*time.Second))}
 	}
+}
+
+// checkGrowth projects the size of the messages over their retention, or over a year if they are kept forever.
+func checkGrowth(ctx context.Context, node *admin.Client, retentionSeconds int64) Finding {
+	g, err := node.Growth(ctx)
+	if err != nil {
+		return note("growth", "The size of the database cannot be read: %v.", err)
+	}
+	period := cmp.Or(time.Duration(retentionSeconds)*time.Second, conversation.LongRetention)
+	return ok("growth", "The database has %s. Messages add about %s a day, which is %s in %s.", backups.FormatSize(g.Bytes),
+		backups.FormatSize(g.DailyBytes), backups.FormatSize(int64(float64(g.DailyBytes)*period.Hours()/24)), config.InWords(period))
 }
 
 func checkAccess(private bool, allowed int, m *Machine) Finding {

@@ -45,7 +45,7 @@ var boundedTables = []string{
 	"sqlite_sequence", "catbird_schema_version", "catbird_sessions", "catbird_wants", "catbird_erasures",
 	"catbird_file_stores", "catbird_stray_files", "catbird_upload_bytes", "catbird_jobs", "catbird_versions", "catbird_push_key",
 	"catbird_private_service", "catbird_rollback",
-	"catbird_stamp_key", "catbird_long_retention",
+	"catbird_stamp_key",
 }
 
 func TestFillCoversEveryTable(t *testing.T) {

@@ -345,6 +345,7 @@ func wantInvalid(err error) error {
 
 var adminSteps = []step{
 	route("GET /node", 0, "/node", ""),
+	route("GET /growth", data|members|convos, "/growth", ""), // its sample has a fixed size, which these logs do not reach
 	route("GET /service", 0, "/service", ""),
 	route("GET /cluster", 0, "/cluster", ""),
 	route("GET /cluster/owner", 0, "/cluster/owner?convoId="+live, ""),

@@ -81,6 +81,7 @@ var injectionPoints = []injectionPoint{
 	{"DELETE /drain", inQuery("/drain?%s"), acceptAny},
 	{"GET /decisions", inQuery("/decisions?%s"), acceptAny},
 	{"GET /files", inQuery("/files?%s"), acceptAny},
+	{"GET /growth", inQuery("/growth?%s"), acceptAny},
 	{"GET /service", inQuery("/service?%s"), acceptAny},
 	{"POST /files/take", inJSON("/files/take", `{"force":%s}`), nil},
 	{"POST /decisions", inJSON("/decisions", `{"repeat":%s}`), nil},

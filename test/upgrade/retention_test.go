@@ -97,11 +97,18 @@ func TestOldRemovalsAreDatedAtTheUpgrade(t *testing.T) {
 	})
 }
 
-// wantRetention checks what a node announces, and when a new message expires.
-func wantRetention(t *testing.T, database harness.Option, n *harness.Node, want time.Duration) {
+// wantAYear checks what a node announces, and when a new message expires.
+func wantAYear(t *testing.T, database harness.Option, n *harness.Node) {
 	t.Helper()
+	want, least := conversation.LongRetention, conversation.LongRetention
+	if isEmbedded(database) {
+		least = conversation.ShortRetention
+	}
+	if !n.Logged("MESSAGE_RETENTION=30d") {
+		t.Error("the log does not say how to keep 30 days")
+	}
 	_, got := post(alice, "createSession", object{}).call(t, n.URL)
-	if fields, _ := got.(object); fields["retentionSeconds"] != want.Seconds() || fields["minRetentionSeconds"] != conversation.ShortRetention.Seconds() {
+	if fields, _ := got.(object); fields["retentionSeconds"] != want.Seconds() || fields["minRetentionSeconds"] != least.Seconds() {
 		t.Errorf("got the session %v, want a retention of %v", got, want)
 	}
 	client := harness.Client(t, nil, n.URL)
@@ -116,10 +123,10 @@ func wantRetention(t *testing.T, database harness.Option, n *harness.Node, want 
 	}
 }
 
-func TestExistingInstallationsKeep30Days(t *testing.T) {
+func TestExistingInstallationsKeepAYear(t *testing.T) {
 	forEachUpgrade(t, "eee38e57", []string{"sqlite", "backup", "postgres"}, func(t *testing.T, _ *fixture, start func() (harness.Option, *harness.Node)) {
 		database, n := start()
-		wantRetention(t, database, n, conversation.ShortRetention)
+		wantAYear(t, database, n)
 	})
 }
 
@@ -128,11 +135,11 @@ func TestTheYearSurvivesARestoreAndATransfer(t *testing.T) {
 	must(0, sqlite.Backup(t.Context(), sqlitetest.Dir(t), backup))
 	must(0, sqlite.Restore(t.Context(), backup, dir))
 	t.Run("restore", func(t *testing.T) {
-		wantRetention(t, harness.DataDir(dir), harness.Start(t, harness.DataDir(dir), reusableTokens), conversation.LongRetention)
+		wantAYear(t, harness.DataDir(dir), harness.Start(t, harness.DataDir(dir), reusableTokens))
 	})
 	database := transferred(t, dir)
 	if n := queryInt(t, database, `SELECT count(*) FROM messages WHERE expires_at > now() + interval '364 days'`); n != 1 {
 		t.Errorf("%d transferred messages have kept their year, want 1", n)
 	}
-	wantRetention(t, database, harness.Start(t, database, reusableTokens), conversation.ShortRetention)
+	wantAYear(t, database, harness.Start(t, database, reusableTokens))
 }

@@ -47,9 +47,6 @@ Rejects values that contradict each other. The schema has already checked each v
 {{- if not (or $dev $v.domain (get $v.config "SERVICE_DID") (include "catbird.inExtraEnv" (list . "SERVICE_DID"))) }}
 {{- fail "config.SERVICE_DID: set it to the DID of this service, such as did:web:chat.example.org, or set domain, or set jwtSecret for development and tests" }}
 {{- end }}
-{{- if and (hasKey $v.config "MESSAGE_RETENTION") (eq (toString $v.config.MESSAGE_RETENTION) "") }}
-{{- fail "config.MESSAGE_RETENTION: choose how long messages and files are kept, such as 30d or 1y, or 0 for ever: a member who is away for longer loses messages" }}
-{{- end }}
 {{- if and $dev $v.tests.keysSecret }}
 {{- fail "tests.keysSecret: with jwtSecret, nodes do not accept tokens signed with these keys: remove one of them" }}
 {{- end }}

@@ -41,11 +41,11 @@ func TestInstallAndUpgrade(t *testing.T) {
 		n.addBucket()
 	})
 	scenario("production", func(n *namespace) {
-		values, retention := "--values="+current+"/values-production.yaml", "--set=config.MESSAGE_RETENTION=1y"
-		n.want(n.helm("install", current, values, retention), filesOff, false)
+		values := "--values=" + current + "/values-production.yaml"
+		n.want(n.helm("install", current, values), filesOff, false)
 		n.awaitNodes(3)
 		n.checkOtherPods()
-		n.helm("upgrade", current, values, retention, "--set=image.tag=next")
+		n.helm("upgrade", current, values, "--set=image.tag=next")
 		n.want(n.run("kubectl", "get", "pod/catbird-0", "--output=yaml"), "catbird:next", true)
 	})
 	old := checkOutChart(t, lastRelease)

@@ -69,10 +69,6 @@ func Expected(c *chart.Chart, root string, l Layer) ([]chart.Object, error) {
 	// kustomize cannot read the chart's dashboard from another directory, and a copy would have
 	// thousands of lines. The README of the manifests shows how to create the ConfigMap.
 	values = chart.Merge(values, chart.Values{"dashboard": chart.Values{"enabled": false}})
-	// The production values leave this choice open, but plain manifests need a value, and keep that of release 0.6.
-	if l.Dir == "overlays/production" {
-		values = chart.Merge(values, chart.Values{"config": chart.Values{"MESSAGE_RETENTION": "720h"}})
-	}
 	r, err := c.Render(values, chart.Options{})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.Dir, err)

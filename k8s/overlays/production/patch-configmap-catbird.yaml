@@ -5,7 +5,6 @@ data:
   DRAIN_DELAY: 15s
   DRAIN_TIMEOUT: 60s
   ENFORCE_LXM: "true"
-  MESSAGE_RETENTION: 720h
   RATE_LIMIT_RPS: "50"
   S3_ACCESS_KEY_ID: your-access-key-id
   S3_BUCKET: catbird-attachments

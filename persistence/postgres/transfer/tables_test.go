@@ -13,7 +13,6 @@ import (
 // uncopied are the tables of SQLite that the transfer skips, because they hold no content of users.
 var uncopied = []string{
 	"catbird_schema_version", "sqlite_sequence", "catbird_upload_bytes", "catbird_member_changes", "catbird_departures", "catbird_jobs", "catbird_versions",
-	"catbird_long_retention",
 }
 
 // covers reports whether t copies a column of SQLite, or omits it on purpose.
