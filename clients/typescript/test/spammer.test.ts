@@ -96,6 +96,22 @@ test('letIn() without the right to add returns an error', async t => {
   assert.equal((await bobChat.letIn(erin.did)).get(erin.did)?.code, 'NotAuthorized')
 })
 
+test('letIn() returns an error if the right to add ends while it checks the requests', async t => {
+  const check: { before?: () => Promise<void> } = {}
+  const [alice, erin] = await Promise.all([open(t), open(t)])
+  const bob = await open(t, {
+    async fetch(url, init) {
+      if (methodOf(url) === 'getLinks') await check.before?.()
+      return fetch(url, init)
+    },
+  })
+  const chat = await alice.create({ members: [bob.did] })
+  const bobChat = await joined(bob, chat.id)
+  await erin.askToJoin((await bobChat.link('https://chat.example.org/')).url)
+  check.before = () => chat.setPolicy({ add: 'admins' })
+  assert.equal((await bobChat.letIn(erin.did)).get(erin.did)?.code, 'NotAuthorized')
+})
+
 test('a summary has the mentions, and a search finds them by name', async t => {
   const chat = await (await open(t)).create()
   const zoe = { did: newDid(), handle: 'zm.test', displayName: 'Zoë Müller' }

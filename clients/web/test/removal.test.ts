@@ -98,7 +98,6 @@ test('names and removals', async t => {
       '**/*.getLinks*',
       async route => {
         await alice.evaluate(id => me.conversation(id).setPolicy({ add: 'admins' }), other)
-        await bob.waitForFunction(id => me.conversation(id).info.policy?.add === 'admins', other)
         await route.continue()
       },
       { times: 1 },

@@ -33,9 +33,14 @@ export function stepsOf(parts: Parts, change: Queued): Promise<Intent[]> | undef
   }
 }
 
-async function letIn({ context, host, state }: Parts, { dids, all, asOf }: Of<'letIn'>): Promise<Intent[]> {
-  const asking = await context.wait(() => host.newcomersTo(state.id, all))
-  return inBatches(both(dids, asking)).map(batch => ({ kind: 'add', dids: batch, asOf, each: true }))
+async function letIn({ context, host, log, state }: Parts, { dids, all, asOf }: Of<'letIn'>): Promise<Intent[]> {
+  const asking = both(dids, await context.wait(() => host.newcomersTo(state.id, all)))
+  if (asking.length < dids.length) {
+    // The log may say why: somebody else has let them in, or the right to add has ended.
+    log.doubt()
+    await log.catchUp()
+  }
+  return inBatches(asking).map(batch => ({ kind: 'add', dids: batch, asOf, each: true }))
 }
 
 async function supersede(parts: Parts, { supersedes: old = '', messageId }: Queued): Promise<Intent[]> {
