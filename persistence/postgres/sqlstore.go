@@ -19,11 +19,13 @@ func (sch schema) newDialect() *sqlstore.Dialect {
 			KeyPackages: sch.keyPackages,
 			NotLegacy:   `g.catbird_v IS NOT NULL`,
 			OfAccount:   `(m.member_did = @account OR strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = @account)`,
-			LeftSeq:     leftSeq,
-			Invited:     memberInvited,
-			Locked:      memberLocked,
-			Seq:         currentSeq,
-			Visible:     memberVisible("m.member_did"),
+			HasMembership: `((SELECT true FROM members m WHERE m.member_did = @account LIMIT 1)
+				OR (SELECT true FROM members m WHERE strpos(m.member_did, '#') > 0 AND split_part(m.member_did, '#', 1) = @account LIMIT 1))`,
+			LeftSeq: leftSeq,
+			Invited: memberInvited,
+			Locked:  memberLocked,
+			Seq:     currentSeq,
+			Visible: memberVisible("m.member_did"),
 		},
 		Placeholder: func(i int, value any) string { return fmt.Sprintf("$%d::%s", i+1, typeOf(value)) },
 	}

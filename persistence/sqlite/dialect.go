@@ -36,15 +36,16 @@ var translations = []struct {
 
 var dialect = &sqlstore.Dialect{
 	Fragments: sqlstore.Fragments{
-		Registered:  `true`,
-		KeyPackages: `catbird_key_packages`,
-		NotLegacy:   `true`,
-		OfAccount:   `m.user_did = @account`,
-		LeftSeq:     `coalesce(m.catbird_left_seq, 0)`,
-		Invited:     `m.catbird_invited`,
-		Locked:      `(c.catbird_protected AND coalesce(m.catbird_invited, 0))`,
-		Seq:         `c.catbird_seq`,
-		Visible:     `(NOT ` + hiddenFromMember + `)`,
+		Registered:    `true`,
+		KeyPackages:   `catbird_key_packages`,
+		NotLegacy:     `true`,
+		OfAccount:     `m.user_did = @account`,
+		HasMembership: `EXISTS (SELECT 1 FROM members WHERE user_did = @account)`,
+		LeftSeq:       `coalesce(m.catbird_left_seq, 0)`,
+		Invited:       `m.catbird_invited`,
+		Locked:        `(c.catbird_protected AND coalesce(m.catbird_invited, 0))`,
+		Seq:           `c.catbird_seq`,
+		Visible:       `(NOT ` + hiddenFromMember + `)`,
 	},
 	Translate: func(sql string) string {
 		for _, t := range translations {

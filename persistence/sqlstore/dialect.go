@@ -22,21 +22,22 @@ type Dialect struct {
 // Fragments are the SQL in which the schemas differ, mostly because PostgreSQL's also serves the legacy server. In
 // them, c is a row of conversations, m of members, g of messages, and d of catbird_devices.
 type Fragments struct {
-	KeyPackages string // {key_packages}: the name of that table
-	Registered  string // {registered}: d is not the trace of a removed device
-	Seq         string // {seq}: the end of the log of c
-	NotLegacy   string // {not_legacy}: Catbird has written g
-	OfAccount   string // {of_account}: m is @account, with or without a fragment
-	LeftSeq     string // {left_seq}: the last seq that m may read, if it has left
-	Invited     string // {invited}: m has not accepted c
-	Locked      string // {locked}: m may not read c before it accepts
-	Visible     string // {visible}: no block hides the conversation from m
+	KeyPackages   string // {key_packages}: the name of that table
+	Registered    string // {registered}: d is not the trace of a removed device
+	Seq           string // {seq}: the end of the log of c
+	NotLegacy     string // {not_legacy}: Catbird has written g
+	OfAccount     string // {of_account}: m is @account, with or without a fragment
+	HasMembership string // {has_membership}: some m is {of_account}; it reads at most two rows
+	LeftSeq       string // {left_seq}: the last seq that m may read, if it has left
+	Invited       string // {invited}: m has not accepted c
+	Locked        string // {locked}: m may not read c before it accepts
+	Visible       string // {visible}: no block hides the conversation from m
 }
 
 func (f *Fragments) expand(sql string) string {
 	return strings.NewReplacer(
 		"{key_packages}", f.KeyPackages, "{registered}", f.Registered, "{seq}", f.Seq, "{not_legacy}", f.NotLegacy, "{of_account}", f.OfAccount,
-		"{left_seq}", f.LeftSeq, "{invited}", f.Invited, "{locked}", f.Locked, "{visible}", f.Visible,
+		"{has_membership}", f.HasMembership, "{left_seq}", f.LeftSeq, "{invited}", f.Invited, "{locked}", f.Locked, "{visible}", f.Visible,
 	).Replace(sql)
 }
 

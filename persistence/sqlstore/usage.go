@@ -15,12 +15,12 @@ func (s *Store) CountConvos(ctx context.Context, account string) (int64, error) 
 }
 
 // AddUsage raises estimates. A repetition only causes an earlier count. It skips accounts without a membership, so that
-// a late write does not undo an erasure. With EXISTS in place of the count, PostgreSQL may scan all members.
+// a late write does not undo an erasure.
 func (s *Store) AddUsage(ctx context.Context, accounts []string, bytes []int64) error {
 	b := newBatch(nil)
 	for i, account := range accounts {
 		b.execWith(Args{"account": account, "bytes": bytes[i]}, `
-			INSERT INTO catbird_usage AS u (account, estimate) SELECT @account, @bytes WHERE (SELECT count(*) FROM members m WHERE {of_account}) > 0
+			INSERT INTO catbird_usage AS u (account, estimate) SELECT @account, @bytes WHERE {has_membership}
 			ON CONFLICT (account) DO UPDATE SET estimate = u.estimate + excluded.estimate`)
 	}
 	return s.db.Run(ctx, "add usage", Idempotent, b)
