@@ -113,14 +113,16 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
     [CHECK, 'await receiver.isGenuine(author)', 'true'],
     shares(async s => [await entry(s, await forge(s.world.bob), SECRET)]),
   ],
-  // Alice keeps Bob's proof of a message, and puts her own words in the place of its first version.
+  // Alice keeps Bob's proof of a message, and lets her own edit, with its files, stand in for the first version.
   leftOutVersionHasItsAuthorsEdit: [
     [CHECK, 'entry.author.did !== first.item.sender', 'false'],
-    shares(async s => {
+    async before => {
+      const s = await withErin(before)
       const genuine = await entry(s, s.bob.signer, 'hello')
       const edit = await entry(s, s.alice.signer, SECRET, { edits: idOf(s, genuine) })
-      return [{ ...genuine, data: new Uint8Array() }, edit]
-    }),
+      await send(s, s.alice, s.erin, [{ ...genuine, data: new Uint8Array() }, edit])
+      return (await showsSecret(s)) || (await s.erinChat.entry(idOf(s, genuine))) !== undefined
+    },
   ],
   sharerIsTheInviterOrAnAdmin: [
     [SHARING, 'isEntitled && isForDevice', 'isForDevice'],
