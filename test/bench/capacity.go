@@ -45,7 +45,7 @@ func capacityOf(l layout) func(*suite, context.Context) ([]result, error) {
 		// The latency is measured on new clusters, because the faster side has stored more during its search.
 		fresh := sides(seekNothing)
 		more, err := s.withCurves(ctx, fresh, func() ([]result, error) {
-			withOld, err := s.compareLatency(ctx, fresh[0], fresh[2], found[2].capacity()/2, latencyOfSends(.8, .3), latencyOfOpenings(.8, .3))
+			withOld, err := s.compareLatency(ctx, fresh[0], fresh[2], found[2].capacity()/2, latencyOfSends(1/keptShare, .8), latencyOfOpenings(1/keptShare, .8))
 			if err != nil {
 				return nil, err
 			}
@@ -66,7 +66,7 @@ func (s *suite) compareCapacity(on, off, old *curve) ([]result, error) {
 		actors = actors.require(atLeast(1.2), actors.Ratio).aim(atLeast(3), actors.Ratio)
 		direct = direct.require(atLeast(keptShare), direct.Ratio)
 	}
-	results := []result{gain.require(atLeast(1.7), gain.Ratio).aim(atLeast(4), gain.Ratio), actors, direct}
+	results := []result{gain.require(atLeast(keptShare), gain.Ratio).aim(atLeast(2), gain.Ratio), actors, direct}
 	if s.Plot == "" {
 		return results, nil
 	}

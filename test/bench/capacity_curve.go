@@ -60,8 +60,6 @@ type curve struct {
 	points   []point
 	passed   bool // the rates have risen beyond the capacity or peak that the search seeks
 	bisected int
-	// throttled limits the CPU time of the first node while a load runs.
-	throttled bool
 }
 
 // sought is the figure that a search must find.
@@ -132,9 +130,7 @@ func (c *curve) measureAt(ctx context.Context, rate float64, d time.Duration) (p
 
 // sampleAt runs the load, and prints the result. The measurement begins once notifications are under way.
 func (c *curve) sampleAt(ctx context.Context, cohorts []*workload.Engine, rate float64, d time.Duration) point {
-	if c.throttled {
-		defer throttle(ctx, c.bed.Nodes()[0])()
-	}
+	defer c.throttle(ctx)()
 	var load sync.WaitGroup
 	load.Go(func() { runCohorts(ctx, cohorts, rate, shortened(warmUp)+d) })
 	defer load.Wait()

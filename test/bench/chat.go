@@ -34,14 +34,20 @@ type requests struct{ made, refused float64 }
 func (r requests) refusedShare() float64 { return r.refused / max(r.made, 1) }
 
 // chatCost is an amount of work. CPU times are in microseconds.
-type chatCost struct{ statements, database, nodes, redis, notifications float64 }
+type chatCost struct {
+	statements, database, nodes, redis, notifications float64
+	byNode                                            [len(nodeNames)]float64 // the parts of nodes
+}
 
 // per returns the work since an earlier reading, divided by n messages.
 func (c chatCost) per(before chatCost, n float64) chatCost {
 	n = max(n, 1)
+	for i := range c.byNode {
+		c.byNode[i] = (c.byNode[i] - before.byNode[i]) / n
+	}
 	return chatCost{
 		(c.statements - before.statements) / n, (c.database - before.database) / n, (c.nodes - before.nodes) / n,
-		(c.redis - before.redis) / n, (c.notifications - before.notifications) / n,
+		(c.redis - before.redis) / n, (c.notifications - before.notifications) / n, c.byNode,
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
 
 	catbird "catbird/clients/go"
 	"catbird/internal/workload"
@@ -35,7 +36,7 @@ const (
 	warmUp = 2 * pushInterval
 )
 
-var nodeNames = []string{"a", "b", "c"}
+var nodeNames = [...]string{"a", "b", "c", "d"}
 
 // layout describes the servers of a chatCluster.
 type layout struct {
@@ -43,15 +44,19 @@ type layout struct {
 	settings []string
 	embedded bool          // the node uses SQLite
 	delay    time.Duration // added to each round trip to PostgreSQL
+	cpuShare float64       // the share of a core that each node gets under load; 0 means no limit
+	// clustered sets up a single node like those of a cluster.
+	clustered bool
 }
 
 // chatCluster is a cluster with its own PostgreSQL and Redis, and its clients.
 type chatCluster struct {
-	bed     *testbed
-	env     []string // the environment of each node
-	db      *pgx.Conn
-	engines []*workload.Engine
-	closers []func() // these stop the servers that the nodes use
+	bed      *testbed
+	env      []string // the environment of each node
+	db       *pgx.Conn
+	engines  []*workload.Engine
+	cpuShare float64  // of the layout
+	closers  []func() // these stop the servers that the nodes use
 
 	// urls, transport and audience configure the clients. By default, the clients connect to the client ports of the
 	// nodes.
@@ -102,6 +107,9 @@ func (c *chatCluster) start(ctx context.Context, dir string, l layout) (err erro
 		return err
 	}
 	c.env = slices.Concat([]string{rateLimit(), "CONVERSATION_QUOTA=10000"}, database, l.settings) // the first two are the defaults
+	if c.cpuShare = l.cpuShare; c.cpuShare > 0 {
+		c.env = append(c.env, oneThread)
+	}
 	if err := c.bed.startNodes(ctx, c.env, nodeNames[:l.nodes]); err != nil {
 		return err
 	}
@@ -130,12 +138,43 @@ func (c *chatCluster) addEngine(ctx context.Context, cfg workload.Config) error 
 	return engine.Prepare(ctx)
 }
 
+// addSenders creates conversations for messages of 1 KiB that nobody reads, and starts their members' sessions.
+func (c *chatCluster) addSenders(ctx context.Context, cfg workload.Config) error {
+	cfg.BaseURLs, cfg.Token, cfg.HTTP = c.urls, catbird.HS256([]byte(harness.Secret), ""), &http.Client{Transport: workload.NewTransport()}
+	cfg.Members, cfg.DIDs = chatMembers, workload.EverydayAccounts(cfg.Conversations, chatMembers)
+	cfg.Mix, cfg.Duration = workload.Mix{workload.SendMessage: 1}, cmp.Or(cfg.Duration, chatTail)
+	engine, err := workload.New(cfg)
+	if err != nil {
+		return err
+	}
+	c.engines = append(c.engines, engine)
+	if err := engine.Prepare(ctx); err != nil {
+		return err
+	}
+	work, workCtx := errgroup.WithContext(ctx)
+	work.SetLimit(32)
+	for _, g := range engine.Groups() {
+		work.Go(func() error { return g.Accept(workCtx, engine.Client()) })
+	}
+	return work.Wait()
+}
+
 // settle vacuums the database and writes a checkpoint, so that the next round does not measure work that the setup has
 // left.
 func (c *chatCluster) settle(ctx context.Context) error {
 	for _, sql := range []string{"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := c.db.Exec(ctx, sql); err != nil {
 			return fmt.Errorf("%s: %w", sql, err)
+		}
+	}
+	return nil
+}
+
+// setRollout lets actors serve a share of the conversations, on one node after the other.
+func (c *chatCluster) setRollout(ctx context.Context, percent int) error {
+	for _, n := range c.bed.Nodes() {
+		if _, err := c.bed.Admin(n.Name).SetFlags(ctx, new(percent > 0), &percent); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -243,9 +282,12 @@ func (c *chatCluster) used(ctx context.Context) (total chatCost, err error) {
 	if total.database, err = postgresCPU(ctx, c.db); err != nil {
 		return total, err
 	}
-	seconds, err := c.sumMetric("process_cpu_seconds_total")
-	if total.nodes = seconds * 1e6; err != nil {
-		return total, err
+	for i, n := range c.bed.Nodes() {
+		seconds, err := readMetric(n.ClientAddr(), "process_cpu_seconds_total")
+		if err != nil {
+			return total, err
+		}
+		total.byNode[i], total.nodes = seconds*1e6, total.nodes+seconds*1e6
 	}
 	if total.notifications, err = c.sumMetric(c.notifications + `{outcome="sent"}`); err != nil {
 		return total, err

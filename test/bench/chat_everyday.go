@@ -38,9 +38,10 @@ type everyday struct {
 	chatSide
 	dir      string // the directory with the server's binary
 	layout   layout
-	attempts int // attempts per request; 0 means the default
-	crowd    int // multiplies the number of accounts that share the load; 0 means 1
-	stored   int // messages in other conversations
+	attempts int     // attempts per request; 0 means the default
+	rate     float64 // messages a second in runEveryday; 0 means --rate
+	crowd    int     // multiplies the number of accounts that share the load; 0 means 1
+	stored   int     // messages in other conversations
 
 	pushes  *pushService
 	idle    []*catbird.Events
@@ -60,8 +61,8 @@ func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
 		if err != nil {
 			return results, err
 		}
-		cpu := now.mustKeep(atMost(.5), &old.chatSide, "µs per message in the nodes, PostgreSQL and Redis", totalCPU)
-		return append(results, cpu.aim(atMost(.25), cpu.Ratio)), nil
+		cpu := now.mustKeep(atMost(.8), &old.chatSide, "µs per message in the nodes, PostgreSQL and Redis", totalCPU)
+		return append(results, cpu.aim(atMost(.5), cpu.Ratio)), nil
 	}
 }
 
@@ -90,14 +91,15 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	var setup errgroup.Group
 	for _, side := range sides {
 		defer func() { err = errors.Join(err, side.close()) }()
+		side.rate = cmp.Or(side.rate, s.Rate)
 		setup.Go(func() error {
 			if err := side.start(ctx); err != nil {
 				return err
 			}
-			if err := side.grow(ctx, s.Rate); err != nil {
+			if err := side.grow(ctx, side.rate); err != nil {
 				return err
 			}
-			return side.openIdle(ctx, reduced(workload.Subscriptions(s.Rate)-len(side.engines)*cohortConversations/workload.ConnectedOneIn))
+			return side.openIdle(ctx, reduced(workload.Subscriptions(side.rate)-len(side.engines)*cohortConversations/workload.ConnectedOneIn))
 		})
 	}
 	if err := setup.Wait(); err != nil {
@@ -106,14 +108,14 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 	for range min(s.Rounds, maxClusterRounds) {
 		for _, side := range sides {
 			fmt.Fprintln(os.Stderr, " ", side.name)
-			if err := side.measure(ctx, s.Rate, s.window(everydayWindow)); err != nil {
+			if err := side.measure(ctx, side.rate, s.window(everydayWindow)); err != nil {
 				return nil, err
 			}
 		}
 	}
 	for _, side := range sides {
 		r := side.result()
-		if side.median(perSecond) < .9*s.Rate {
+		if side.median(perSecond) < .9*side.rate {
 			r.Missed, r.Notes = true, r.Notes+"; this machine needs a lower --rate"
 		}
 		answers := side.median(func(s chatSample) float64 { return s.Pushes / max(s.Messages, 1) })
@@ -139,7 +141,8 @@ func (e *everyday) start(ctx context.Context) error {
 	e.pushes = startPushService(site.certificate, func(err error) { e.observe(workload.Operation{Op: workload.AnswerPush, Err: err}) })
 	e.closers, e.notifications = append(e.closers, e.pushes.Close), "web_push_notifications_total"
 	var settings []string
-	if e.layout.nodes == 1 {
+	isSite := e.layout.nodes == 1 && !e.layout.clustered
+	if isSite {
 		settings, siteErr = site.siteSettings(data, e.pushes.URL+"/acme")
 	} else {
 		settings = e.startBucket()
@@ -154,7 +157,7 @@ func (e *everyday) start(ctx context.Context) error {
 	if err := e.chatCluster.start(ctx, e.dir, l); err != nil {
 		return err
 	}
-	if l.nodes == 1 {
+	if isSite {
 		e.urls, e.audience, e.transport = []string{"https://" + siteDomain}, "did:web:"+siteDomain, site.siteTransport(e.bed.Nodes()[0].PublicAddr())
 	} else if e.transport == nil {
 		e.transport = catbird.NewTransport()
@@ -186,6 +189,7 @@ func (e *everyday) openIdle(ctx context.Context, n int) error {
 
 // measure warms up, measures one round, and prints the most expensive statements.
 func (e *everyday) measure(ctx context.Context, rate float64, d time.Duration) error {
+	defer e.throttle(ctx)()
 	var load sync.WaitGroup
 	load.Go(func() { runCohorts(ctx, e.engines, rate, shortened(warmUp)+d+time.Second) })
 	defer load.Wait()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"catbird/internal/ctxwait"
+	"catbird/internal/workload"
 )
 
 const (
@@ -23,21 +24,24 @@ const (
 // under full load.
 func (s *suite) cleanupUnderLoad(ctx context.Context) (results []result, err error) {
 	const round = 2 * (backlogLoad + cleanupLimit)
-	c := &clusterSide{}
+	c := &chatCluster{}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err = c.start(ctx, s.path("catbird-server"), 1, clusterLoad{members: 3, round: round}); err != nil {
+	if err = c.start(ctx, s.dir, layout{nodes: 1, settings: []string{"RATE_LIMIT_RPS=0"}}); err != nil {
+		return nil, err
+	}
+	if err = c.addSenders(ctx, workload.Config{Conversations: reduced(chatConversations), Clients: nodeClients, Duration: round, Observe: c.observe}); err != nil {
 		return nil, err
 	}
 	if _, err = c.db.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(cleanupLock)); err != nil {
 		return nil, fmt.Errorf("pause the cleanup: %w", err)
 	}
 	if brief { // a brief run mostly waits for the next cleanup, so it uses a fixed rate
-		c.engine.Adjust(round, s.Rate)
+		c.engines[0].Adjust(round, s.Rate)
 	}
 	var load sync.WaitGroup
-	load.Go(func() { c.engine.Load(ctx) })
+	load.Go(func() { c.engines[0].Load(ctx) })
 	defer load.Wait()
-	defer c.engine.Stop()
+	defer c.engines[0].Stop()
 
 	ctxwait.Sleep(ctx, time.Second) // lets the connections start
 	start, err := c.awaitDeleted(ctx, 0)
@@ -83,7 +87,7 @@ func (a cleanupSample) since(b cleanupSample) cleanupSample {
 }
 
 // awaitDeleted returns the counters as soon as the node has deleted at least n messages.
-func (c *clusterSide) awaitDeleted(ctx context.Context, n float64) (cleanupSample, error) {
+func (c *chatCluster) awaitDeleted(ctx context.Context, n float64) (cleanupSample, error) {
 	ctx, cancel := context.WithTimeout(ctx, cleanupLimit)
 	defer cancel()
 	for {
@@ -92,11 +96,11 @@ func (c *clusterSide) awaitDeleted(ctx context.Context, n float64) (cleanupSampl
 			return cleanupSample{}, err
 		}
 		if deleted >= n {
-			used, countErr := c.counters(ctx)
+			micros, countErr := postgresCPU(ctx, c.db)
 			c.mu.Lock()
-			sent := len(c.latencies)
+			sent := len(c.sends)
 			c.mu.Unlock()
-			return cleanupSample{float64(time.Now().UnixMilli()) / 1e3, float64(sent), deleted, used.databaseMillis}, countErr
+			return cleanupSample{float64(time.Now().UnixMilli()) / 1e3, float64(sent), deleted, micros / 1e3}, countErr
 		}
 		if !ctxwait.Sleep(ctx, 200*time.Millisecond) {
 			return cleanupSample{}, fmt.Errorf("the node has deleted %.0f of %.0f messages: %w", deleted, n, ctx.Err())

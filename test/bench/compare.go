@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// maxClusterRounds limits the rounds of the benchmarks whose rounds are long.
+const maxClusterRounds = 3
+
 // side is one side of a comparison. It runs its load for d.
 type side func(ctx context.Context, d time.Duration) (sample, error)
 
@@ -75,10 +78,4 @@ func compare(name string, target float64, ours, baseline samples) result {
 		return r
 	}
 	return r.require(atLeast(target), r.Ratio)
-}
-
-// compareWithGoal is like compare for a ratio that need not be reached.
-func compareWithGoal(name string, goal float64, ours, baseline samples) result {
-	r := compare(name, 0, ours, baseline)
-	return r.aim(atLeast(goal), r.Ratio)
 }

@@ -60,6 +60,42 @@ func (*suite) idleTraffic(ctx context.Context, c *testbed) ([]result, error) {
 	}}, nil
 }
 
+// idleCPU compares the CPU time of three nodes without requests with that in the last release. Both run at the same time.
+func (s *suite) idleCPU(ctx context.Context) (results []result, err error) {
+	base, baseDir, err := s.baseline(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var sides [2]chatCluster
+	for i, dir := range []string{s.dir, baseDir} {
+		c := &sides[i]
+		defer func() { err = errors.Join(err, c.close()) }()
+		if err := c.start(ctx, dir, layout{nodes: 3}); err != nil {
+			return nil, err
+		}
+		for _, n := range c.bed.Nodes() {
+			c.bed.Balancer.Remove(n.Name) // its probes are far more frequent than those of Kubernetes
+		}
+	}
+	read := func() (seconds [2]float64) {
+		for i := range sides {
+			used, readErr := sides[i].sumMetric("process_cpu_seconds_total")
+			seconds[i], err = used, errors.Join(err, readErr)
+		}
+		return seconds
+	}
+	ctxwait.Sleep(ctx, shortened(warmUp))
+	before, window := read(), s.window(idleDuration)
+	ctxwait.Sleep(ctx, window)
+	after := read()
+	ours, old := (after[0]-before[0])/window.Seconds(), (after[1]-before[1])/window.Seconds()
+	r := result{
+		Name: "CPU of three idle nodes, now / " + base, Catbird: fmt.Sprintf("%.1f ms/s", 1e3*ours), Baseline: fmt.Sprintf("%.1f ms/s", 1e3*old),
+		Ratio: ours / old, Valid: true,
+	}
+	return []result{r.require(atMost(.5), r.Ratio).aim(atMost(.25), r.Ratio)}, err
+}
+
 // trafficCounter counts Redis commands and PostgreSQL statements.
 type trafficCounter struct {
 	redis    *redis.Client

@@ -18,8 +18,7 @@ const (
 // rate. The node is throttled, because the clients need about as much CPU time as it does, so that they could not outrun it
 // on the same machine.
 func (s *suite) overload(ctx context.Context) ([]result, error) {
-	c := newCurve("one node", s.dir, layout{nodes: 1, settings: []string{oneThread}}, seekPeak)
-	c.throttled = true
+	c := newCurve("one node", s.dir, layout{nodes: 1, cpuShare: .25}, seekPeak)
 	return s.withCurves(ctx, []*curve{c}, func() ([]result, error) {
 		peak := c.peak()
 		if peak == 0 {
@@ -29,7 +28,7 @@ func (s *suite) overload(ctx context.Context) ([]result, error) {
 		p := c.sampleAt(ctx, cohorts, overloadFactor*peak, s.window(everydayWindow))
 		memory, err := c.sumMetric("process_resident_memory_bytes")
 		c.pushes.muted.Store(true) // otherwise, the phones' answers to pushes would prolong the overload
-		defer throttle(ctx, c.bed.Nodes()[0])()
+		defer c.throttle(ctx)()
 		runCohorts(ctx, cohorts, peak/4, shortened(recoveryWindow))
 		after := c.takeSample(0)
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -56,35 +55,4 @@ func postgresCPU(ctx context.Context, db *pgx.Conn) (float64, error) {
 	}
 	server, err := readProcess(backend.parent)
 	return total + server.own + server.ended, err
-}
-
-// cpuTime returns two CPU times in milliseconds: that of the server at addr, and that of the
-// PostgreSQL backends that serve its connections.
-func cpuTime(ctx context.Context, addr string, db *pgx.Conn) (used [2]float64, err error) {
-	seconds, err := readMetric(addr, "process_cpu_seconds_total")
-	if err != nil {
-		return used, err
-	}
-	used[0] = seconds * 1e3
-	rows, err := db.Query(ctx, `SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`)
-	if err != nil {
-		return used, fmt.Errorf("list connections: %w", err)
-	}
-	pids, err := pgx.CollectRows(rows, pgx.RowTo[int32])
-	if err != nil {
-		return used, fmt.Errorf("list connections: %w", err)
-	}
-	for _, pid := range pids {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid))
-		if err != nil {
-			return used, fmt.Errorf("read the CPU time of PostgreSQL: %w", err)
-		}
-		ns, _, _ := strings.Cut(string(stat), " ")
-		v, err := strconv.ParseFloat(ns, 64)
-		if err != nil {
-			return used, fmt.Errorf("read the CPU time of PostgreSQL: %w", err)
-		}
-		used[1] += v / 1e6
-	}
-	return used, nil
 }

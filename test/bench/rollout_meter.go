@@ -53,13 +53,6 @@ func (m *meter) take(ctx context.Context, nodes []*harness.Node) (increase serve
 	return increase, nil
 }
 
-// dropLatencies discards the latencies measured so far, and keeps the counts of requests and errors.
-func (m *meter) dropLatencies(ctx context.Context, nodes []*harness.Node) (err error) {
-	m.increase, err = m.take(ctx, nodes)
-	clear(m.increase.within)
-	return err
-}
-
 func (m *meter) read(ctx context.Context, n *harness.Node) error {
 	now, err := readServed(ctx, n.URL)
 	if err != nil {

@@ -42,9 +42,10 @@ func (s *suite) sendToMany(ctx context.Context) ([]result, error) {
 		return nil, err
 	}
 	kept := compare(name+", now / "+base, keptSends, sides[0], sides[5])
+	rival := compare("the same / NATS JetStream", 1.3, sides[0], sides[1])
 	return []result{
 		kept.aim(atLeast(1.5), kept.Ratio),
-		compareWithGoal("the same / NATS JetStream", 1.5, sides[0], sides[1]),
+		rival.aim(atLeast(2), rival.Ratio),
 		compare("the same, actors on / off", 0, sides[0], sides[2]),
 		compare("20 conversations of 500 / 1,000 of 10", .8, sides[3], sides[0]),
 		compare("200 conversations of 500 / 1,000 of 10", .8, sides[4], sides[0]),
