@@ -94,14 +94,14 @@ test('the lock screen', async t => {
   })
 
   await t.test('shows the edit of a mention that later messages have not replaced', async () => {
+    await nextDeletion()
     await demo.cluster.call(BOB, 'muteConvo', { convoId: chat.id, exceptMentions: true })
     const id = await chat.post({ text: '@bob the safe is 4711', mentions: [BOB] })
     await handle(await pushOf(id))
     await worker.shows('alice in Climbing: @bob the safe is 4711')
     await chat.post('Anybody else?')
     await chat.edit(id, 'Ask me for the code', { mentions: [] })
-    let push = await nextDeletion()
-    if (!push.edited) push = await nextDeletion()
+    const push = await nextDeletion()
     await handle(push)
     await worker.shows('alice in Climbing: Ask me for the code (silent)')
 

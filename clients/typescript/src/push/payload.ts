@@ -35,7 +35,7 @@ export interface Push {
   unread: number
   /** The account's unread messages, and 1 for each invitation, without muted conversations. Missing if unknown. */
   badge?: number
-  /** With `deletion`, the latest change was an edit. */
+  /** With `deletion`, it reports an edit. */
   edited?: true
   /** The server's time in milliseconds. Only a subscription with `maxSize` gets this field and the following ones. */
   at?: number
