@@ -38,10 +38,10 @@ type contents struct {
 }
 
 type logView struct {
-	Protected      bool              `json:"protected,omitzero"`
-	ExceptMentions bool              `json:"exceptMentions,omitzero"`
-	TimerAt        string            `json:"timerAt,omitzero"`
-	Entries        []json.RawMessage `json:"entries"`
+	Protected      bool        `json:"protected,omitzero"`
+	ExceptMentions bool        `json:"exceptMentions,omitzero"`
+	TimerAt        string      `json:"timerAt,omitzero"`
+	Entries        [0]struct{} `json:"entries"` // payload fills in the entries
 }
 
 type entryView struct {
@@ -56,8 +56,9 @@ type entryView struct {
 // tail is a [persistence.Tail] that is encoded once for all recipients. It never changes.
 type tail struct {
 	view    logView
-	seqs    []int64 // the seq of each of view.Entries
-	message int     // the index of the notified message in view.Entries
+	entries [][]byte // in JSON
+	seqs    []int64  // the seq of each of entries
+	message int      // the index of the notified message in entries
 }
 
 // newTail encodes the entries for the message with seq. It returns nil if a push could not carry both the message and
@@ -80,9 +81,9 @@ func newTail(found persistence.Tail, seq int64) *tail {
 		text, err := json.Marshal(entryView{m.Seq, m.Epoch, m.Sender, m.CreatedAt.UTC().Format(timeLayout), m.Kind == conversation.KindCommit, m.Ciphertext})
 		switch {
 		case err == nil && m.Ciphertext != nil:
-			t.view.Entries, t.seqs = append(t.view.Entries, text), append(t.seqs, m.Seq)
+			t.entries, t.seqs = append(t.entries, text), append(t.seqs, m.Seq)
 		case m.Seq < seq: // the earlier commits are useless without this one
-			t.view.Entries, t.seqs = nil, nil
+			t.entries, t.seqs = nil, nil
 		default:
 			return nil
 		}
@@ -93,17 +94,17 @@ func newTail(found persistence.Tail, seq int64) *tail {
 
 // within returns the newest entries that fit into room bytes, and that were written since the member joined. It returns
 // nil if they do not include the message.
-func (t *tail) within(room int, member *persistence.Waiting) []json.RawMessage {
+func (t *tail) within(room int, member *persistence.Waiting) [][]byte {
 	first := len(t.seqs)
 	for ; first > 0 && t.seqs[first-1] >= member.JoinedSeq; first-- {
-		if room -= len(t.view.Entries[first-1]) + len(","); room < 0 {
+		if room -= len(t.entries[first-1]) + len(","); room < 0 {
 			break
 		}
 	}
 	if first > t.message {
 		return nil
 	}
-	return t.view.Entries[first:]
+	return t.entries[first:]
 }
 
 // addContents sets the contents of the messages whose subscription has a MaxSize. It reads all their log entries in one

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -49,7 +50,7 @@ func (m *message) payload(room int) ([]byte, error) {
 	c := m.contents
 	if m.tail != nil {
 		c.Log = new(m.tail.view)
-		c.Log.ExceptMentions, c.Log.Entries = m.member.OnlyMentions, []json.RawMessage{}
+		c.Log.ExceptMentions = m.member.OnlyMentions
 	}
 	text, err := m.encode(c)
 	switch {
@@ -60,10 +61,14 @@ func (m *message) payload(room int) ([]byte, error) {
 	case c.Log == nil:
 		return text, nil
 	}
-	if c.Log.Entries = m.tail.within(room-len(text), m.member); c.Log.Entries == nil {
+	entries := m.tail.within(room-len(text), m.member)
+	if entries == nil {
 		c.Log = nil
+		return m.encode(c)
 	}
-	return m.encode(c)
+	// The entries are already JSON, and their list is the last value of the payload. An encoder would parse them again.
+	end := bytes.LastIndexByte(text, ']')
+	return slices.Concat(text[:end], bytes.Join(entries, []byte(",")), text[end:]), nil
 }
 
 func (m *message) encode(c contents) ([]byte, error) {
