@@ -1,6 +1,9 @@
 package webpush
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 const (
 	// hostSlots allows 5,000 requests a second to a service that is 100 ms away.
@@ -12,6 +15,9 @@ const (
 	// encryptingPerCPU limits the pushes that compete with requests for a CPU. Pushes come in batches of hundreds, and
 	// requests would otherwise wait until a whole batch is encrypted.
 	encryptingPerCPU = 8
+	// workerPatience is how long a goroutine waits for another request. Growing the stack of a new one for the
+	// encryption and the transport is expensive.
+	workerPatience = 10 * time.Second
 )
 
 // lane limits concurrent requests, in total and for each host. The hosts take turns, and each one's requests start
@@ -19,6 +25,8 @@ const (
 type lane struct {
 	total, perHost int
 	running        *sync.WaitGroup
+	stopping       <-chan struct{} // ends the idle goroutines
+	idle           chan job        // the idle goroutines receive from it
 
 	mu    sync.Mutex
 	open  int
@@ -33,8 +41,16 @@ type host struct {
 	hasTurn bool
 }
 
-func newLane(total int, running *sync.WaitGroup) *lane {
-	return &lane{total: total, perHost: total * hostSlots / totalSlots, running: running, hosts: map[string]*host{}}
+// job is a request that has a slot of its host.
+type job struct {
+	host    *host
+	request func()
+}
+
+func newLane(total int, running *sync.WaitGroup, stopping <-chan struct{}) *lane {
+	return &lane{
+		total: total, perHost: total * hostSlots / totalSlots, running: running, stopping: stopping, idle: make(chan job), hosts: map[string]*host{},
+	}
 }
 
 // run calls request in a goroutine as soon as there is a slot. It does not block.
@@ -66,10 +82,27 @@ func (l *lane) startLocked() {
 		l.open++
 		h.open++
 		l.giveTurnLocked(h)
-		l.running.Go(func() {
-			defer l.release(h)
-			request()
-		})
+		select {
+		case l.idle <- job{h, request}:
+		default:
+			l.running.Go(func() { l.work(job{h, request}) })
+		}
+	}
+}
+
+// work runs j, and further jobs until it is idle for workerPatience.
+func (l *lane) work(j job) {
+	for patience := time.NewTimer(workerPatience); ; {
+		j.request()
+		l.release(j.host)
+		patience.Reset(workerPatience)
+		select {
+		case j = <-l.idle:
+		case <-patience.C:
+			return
+		case <-l.stopping:
+			return
+		}
 	}
 }
 

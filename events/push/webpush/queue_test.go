@@ -56,7 +56,7 @@ func TestHostsTakeTurnsInAFullLane(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const total = 16
 		var running sync.WaitGroup
-		l, started, finish := newLane(total, &running), make(chan string, 4*total), make(chan struct{})
+		l, started, finish := newLane(total, &running, nil), make(chan string, 4*total), make(chan struct{})
 		request := func(name string) {
 			l.run(name, func() {
 				started <- name

@@ -77,10 +77,10 @@ func NewSender(cfg Config) *Sender {
 		cfg: cfg, public: newTransport(cfg.Guard.checkAddress), private: newTransport(nil), reporter: newReporter(cfg),
 		warnings: rate.Sometimes{Interval: time.Minute}, queues: map[address]*queue{}, queuedFor: map[string]int{},
 	}
-	s.first, s.retries = newLane(totalSlots, &s.running), newLane(retrySlots, &s.running)
 	s.encrypting = make(chan struct{}, encryptingPerCPU*runtime.GOMAXPROCS(0))
 	s.stopped, s.abort = context.WithCancel(context.Background())
 	s.stopping, s.beginStop = context.WithCancel(s.stopped)
+	s.first, s.retries = newLane(totalSlots, &s.running, s.stopping.Done()), newLane(retrySlots, &s.running, s.stopping.Done())
 	s.outcomes = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "web_push_requests_total",
 		Help: "Pushes to subscriptions: sent, gone (the subscription is deleted), failed (it is retried), refused by the push service, " +
