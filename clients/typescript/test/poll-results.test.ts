@@ -187,6 +187,24 @@ test('a restored author closes without a count, and the others show theirs', asy
   assert.deepEqual(await shown(aliceChat, poll), own(0, 1), 'a later departure changes nothing')
 })
 
+test('a device does not count an imported poll from before its account left and returned', async t => {
+  const { alice, bob, aliceChat, bobChat, id, poll } = await withPoll(t)
+  await aliceChat.remove(bob.did)
+  await until(bob, 'change', () => bobChat.info.status === 'removed')
+  await aliceChat.vote(poll, 0)
+  await aliceChat.add(bob.did)
+  await joined(bob, id)
+  const later = await aliceChat.post(DAYS)
+  await settle(aliceChat, bobChat)
+  await alice.close()
+  const phone = await open(t, { did: bob.did, deviceId: 'phone' })
+  const chat = await joined(phone, id)
+  await settle(chat, bobChat)
+  const restore = await backUp(bob)
+  await restore(phone)
+  assert.deepEqual([await chat.hasAllVotes(poll), await chat.hasAllVotes(later)], [false, true])
+})
+
 test('the vote of somebody who has left before the closing does not count', async t => {
   const { bob, aliceChat, bobChat, poll } = await withPoll(t)
   await bobChat.vote(poll, 0)

@@ -52,6 +52,9 @@ export class Missed {
   }
 
   async #hasAll(owner: History, { source }: MessageRow, start: Start, sender?: string): Promise<boolean> {
+    // An archive does not say when its account was out of the group.
+    const isShared = source.seq === 0 || start.seq !== source.seq
+    if (source.offset !== undefined && !isShared && joinedAt(owner) > Date.parse(source.at)) return false
     const chain = this.history.chain()
     for (const later of chain.slice(0, chain.indexOf(owner) + 1)) {
       const seq = later === owner ? start.seq : 0
@@ -89,6 +92,12 @@ export class Missed {
     }
     return ''
   }
+}
+
+/** Returns when the account's present membership began, or 0 if the device does not know. */
+function joinedAt({ snapshot, did }: History): number {
+  const self = snapshot.knownMembers?.members.find(member => member.did === did)
+  return self ? Date.parse(self.joinedAt) : 0
 }
 
 async function holdsAny({ snapshot, records }: History, since: string, sender?: string): Promise<boolean> {
