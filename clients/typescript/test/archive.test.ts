@@ -74,10 +74,10 @@ test('a damaged archive, a wrong code or another account changes nothing', async
   const [old, other] = await Promise.all([open(t), open(t)])
   const phone = await open(t, { did: old.did, deviceId: 'phone', store })
   await fillHistory(old, 3, 20)
-  await old.link.call(
+  await old.gateway.call(
     'importMessages',
     { ...PAST, id: 'aa02' },
-    (await old.link.call('exportMessages', PAST.id)).messages,
+    (await old.gateway.call('exportMessages', PAST.id)).messages,
   )
   const code = newRecoveryCode()
   const good = await exported(old, code)

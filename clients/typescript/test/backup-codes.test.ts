@@ -23,7 +23,7 @@ const another = (t: TestContext, { options }: Client, deviceId: string) =>
 
 /** Gives the device a conversation with one message. */
 const write = (me: Catbird, id: string) =>
-  me.link.call('importMessages', { ...PAST, id }, [
+  me.gateway.call('importMessages', { ...PAST, id }, [
     { seq: 1, createdAt: '2020-01-01T00:00:00.000Z', sender: me.did, deviceId: 'x', data: toUtf8(id) },
   ])
 

@@ -7,7 +7,7 @@ import { newRecoveryCode } from '@catbird/client/archive'
 import { backUp, restoreBackups, startBackup } from '@catbird/client/backup'
 import { oldestFirst, type Part } from '../src/backup/manifest.js'
 import { blocksOf, countersOf } from '../src/messages/blocks.js'
-import type { Progress } from '../src/messages/history.js'
+import type { Progress } from '../src/messages/scrollback.js'
 import { methodOf, open, reaches } from './support/clients.js'
 import { shownTexts } from './support/history.js'
 

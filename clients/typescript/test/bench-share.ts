@@ -39,7 +39,7 @@ async function fillChat(sharer: current.Catbird, chat: current.Conversation, cou
       messages.push({ seq: 0, createdAt: new Date(time).toISOString(), sender, deviceId, data, typed: true, proof })
       pin ??= id
     }
-    await sharer.link.call('importMessages', { ...info, covers: [] }, messages)
+    await sharer.gateway.call('importMessages', { ...info, covers: [] }, messages)
   }
   await chat.pin(pin!)
 }

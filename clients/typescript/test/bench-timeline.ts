@@ -60,7 +60,7 @@ async function prepare(cluster: Cluster, origin: Origin, count: number) {
   options.fetch = () => Promise.reject(new Error('offline'))
   const client = await Catbird.open(options)
   for (let at = 0; origin === 'imported' && at < count; at += PAGE)
-    await client.link.call(
+    await client.gateway.call(
       'importMessages',
       info,
       Array.from({ length: PAGE }, (_, i) => message(id, at + i + 1)),

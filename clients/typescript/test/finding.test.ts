@@ -71,7 +71,7 @@ describe('search', () => {
     await aliceChat.post('last rope')
     await showsMessages(bobChat, 'rope, new (edited) rope1', 'rope, secret', 'agreed', 'last rope')
     const old = { seq: 1, createdAt: '2020-01-01T00:00:00.000Z', sender: alice.did, deviceId: 'old' }
-    await bob.link.call('importMessages', PAST, [{ ...old, data: toUtf8('imported rope') }])
+    await bob.gateway.call('importMessages', PAST, [{ ...old, data: toUtf8('imported rope') }])
 
     const all = ['last rope', 'untyped ROPE', 'rope, secret', 'receipt', 'rope, new', 'imported rope']
     assert.deepEqual(await found(bob, 'rope'), all)

@@ -93,7 +93,7 @@ test('an admin closes a poll whose author has left, and nobody else can', async 
 
   const forged = { text: `${DAYS.text}\n\n9 × Fri\n0 × Sat`, custom: DAYS.custom }
   const edit = composeMessage({ did: carol.did, convoId: id }, forged, { replaces: poll, order: 1 })
-  await carol.link.call('post', id, 'forged', edit, false)
+  await carol.gateway.call('post', id, 'forged', edit, false)
   await aliceChat.closePoll(poll, 'Result:')
   for (const chat of [aliceChat, carolChat, phoneChat]) {
     const entry = await entryWhere(chat, found => found.poll?.closed)

@@ -39,7 +39,7 @@ test('one row in the table of kinds makes a new kind of message work', async t =
   })
   assert.equal(messages.at(-1)?.silent, true)
 
-  await bob.link.call('act', chat.id, randomId(), { kind: 'vote', target: id, option: 0, chosen: true })
+  await bob.gateway.call('act', chat.id, randomId(), { kind: 'vote', target: id, option: 0, chosen: true })
   const entry = await entryWhere(chat, found => found.reactions.length > 0)
   assert.deepEqual(Reflect.get(entry, 'rollCall'), [bob.did])
   assert.deepEqual((await chat.offerAgain([id])).ids, [])

@@ -213,7 +213,7 @@ test('many imported messages stay in order among stored ones, in every page', as
   }
   for (const parity of [1, 0]) {
     const half = imported.filter((_, i) => i % 2 === parity)
-    await me.link.call('importMessages', { id: chat.id, name: '', description: '', members: [] }, half)
+    await me.gateway.call('importMessages', { id: chat.id, name: '', description: '', members: [] }, half)
   }
   await chat.post('last')
   expected.push('last')

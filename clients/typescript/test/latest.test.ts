@@ -34,7 +34,7 @@ async function sharedBy(client: Client, chat: Conversation): Promise<Signed[]> {
   for await (const { data } of chat.messages({ signal: AbortSignal.timeout(60_000) })) {
     const pointer = pointerIn({ data, typed: true })
     if (!pointer) continue
-    const bytes = await getBytes(client.link, { convoId: chat.id, id: pointer.uploadId, size: pointer.size })
+    const bytes = await getBytes(client.gateway, { convoId: chat.id, id: pointer.uploadId, size: pointer.size })
     return (await openShare(bytes, pointer.key)).threads.flatMap(({ entries }) => entries)
   }
   return assert.fail('no share')
@@ -42,7 +42,7 @@ async function sharedBy(client: Client, chat: Conversation): Promise<Signed[]> {
 
 /** Returns all that a device could put into a share, oldest first. */
 async function entriesOf(client: Client, convoId: string): Promise<Signed[]> {
-  const { messages } = await client.link.call('exportMessages', convoId)
+  const { messages } = await client.gateway.call('exportMessages', convoId)
   return messages.flatMap(({ sender: did, deviceId, proof, data }) =>
     proof ? { author: { did, deviceId, signatureKey: proof.key }, proof: proof.bytes, data } : [],
   )

@@ -49,7 +49,7 @@ test('a folder imports only the folders before it', () => {
 
 test('the command uses only the public API', () => {
   for (const [file, source] of sources)
-    if (file.startsWith('cli/')) assert.doesNotMatch(source, /(from |import\()'\.\.\/|\bme\.link\b/, file)
+    if (file.startsWith('cli/')) assert.doesNotMatch(source, /(from |import\()'\.\.\/|\bme\.gateway\b/, file)
 })
 
 test('only the folder that owns a group of fields makes patches for it', () => {

@@ -253,7 +253,7 @@ test('a closing is also text, and a changed client’s edit of a closed poll cha
   assert.equal((await bobChat.entry(poll))?.text, `${DAYS.text}\n\nResult:\n1 × Saturday\n0 × Sunday`)
   const text = 'Which day?\n1️⃣ Sunday\n2️⃣ Saturday\n\n1 × Sunday\n0 × Saturday'
   const edit = composeMessage({ did: alice.did, convoId: id }, { text }, { replaces: poll, order: 2 * Date.now() })
-  await alice.link.call('post', id, randomId(), edit, false)
+  await alice.gateway.call('post', id, randomId(), edit, false)
   await settle(aliceChat, bobChat)
   const entry = (await bobChat.entry(poll))!
   assert.deepEqual([entry.poll?.options[0]?.text, entry.poll?.closed?.totals], ['Saturday', [1, 0]])

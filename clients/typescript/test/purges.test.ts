@@ -117,7 +117,7 @@ test('only an admin can purge, and never what is written later', async t => {
   const { alice, bob, aliceChat, bobChat, id } = await pair(t)
   const send = async (by: Client, did: string, until: number) => {
     const { data } = composePurge({ did: by.did, convoId: id }, did, until)
-    await by.link.call('change', id, { kind: 'send', id: randomId(), data, typed: { silent: true } })
+    await by.gateway.call('change', id, { kind: 'send', id: randomId(), data, typed: { silent: true } })
   }
   await aliceChat.post('Stays')
   await send(bob, alice.did, Date.now() + 60_000)

@@ -82,7 +82,7 @@ test('a newcomer gets pins, polls with totals and messages with files, and nothi
   const archive = new Uint8Array(await new Response(exportHistory(carol, recovery)).arrayBuffer())
   const tablet = await open(t, { did: carol.did, deviceId: 'tablet' })
   await importHistory(tablet, archive, recovery)
-  const { messages } = await tablet.link.call('exportMessages', id)
+  const { messages } = await tablet.gateway.call('exportMessages', id)
   assert.ok(messages.length >= 7 && messages.every(message => message.proof))
   assert.ok(!messages.some(({ data }) => Buffer.from(data).includes('not for newcomers')))
   assert.equal((await tablet.conversation(id).entry(poll))?.sharedBy, alice.did)
@@ -249,8 +249,8 @@ test('with the setting off, nothing has a proof, nothing is shared, and an earli
   await aliceChat.edit(shareable, 'changed')
   await aliceChat.post('hello')
   await showsMessages(carolChat, 'hello')
-  assert.equal((await carol.link.call('exportMessages', id)).messages.length, 1)
-  const { messages } = await alice.link.call('exportMessages', id)
+  assert.equal((await carol.gateway.call('exportMessages', id)).messages.length, 1)
+  const { messages } = await alice.gateway.call('exportMessages', id)
   assert.deepEqual(
     messages.map(message => message.proof !== undefined),
     [true, true, false, false, false],
@@ -303,7 +303,7 @@ test('a device fetches only a share that names it, from its inviter or an admin,
   await aliceChat.add(mallory.did)
   await joined(mallory, id)
   const regret = await bobChat.post('regret')
-  const { messages } = await bob.link.call('exportMessages', id)
+  const { messages } = await bob.gateway.call('exportMessages', id)
   const { sender: did, deviceId, proof, data } = messages.at(-1)!
   const deleted = { author: { did, deviceId, signatureKey: proof!.key }, proof: proof!.bytes, data }
   await bobChat.delete(regret)
@@ -319,7 +319,7 @@ test('a device fetches only a share that names it, from its inviter or an admin,
     signed(spare, id, composeMessage(author, { text: words }, edit), before - 1000)
   const live = await bobChat.post('live')
   await has(carolChat, 'live')
-  const read = (await bob.link.call('exportMessages', id)).messages.at(-1)!
+  const read = (await bob.gateway.call('exportMessages', id)).messages.at(-1)!
 
   await sendShare(mallory, id, [carol.did], [thread(await text('from another member'))])
   await sendShare(alice, id, [mallory.did], [thread(await text('for somebody else'))])

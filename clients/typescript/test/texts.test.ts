@@ -106,7 +106,7 @@ test('a search reads only the texts and its hits, and the texts are encrypted', 
     ...{ seq: i + 1, createdAt: new Date(1e12 + i).toISOString(), sender: 'did:plc:friend', deviceId: 'phone' },
     data: toUtf8(hits.includes(i) ? `NEEDLE ${String(i)}` : 'HAYSTACK'),
   }))
-  await first.link.call('importMessages', PAST, messages)
+  await first.gateway.call('importMessages', PAST, messages)
   await first.close()
   const second = await openWithTexts(t, first.options, values, 2)
   assert.deepEqual(await found(second, 'needle'), hits.map(i => `NEEDLE ${String(i)}`).reverse())

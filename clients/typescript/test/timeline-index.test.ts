@@ -26,13 +26,13 @@ const plain = (from: number, to: number): Archived[] =>
   Array.from({ length: to - from }, (_, i) => ({ ...stamp(from + i), data: toUtf8(`text ${String(from + i)}`) }))
 
 const importInto = (client: Catbird, id: string, messages: Archived[]) =>
-  client.link.call('importMessages', { id, name: 'Old', description: '', members: [client.did, ANN, BEN] }, messages)
+  client.gateway.call('importMessages', { id, name: 'Old', description: '', members: [client.did, ANN, BEN] }, messages)
 
 async function exportAll(client: Catbird, id: string): Promise<Archived[]> {
   const all = []
   let cursor: string | undefined
   do {
-    const page = await client.link.call('exportMessages', id, cursor)
+    const page = await client.gateway.call('exportMessages', id, cursor)
     all.push(...page.messages)
     cursor = page.cursor
   } while (cursor)

@@ -15,7 +15,7 @@ test('archives that fill each other’s holes give a timeline in the order of ti
       const createdAt = new Date(1e12 + seq).toISOString()
       return { seq, createdAt, sender: me.did, deviceId: 'old', data: toUtf8(String(seq)) }
     })
-    await me.link.call('importMessages', conversation, messages)
+    await me.gateway.call('importMessages', conversation, messages)
   }
   const chat = me.conversation(conversation.id)
   const timeline = await chat.timeline({ limit: 1 })

@@ -86,7 +86,7 @@ test('devices ignore the timer that a changed client sends without the right', a
   await aliceChat.add(did)
   await (await joined(program, id)).post('first')
   const { data } = composeTimer({ did, convoId: id }, { order: Date.now(), seconds: 30 })
-  await program.link.call('post', id, randomId(), { data, typed: { silent: true } }, false)
+  await program.gateway.call('post', id, randomId(), { data, typed: { silent: true } }, false)
   await until(alice, 'change', () => aliceChat.info.messageCount === 2)
   await aliceChat.post('announcement')
   await aliceChat.appoint(did)

@@ -67,7 +67,7 @@ const newKey = async () => ({ $bytes: toBase64((await newKeyPair()).publicKey) }
 
 async function assertDeleted(me: Catbird, uploads: string[]): Promise<void> {
   assert(uploads.length > 0)
-  for (const id of uploads) await assert.rejects(me.link.call('getDownload', { id }), { code: 'UploadNotFound' })
+  for (const id of uploads) await assert.rejects(me.gateway.call('getDownload', { id }), { code: 'UploadNotFound' })
 }
 
 test('history moves once the user has compared the codes, and leaves nothing on the server', async t => {

@@ -24,7 +24,7 @@ export function filesOf(messages: Archived[], convoId: string): FilesLeft {
 export async function nextPiece(me: Catbird, from: FilesLeft): Promise<{ record?: FileRecord; left: FilesLeft }> {
   const { files, index } = from
   const [file] = files
-  const data = file && (await me.link.call('readFile', file, index, false))
+  const data = file && (await me.gateway.call('readFile', file, index, false))
   const left = data && index + 1 < countPieces(file) ? { files, index: index + 1 } : { files: files.slice(1), index: 0 }
   return { record: data && { kind: 'file', ...file, offset: index * PIECE_BYTES, data }, left }
 }
@@ -50,6 +50,6 @@ export class FileImport {
     const bytes = concat(file.pieces.splice(0))
     // The other device may have damaged its copy. The file can then still be downloaded.
     if (equal(await digest(bytes), sha256))
-      await this.me.link.call('keepFile', { convoId, sha256, size }, toBinary(bytes), 0)
+      await this.me.gateway.call('keepFile', { convoId, sha256, size }, toBinary(bytes), 0)
   }
 }

@@ -12,7 +12,7 @@ const LIFE_MS = 24 * 3600_000
 export const ended = () => new CatbirdError('TransferEnded', 'the request was rejected or canceled, or has expired')
 
 export async function listRequests(me: Catbird): Promise<HistoryRequestView[]> {
-  return (await me.link.call('getHistoryRequests')).requests
+  return (await me.gateway.call('getHistoryRequests')).requests
 }
 
 /** Returns the current state of a request, or throws TransferEnded. */

@@ -10,12 +10,12 @@ export class Note<T> {
   ) {}
 
   async get(): Promise<T | undefined> {
-    return (await this.me.link.call('readNote', this.name)) as T | undefined
+    return (await this.me.gateway.call('readNote', this.name)) as T | undefined
   }
 
   /** Undefined deletes the value. */
   set(value: T | undefined): Promise<void> {
-    return this.me.link.call('writeNote', this.name, value)
+    return this.me.gateway.call('writeNote', this.name, value)
   }
 }
 

@@ -45,7 +45,7 @@ export async function uploadParts(
       if (parts.length >= MAX_PARTS) throw new CatbirdError('UploadTooLarge', 'the history is too large for a transfer')
       const piece = bytes.subarray(at, at + limit)
       try {
-        parts.push([await putBytes(me.link, piece, { signal, ...backup }), piece.length])
+        parts.push([await putBytes(me.gateway, piece, { signal, ...backup }), piece.length])
         at += piece.length
       } catch (error) {
         if (!hasCode(error, 'UploadTooLarge') || limit <= MIN_PART_BYTES) throw error
@@ -64,7 +64,7 @@ export function downloader(me: Catbird, parts: Part[], signal?: AbortSignal): (o
   const cache = new Map<string, Uint8Array>()
   let cached = 0
   async function download([id, size]: Part): Promise<Uint8Array> {
-    const bytes = await getBytes(me.link, { id, size }, { signal }).catch((error: unknown) => {
+    const bytes = await getBytes(me.gateway, { id, size }, { signal }).catch((error: unknown) => {
       throw hasCode(error, 'UploadNotFound') ? ended() : error
     })
     if (cached + size <= CACHE_BYTES) {
@@ -86,7 +86,7 @@ export function downloader(me: Catbird, parts: Part[], signal?: AbortSignal): (o
 export async function deleteParts(me: Catbird, parts: Part[]): Promise<void> {
   for (const [id] of parts) {
     try {
-      await me.link.call('deleteUpload', { id })
+      await me.gateway.call('deleteUpload', { id })
     } catch (error) {
       if (!hasCode(error, 'UploadNotFound')) return
     }

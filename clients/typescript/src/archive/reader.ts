@@ -102,7 +102,7 @@ export async function store(
   const fileImport = new FileImport(me)
   let full: CatbirdError | undefined
   for await (const { record, position } of readRecords(archive, imported, signal)) {
-    if (record?.kind === 'messages') await me.link.call('importMessages', record.conversation, record.messages)
+    if (record?.kind === 'messages') await me.gateway.call('importMessages', record.conversation, record.messages)
     try {
       if (record?.kind === 'file' && !full) await fileImport.add(record)
     } catch (error) {

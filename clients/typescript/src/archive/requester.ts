@@ -34,7 +34,7 @@ export function requestHistory(me: Catbird): Promise<OwnHistoryRequest> {
     const keys = await newKeyPair()
     const asked = { id: commitmentTo(keys.publicKey), keys }
     await noteOf(me).set(asked)
-    await me.link.call('createHistoryRequest', { requestId: asked.id, deviceId: me.deviceId })
+    await me.gateway.call('createHistoryRequest', { requestId: asked.id, deviceId: me.deviceId })
     return new OwnRequest(me, asked, await fetchRequest(me, asked.id))
   })
 }
@@ -86,7 +86,7 @@ class OwnRequest implements OwnHistoryRequest {
     const asked = await this.#update(({ responder = first }) => ({ responder }))
     const { code } = await this.#agree(asked)
     const key = { $bytes: asked.keys.publicKey }
-    await me.link.call('updateHistoryRequest', { requestId: this.#id, deviceId: me.deviceId, key })
+    await me.gateway.call('updateHistoryRequest', { requestId: this.#id, deviceId: me.deviceId, key })
     return { code, deviceId: (asked.responder ?? first).deviceId }
   }
 
@@ -98,7 +98,7 @@ class OwnRequest implements OwnHistoryRequest {
   async cancel(): Promise<void> {
     const me = this.#me
     const view = (await listRequests(me)).find(request => request.requestId === this.#id)
-    await me.link.call('deleteHistoryRequest', { requestId: this.#id })
+    await me.gateway.call('deleteHistoryRequest', { requestId: this.#id })
     await exclusive(me, 'request', async () => {
       const asked = await noteOf(me).get()
       if (asked?.id !== this.#id) return

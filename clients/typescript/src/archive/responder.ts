@@ -82,7 +82,7 @@ class OtherRequest implements HistoryRequest {
     await fetchRequest(me, this.id, signal)
     const { publicKey } = (await ensureAnswer(me, this.id, this.deviceId)).keys
     const key = { $bytes: publicKey }
-    await me.link.call('updateHistoryRequest', { requestId: this.id, deviceId: me.deviceId, key })
+    await me.gateway.call('updateHistoryRequest', { requestId: this.id, deviceId: me.deviceId, key })
     const revealed = async () => {
       const { responderKey, requesterKey } = await fetchRequest(me, this.id)
       if (!responderKey || !equal(bytesOf(responderKey), publicKey))
@@ -99,7 +99,7 @@ class OtherRequest implements HistoryRequest {
   }
 
   async reject(): Promise<void> {
-    await this.#me.link.call('deleteHistoryRequest', { requestId: this.id })
+    await this.#me.gateway.call('deleteHistoryRequest', { requestId: this.id })
     await refreshAnswers(this.#me)
   }
 
@@ -118,7 +118,7 @@ class OtherRequest implements HistoryRequest {
         await fetchRequest(me, this.id, options.signal)
       }
       const archive = { $bytes: await sealList(listKey, { salt: upload.salt, parts: upload.parts }) }
-      await me.link.call('updateHistoryRequest', { requestId: this.id, deviceId: me.deviceId, archive })
+      await me.gateway.call('updateHistoryRequest', { requestId: this.id, deviceId: me.deviceId, archive })
     } catch (error) {
       if (hasCode(error, 'TransferEnded')) await deleteParts(me, upload.parts)
       throw error

@@ -44,7 +44,7 @@ export async function startWriting(
   if (files) position.filesLeft = { files: [], index: 0 }
   for (const { id } of me.conversations()) {
     signal?.throwIfAborted()
-    position.total += (await me.link.call('exportMessages', id)).total
+    position.total += (await me.gateway.call('exportMessages', id)).total
     position.convoIds.push(id)
   }
   return position
@@ -108,7 +108,7 @@ async function readPages(me: Catbird, convoId: string, { cursor, disappearing }:
   const messages: Archived[] = []
   let page: ArchivedPage
   do {
-    page = await me.link.call('exportMessages', convoId, cursor, disappearing)
+    page = await me.gateway.call('exportMessages', convoId, cursor, disappearing)
     messages.push(...page.messages)
     cursor = page.cursor
   } while (cursor !== undefined && messages.length < FRAME_MESSAGES && sizeOf(messages) < FRAME_BYTES)

@@ -14,7 +14,7 @@ import { storeManifest, Writer } from './writer.js'
 
 /** With `cached`, a call in the first ten seconds after a connect needs no request, but can miss the latest change. */
 export async function listBackups(me: Catbird, { cached = false }: { cached?: boolean } = {}): Promise<BackupList> {
-  const { backups, quota } = await (cached ? me.link.call('getBackups', {}) : fetchBackups(me))
+  const { backups, quota } = await (cached ? me.gateway.call('getBackups', {}) : fetchBackups(me))
   const own = await readOwn(me)
   return {
     backups: backups.map(({ backupId: id, deviceId, updatedAt, expiresAt, size }) => {
@@ -127,7 +127,7 @@ async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void>
   await new Writer(me, own, room, signal).run()
   // If this backup is incomplete, the backups of other devices stay, because they may have the missing messages.
   for (const { backupId, deviceId } of replaced)
-    if (deviceId === me.deviceId || !own.incomplete?.length) await me.link.call('deleteBackup', { backupId })
+    if (deviceId === me.deviceId || !own.incomplete?.length) await me.gateway.call('deleteBackup', { backupId })
 }
 
 /**
@@ -136,7 +136,7 @@ async function write(me: Catbird, own: Own, signal?: AbortSignal): Promise<void>
  */
 export function deleteBackup(me: Catbird, id: string): Promise<void> {
   return exclusive(me, BACKUP, async () => {
-    await me.link.call('deleteBackup', { backupId: id })
+    await me.gateway.call('deleteBackup', { backupId: id })
     if ((await readOwn(me))?.id === id) await saveOwn(me, undefined)
   })
 }

@@ -66,11 +66,11 @@ export async function sealManifest(me: Catbird, secret: Uint8Array, contents: Co
 }
 
 /** Lists the backups. The empty id bypasses the list cached at the last connect, which may be out of date. */
-export const fetchBackups = (me: Catbird) => me.link.call('getBackups', { backupId: '' })
+export const fetchBackups = (me: Catbird) => me.gateway.call('getBackups', { backupId: '' })
 
 /** Returns a backup with its manifest and uploads, unless the server lacks it. */
 export const fetchBackup = async (me: Catbird, backupId: string): Promise<BackupView | undefined> =>
-  (await me.link.call('getBackups', { backupId })).backups[0]
+  (await me.gateway.call('getBackups', { backupId })).backups[0]
 
 /** Returns undefined if the secret does not open the manifest, or if the manifest is damaged or for another DID. */
 export async function openManifest(me: Catbird, secret: Uint8Array, view?: BackupView): Promise<Manifest | undefined> {

@@ -25,7 +25,7 @@ export async function restoreBackups(me: Catbird, code: string, options: History
     const newest = (backups.findLast(({ id }) => id !== ownId) ?? backups.at(-1))?.manifest
     if (!newest) throw new CatbirdError('WrongRecoveryCode', 'this recovery code opens none of your backups')
     // The inbox is loaded first, because the account's conversations would otherwise be imported as ended ones.
-    await me.link.call('loadInbox')
+    await me.gateway.call('loadInbox')
     const total = backups.flatMap(({ manifest }) => manifest.parts).reduce((sum, part) => sum + part.messages, 0)
     const summary = { backups: backups.length, messages: 0, missing: 0, createdAt: newest.createdAt }
     const onStored = (count: number) => {
@@ -69,12 +69,12 @@ async function importConversation(
     const { name, lastCovered = [] } = part
     if (name === CLOSING) closing = { ...conversation, covers: (conversation.covers ?? []).concat(lastCovered) }
     const described = { ...(closing ?? conversation), covers: [], gaps: undefined }
-    await me.link.call('importMessages', described, messages)
+    await me.gateway.call('importMessages', described, messages)
     onStored(messages.length)
   }
   for (const part of parts)
     if (!(await read(part, (conversation, messages) => store(conversation, messages, part)))) missing++
-  if (closing && missing === 0) await me.link.call('importMessages', closing, [])
+  if (closing && missing === 0) await me.gateway.call('importMessages', closing, [])
   return missing
 }
 

@@ -60,7 +60,7 @@ export function watchBackup(me: Catbird, listener?: (status: BackupStatus | unde
     updates.stop()
     for (const remove of stops) remove()
   }
-  if (me.link.lifetime.reason) stop()
+  if (me.gateway.lifetime.reason) stop()
   wake()
   return stop
 }

@@ -104,7 +104,7 @@ export class Writer {
     const sources: Source[] = []
     for (const { info } of this.me.conversations()) {
       this.signal?.throwIfAborted()
-      const outline = await this.me.link.call('outline', { convoId: info.id }).catch(ignore('ConvoNotFound'))
+      const outline = await this.me.gateway.call('outline', { convoId: info.id }).catch(ignore('ConvoNotFound'))
       if (outline && (outline.blocks.length > 0 || (outline.closing.profile && info.accepted)))
         sources.push({ ...outline, info })
     }
@@ -185,7 +185,7 @@ export class Writer {
     async function* pages() {
       let cursor: string | undefined
       do {
-        const page = await me.link.call('exportBlock', { convoId: conversation.id, block, cursor })
+        const page = await me.gateway.call('exportBlock', { convoId: conversation.id, block, cursor })
         cursor = page.cursor
         if (page.leftOut) leaveOut(page.leftOut)
         yield page.messages.filter(isKept)
@@ -240,7 +240,7 @@ export class Writer {
 
 export async function storeManifest(me: Catbird, own: Own, contents: Contents, uploads: string[] = []): Promise<void> {
   const manifest = { $bytes: await sealManifest(me, own.secret, contents) }
-  await me.link.call('putBackup', {
+  await me.gateway.call('putBackup', {
     backupId: own.id,
     deviceId: me.deviceId,
     revision: own.revision,

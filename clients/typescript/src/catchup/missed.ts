@@ -4,7 +4,7 @@ import type { Caller } from '../api/api.js'
 import type { MessageRow } from '../content/fold.js'
 import type { Follower } from '../messages/follower.js'
 import { gapsOf, gapVersion } from '../messages/gaps.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { MAIN } from '../messages/rows.js'
 import type { Missing } from '../state/messagefields.js'
 import type { Item } from '../state/snapshot.js'
@@ -25,21 +25,21 @@ interface Start {
   sharedAt?: string
 }
 
-const listings = new WeakMap<History, Map<string, Listed>>()
+const listings = new WeakMap<Scrollback, Map<string, Listed>>()
 
 /** It is valid until the index changes. */
 export class Missed {
   /** The gaps that have counted only because the server has not been asked about them. */
-  readonly unlisted = new Map<string, { owner: History; gap: Missing }>()
-  readonly #gaps = new Map<History, Missing[]>()
+  readonly unlisted = new Map<string, { owner: Scrollback; gap: Missing }>()
+  readonly #gaps = new Map<Scrollback, Missing[]>()
   /** How far back the rows have been searched for the account's last departure. */
-  readonly #searched = new Map<History, number>()
+  readonly #searched = new Map<Scrollback, number>()
 
-  constructor(private readonly history: History) {}
+  constructor(private readonly scrollback: Scrollback) {}
 
   /** Reports whether the device has all reactions to a message. A copy, or a share without them, has brought none. */
-  async hasAllReactions(owner: History, row: MessageRow): Promise<boolean> {
-    if (row.erased || this.history.snapshot.info.status !== 'active') return false
+  async hasAllReactions(owner: Scrollback, row: MessageRow): Promise<boolean> {
+    if (row.erased || this.scrollback.snapshot.info.status !== 'active') return false
     const { firstSent, sharedBy, votesUpTo } = (await owner.contents.read(row.source)) ?? {}
     const seq = row.allVotes?.seq ?? votesUpTo ?? ((sharedBy ?? firstSent) === undefined ? row.source.seq : undefined)
     return seq !== undefined && this.#hasAll(owner, row, { seq, sharedAt: row.allVotes?.at })
@@ -48,14 +48,14 @@ export class Missed {
   /** Reports whether the device has all edits of a message. Authors repeat those that a restore has lost. */
   hasAllEdits(row: MessageRow): Promise<boolean> {
     const { seq = row.source.seq, at } = row.shared ?? {}
-    return this.#hasAll(this.history, row, { seq, sharedAt: at }, row.sender)
+    return this.#hasAll(this.scrollback, row, { seq, sharedAt: at }, row.sender)
   }
 
-  async #hasAll(owner: History, { source }: MessageRow, start: Start, sender?: string): Promise<boolean> {
+  async #hasAll(owner: Scrollback, { source }: MessageRow, start: Start, sender?: string): Promise<boolean> {
     // An archive does not say when its account was out of the group.
     const isShared = source.seq === 0 || start.seq !== source.seq
     if (source.offset !== undefined && !isShared && joinedAt(owner) > Date.parse(source.at)) return false
-    const chain = this.history.chain()
+    const chain = this.scrollback.chain()
     for (const later of chain.slice(0, chain.indexOf(owner) + 1)) {
       const seq = later === owner ? start.seq : 0
       // A restored server uses the seqs again.
@@ -73,7 +73,7 @@ export class Missed {
     return true
   }
 
-  #mayHide(owner: History, gap: Missing, after: number, sender?: string): boolean {
+  #mayHide(owner: Scrollback, gap: Missing, after: number, sender?: string): boolean {
     if (gap.toSeq <= after) return false
     if (gap.reason === 'withheld') return sender === undefined || sender === gap.sender
     const listed = listings.get(owner)?.get(gapVersion(gap))
@@ -83,7 +83,7 @@ export class Missed {
   }
 
   /** Returns when the account last left, if that was after the time `since`, and otherwise ''. */
-  async #leftAt(owner: History, since: string): Promise<string> {
+  async #leftAt(owner: Scrollback, since: string): Promise<string> {
     const { rows, did } = owner
     for await (const { index, row } of rows.walk(MAIN, this.#searched.get(owner) ?? rows.count(MAIN) - 1, -1)) {
       this.#searched.set(owner, index)
@@ -95,12 +95,12 @@ export class Missed {
 }
 
 /** Returns when the account's present membership began, or 0 if the device does not know. */
-function joinedAt({ snapshot, did }: History): number {
+function joinedAt({ snapshot, did }: Scrollback): number {
   const self = snapshot.knownMembers?.members.find(member => member.did === did)
   return self ? Date.parse(self.joinedAt) : 0
 }
 
-async function holdsAny({ snapshot, records }: History, since: string, sender?: string): Promise<boolean> {
+async function holdsAny({ snapshot, records }: Scrollback, since: string, sender?: string): Promise<boolean> {
   const holds = snapshot.holds.filter(hold => hold.sender.did === (sender ?? hold.sender.did))
   const last = await Promise.all(lastHeldKeysOf({ ...snapshot, holds }).map(key => records.get<Item>(key)))
   return last.some(item => !item || item.createdAt >= since)
@@ -126,11 +126,11 @@ async function listGap(api: Caller, convoId: string, { fromSeq, toSeq }: Missing
 export async function readWithGaps<T>(
   api: Caller,
   follower: Follower,
-  history: History,
+  scrollback: Scrollback,
   work: (missed: Missed) => Promise<T>,
 ): Promise<T> {
-  const missed = new Missed(history)
-  const result = await follower.read(history, () => work(missed))
+  const missed = new Missed(scrollback)
+  const result = await follower.read(scrollback, () => work(missed))
   if (missed.unlisted.size === 0) return result
   for (const { owner, gap } of [...missed.unlisted.values()].slice(-MAX_GAPS)) {
     const listed = await listGap(api, owner.id, gap).catch(() => undefined)
@@ -139,5 +139,5 @@ export async function readWithGaps<T>(
     const kept = [...(listings.get(owner) ?? [])].filter(([version]) => present.has(version))
     listings.set(owner, new Map(kept).set(gapVersion(gap), listed))
   }
-  return follower.read(history, () => work(new Missed(history)))
+  return follower.read(scrollback, () => work(new Missed(scrollback)))
 }

@@ -2,7 +2,7 @@
 // newcomers would read it.
 import type { MessageRow } from '../content/fold.js'
 import { sentAt } from '../content/meaning.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { locate } from '../messages/indexer.js'
 import { minus } from '../protection/extension.js'
 import { readersOf } from '../state/epochs.js'
@@ -12,21 +12,21 @@ import { audienceIn } from './audience.js'
 
 /** The first version of a message, in the conversation or a predecessor. */
 export interface Original {
-  owner: History
+  owner: Scrollback
   row: MessageRow
   item: Item
   /** Whether the device was in the group when the message was first sent, and so has seen who has joined since. */
   isWitnessed: boolean
 }
 
-export async function findOriginal(history: History, id: string): Promise<Original | undefined> {
-  const { owner, row } = (await locate(history, id)) ?? {}
+export async function findOriginal(scrollback: Scrollback, id: string): Promise<Original | undefined> {
+  const { owner, row } = (await locate(scrollback, id)) ?? {}
   if (!owner || row?.kind !== 'message') return undefined
   const item = await owner.contents.read(row.source)
   return item && { owner, row, item, isWitnessed: row.source.offset === undefined && item.firstSent === undefined }
 }
 
-function membersOf({ state: { current }, did }: History): string[] {
+function membersOf({ state: { current }, did }: Scrollback): string[] {
   if (current.group) return accountsIn(current.group, did)
   return current.readers.length > 0 ? readersOf(current).map(([reader]) => reader) : current.info.members
 }
@@ -37,7 +37,7 @@ function membersOf({ state: { current }, did }: History): string[] {
  * The server's list never overrides a join that the device has recorded.
  */
 export function newcomersSince(
-  history: History,
+  scrollback: Scrollback,
   { owner, row, item, isWitnessed }: Original,
   listed?: readonly { did: string; joinedAt: string }[],
 ): string[] {
@@ -49,5 +49,5 @@ export function newcomersSince(
   const earlier = isWitnessed
     ? membersOf(owner)
     : (listed ?? []).flatMap(({ did, joinedAt }) => (Date.parse(joinedAt) <= sentAt(item) ? [did] : []))
-  return minus(membersOf(history), [history.did, ...minus(earlier, seen)])
+  return minus(membersOf(scrollback), [scrollback.did, ...minus(earlier, seen)])
 }

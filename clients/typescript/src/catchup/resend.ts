@@ -3,7 +3,7 @@
 import { CatbirdError } from '../base/errors.js'
 import { readKind } from '../content/kinds.js'
 import { hasExpired, idOf, meaningOf } from '../content/meaning.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { MAIN } from '../messages/rows.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import type { Summary } from '../model/internal.js'
@@ -14,15 +14,15 @@ import { audienceIn, isDirect, lackingAny, lacksIn, limitsOf, MAX_LACKED, mayBeC
 import { findOriginal, newcomersSince } from './newcomers.js'
 
 /** Describes one of this account's messages, or returns undefined if the timeline no longer shows it. */
-export async function findOwn(history: History, id: string) {
-  const original = await findOriginal(history, id)
+export async function findOwn(scrollback: Scrollback, id: string) {
+  const original = await findOriginal(scrollback, id)
   if (!original) return undefined
   const { owner, row, item } = original
-  if (row.sender !== history.did || row.erased || history.isOverdue(row)) return undefined
-  const { state } = history
+  if (row.sender !== scrollback.did || row.erased || scrollback.isOverdue(row)) return undefined
+  const { state } = scrollback
   const limits = limitsOf(state.current)
-  const versions = owner === history ? versionsOf(row) : []
-  const isWitnessed = owner === history && original.isWitnessed
+  const versions = owner === scrollback ? versionsOf(row) : []
+  const isWitnessed = owner === scrollback && original.isWitnessed
   const isFit =
     isWitnessed &&
     mayBeCopied(state.current, item) &&
@@ -30,12 +30,12 @@ export async function findOwn(history: History, id: string) {
     versions.length === (row.edits?.length ? 2 : 1) &&
     Date.parse(row.source.at) > state.now() - limits.ms &&
     state.current.info.messageCount - row.source.position <= limits.messages &&
-    (limits.copies === Infinity || ((await history.contents.marksOf(row.source)) ?? []).length <= limits.copies)
-  return { id: row.id, item, versions, isWitnessed, isFit, newcomers: newcomersSince(history, original) }
+    (limits.copies === Infinity || ((await scrollback.contents.marksOf(row.source)) ?? []).length <= limits.copies)
+  return { id: row.id, item, versions, isWitnessed, isFit, newcomers: newcomersSince(scrollback, original) }
 }
 
 /** Yields the ids of the messages that a member may lack, newest first. */
-async function* lackedIds({ state, messages, id }: History): AsyncGenerator<string, void> {
+async function* lackedIds({ state, messages, id }: Scrollback): AsyncGenerator<string, void> {
   const positions = new Set(lacksIn(state.current).flatMap(lack => lack.positions))
   const limits = limitsOf(state.current)
   for (const position of [...positions].sort((a, b) => b - a)) {
@@ -47,11 +47,11 @@ async function* lackedIds({ state, messages, id }: History): AsyncGenerator<stri
 }
 
 /** Returns the offer for these messages, or for the newest ones that a member may lack. */
-export async function offerAgain(history: History, wanted?: string[], most?: number): Promise<CopyOffer> {
-  const { current } = history.state
+export async function offerAgain(scrollback: Scrollback, wanted?: string[], most?: number): Promise<CopyOffer> {
+  const { current } = scrollback.state
   const offer: CopyOffer = { ids: [], anew: [], mayLack: [], newcomers: [] }
-  for await (const id of wanted?.toReversed() ?? lackedIds(history)) {
-    const own = await findOwn(history, id)
+  for await (const id of wanted?.toReversed() ?? lackedIds(scrollback)) {
+    const own = await findOwn(scrollback, id)
     if (!own || offer.ids.includes(own.id) || offer.anew.includes(own.id)) continue
     const lacking = lackingAny(current, own.versions)
     if (!wanted && (lacking.length === 0 || !own.isWitnessed)) continue
@@ -67,15 +67,15 @@ export async function offerAgain(history: History, wanted?: string[], most?: num
 }
 
 /** Returns what `info` shows of the offer. */
-export async function summarizeOffer(history: History): Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>> {
-  const { current } = history.state
+export async function summarizeOffer(scrollback: Scrollback): Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>> {
+  const { current } = scrollback.state
   const nothing = { toSendAgain: undefined, mayLack: undefined }
   if (!isDirect(current)) {
-    const { mayLack } = await offerAgain(history, undefined, 1)
+    const { mayLack } = await offerAgain(scrollback, undefined, 1)
     return mayLack.length > 0 ? { ...nothing, mayLack: lacksIn(current).map(({ did }) => did) } : nothing
   }
   if (current.outbox.some(({ kind }) => kind === 'sendAgain')) return nothing
-  const { ids } = await offerAgain(history)
+  const { ids } = await offerAgain(scrollback)
   return ids.length > 0 ? { ...nothing, toSendAgain: ids.length } : nothing
 }
 
@@ -84,7 +84,7 @@ export async function summarizeOffer(history: History): Promise<Pick<Summary, 't
  * its author sends a message again, and only while it is recent, this account has not answered it, and nobody has
  * joined since. A disappearing message does not count, because it is in no backup either.
  */
-export async function hasIrreplaceable({ rows, did, state }: History): Promise<boolean> {
+export async function hasIrreplaceable({ rows, did, state }: Scrollback): Promise<boolean> {
   const { members, status } = state.current.info
   const { imports } = rows.progress
   if (imports.end > imports.first) return true
@@ -126,7 +126,7 @@ export async function nextCopy(
   const { messages } = context
   const { state } = messages
   // Reading the index also applies the deletions that have arrived in the log.
-  const own = await context.wait(async () => messages.index?.read(history => findOwn(history, id)))
+  const own = await context.wait(async () => messages.index?.read(scrollback => findOwn(scrollback, id)))
   if (!own?.isWitnessed) return { settled: [] }
   const dids = own.newcomers
   if (dids.length > 0)

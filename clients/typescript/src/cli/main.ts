@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { InvalidArgumentError, Option, program } from 'commander'
 import type { LoginOptions } from './device.js'
 import { enterHome } from './home.js'
-import { Link } from './link.js'
+import { Connection } from './connection.js'
 import type { Progress, ShownMessage, TailStart } from './operations.js'
 import { readInput, send } from './send.js'
 import { indented, oneLine, print, toJson, warn } from './terminal.js'
@@ -12,7 +12,7 @@ import { indented, oneLine, print, toJson, warn } from './terminal.js'
 const ADDRESS = '127.0.0.1:8477'
 const CHAT = 'the name or id of a chat, or the handle of an account'
 
-const link = new Link()
+const connection = new Connection()
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string }
 
 function enter(): void {
@@ -34,7 +34,7 @@ function lineOf({ at, from, text, files }: ShownMessage): string {
 }
 
 async function exit(code: number): Promise<never> {
-  await link.close()
+  await connection.close()
   await new Promise(resolve => process.stdout.write('', resolve))
   process.exit(code)
 }
@@ -65,7 +65,7 @@ program
     const password = (await import('./password.js')).passwordFrom(options.passwordFile)
     enter()
     await (await import('./device.js')).logIn(account, options, password)
-    await link.call('chats', []) // This checks that the device works without the password.
+    await connection.call('chats', []) // This checks that the device works without the password.
     await print(
       `Signed in as ${oneLine(account.trim())}. Next, run catbird join LINK, or let somebody add this account.`,
     )
@@ -77,7 +77,7 @@ program
   .argument('<link>', 'an invitation link, or the id of an invitation')
   .action(async (typed: string) => {
     enter()
-    const { name, waitsFor } = await link.call('join', [typed])
+    const { name, waitsFor } = await connection.call('join', [typed])
     const chat = name ? `"${name}"` : 'the chat'
     await print(
       oneLine(waitsFor ? `Asked to join ${chat}. ${waitsFor} must now let this account in.` : `Joined ${chat}.`),
@@ -90,7 +90,7 @@ program
   .option('--json', 'print a line of JSON for each')
   .action(async ({ json }: { json?: boolean }) => {
     enter()
-    const chats = await link.call('chats', [])
+    const chats = await connection.call('chats', [])
     if (chats.length === 0) warn('there is no chat yet. After catbird join LINK, a member must let this account in')
     for (const chat of chats) {
       const state = chat.accepted
@@ -112,7 +112,7 @@ program
   .action(async (chat: string, words: string[], { file = [], timeout }: { file?: string[]; timeout: number }) => {
     const input = await readInput(words, file)
     enter()
-    await send(link, chat, input, timeout * 1000)
+    await send(connection, chat, input, timeout * 1000)
   })
 
 program
@@ -124,13 +124,13 @@ program
   .action(async (chat: string, { last, json }: { last: number; json?: boolean }) => {
     enter()
     exitOnSignals()
-    link.mode = 'apart'
+    connection.mode = 'apart'
     const start: TailStart = { last }
     async function onProgress({ position, message }: Progress) {
       if (position) start.position = position
       if (message) await print(json ? toJson(message) : lineOf(message))
     }
-    await link.call('tail', [chat, start], { timeoutMs: 0, onProgress })
+    await connection.call('tail', [chat, start], { timeoutMs: 0, onProgress })
   })
 
 program
@@ -140,11 +140,11 @@ program
   .action(async ({ listen }: { listen: string }) => {
     enter()
     exitOnSignals()
-    link.mode = 'lasting'
-    await link.call('check', [])
-    const address = await (await import('./serve.js')).serve(link, listen)
+    connection.mode = 'lasting'
+    await connection.call('check', [])
+    const address = await (await import('./serve.js')).serve(connection, listen)
     await print(`Listening on http://${address}. Run catbird hook CHAT for the secret URL of a chat.`)
-    await link.call('hold', [], { timeoutMs: 0 })
+    await connection.call('hold', [], { timeoutMs: 0 })
   })
 
 program
@@ -154,7 +154,7 @@ program
   .option('--renew', 'replace the URL')
   .action(async (chat: string, { renew = false }: { renew?: boolean }) => {
     enter()
-    const ids = await link.call('find', [chat])
+    const ids = await connection.call('find', [chat])
     await print((await import('./hooks.js')).hookUrl(ids, renew, ADDRESS))
   })
 
@@ -165,7 +165,7 @@ program
   .argument('<accounts...>', 'the members')
   .action(async (chat: string, accounts: string[]) => {
     enter()
-    await link.call('approve', [chat, accounts])
+    await connection.call('approve', [chat, accounts])
   })
 
 program

@@ -1,7 +1,7 @@
 // The command `catbird send`.
 import { createReadStream, existsSync, fstatSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { Link } from './link.js'
+import type { Connection } from './connection.js'
 import type { Progress } from './operations.js'
 import { oneLine, plainText, readUpTo, warn } from './terminal.js'
 
@@ -55,7 +55,12 @@ export async function readInput(words: string[], paths: string[]): Promise<Input
   return { text, files }
 }
 
-export async function send(link: Link, chat: string, { text, files }: Input, timeoutMs: number): Promise<void> {
+export async function send(
+  connection: Connection,
+  chat: string,
+  { text, files }: Input,
+  timeoutMs: number,
+): Promise<void> {
   // The id need not be secret, and loading node:crypto would slow down the command.
   const id = `${String(Date.now())}-${String(process.pid)}-${String(Math.random())}`
   const state = { stored: false }
@@ -64,7 +69,7 @@ export async function send(link: Link, chat: string, { text, files }: Input, tim
     state.stored ||= stored === true
     if (upload) showUpload(upload)
   }
-  await link.call('send', [{ chat, id, text }, files], { timeoutMs, onProgress }).catch((error: unknown) => {
+  await connection.call('send', [{ chat, id, text }, files], { timeoutMs, onProgress }).catch((error: unknown) => {
     const { code = '', message } = error as Error & { code?: string }
     if (!state.stored) throw new Error(`nothing was sent: ${message}`, { cause: error })
     if (!['TimedOut', 'ConvoReplaced'].includes(code)) throw error

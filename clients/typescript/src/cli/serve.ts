@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { chatOfPath, idOfKey, noteAddress, StoredIds } from './hooks.js'
-import type { Link } from './link.js'
+import type { Connection } from './connection.js'
 import { textOf } from './payloads.js'
 import { readUpTo, warn } from './terminal.js'
 
@@ -31,7 +31,7 @@ const ANSWER_TO_ERROR: Record<string, Answer | undefined> = {
 }
 
 /** Listens on `address`, and returns the bound address with the actual port. */
-export async function serve(link: Link, address: string): Promise<string> {
+export async function serve(connection: Connection, address: string): Promise<string> {
   const [, host = '127.0.0.1', port] = /^(?:\[?(.+?)\]?:|:)?(\d{1,5})$/.exec(address.trim()) ?? []
   if (!port) throw new Error('--listen needs a port, or an address and a port, such as 127.0.0.1:8477')
   const stored = new StoredIds()
@@ -63,7 +63,7 @@ export async function serve(link: Link, address: string): Promise<string> {
     const text = textOf(new TextDecoder(charset).decode(body), type.toLowerCase())
     if (!text)
       return [400, 'the body has no text: send plain text, or valid JSON in the format of Slack or Alertmanager']
-    await link.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
+    await connection.call('enqueue', [{ chat, id, text }], { timeoutMs: TIMEOUT_MS })
     if (key) stored.add(id)
     return [200, 'ok'] // Programs that are written for Slack's webhooks expect this text.
   }

@@ -21,7 +21,7 @@ export function acceptInvitations(
   decide: (invitation: Conversation) => boolean | Promise<boolean>,
   signal?: AbortSignal,
 ): () => void {
-  const { lifetime } = owner.link
+  const { lifetime } = owner.gateway
   const due = new Set<Conversation>()
   let stopped = false
   const isRunning = () => !stopped && !signal?.aborted && !lifetime.reason

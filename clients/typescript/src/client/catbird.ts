@@ -11,7 +11,7 @@ import { requestFor } from '../device/joinlinks.js'
 import type { Backend } from '../device/operations.js'
 import { signOut } from '../device/signout.js'
 import { SharedDevice } from '../device/tabs.js'
-import type { FileLink } from '../files/files.js'
+import type { FileGateway } from '../files/files.js'
 import { Slots } from '../files/slots.js'
 import { networkOf } from '../files/transfer.js'
 import {
@@ -111,7 +111,7 @@ export class Catbird {
   readonly #handles: Handles
   readonly #order = new CallOrder()
   /** @internal */
-  readonly link: FileLink & Pick<Backend, 'call'>
+  readonly gateway: FileGateway & Pick<Backend, 'call'>
   #backend!: Backend
   #deletion?: AccountDeletion
   #online = false
@@ -125,14 +125,19 @@ export class Catbird {
     options: Options,
   ) {
     const call: Backend['call'] = (method, ...args) => this.#backend.call(method, ...args)
-    this.link = { call, options: networkOf(options), lifetime: new Lifetime(), staging: new Slots(CONCURRENT_STAGING) }
+    this.gateway = {
+      call,
+      options: networkOf(options),
+      lifetime: new Lifetime(),
+      staging: new Slots(CONCURRENT_STAGING),
+    }
     this.#options = options
-    this.#handles = new Handles(options.identity, this.link.lifetime)
+    this.#handles = new Handles(options.identity, this.gateway.lifetime)
     this.#owner = {
       did,
       handles: this.#handles,
       unknownFields: new UnknownFields(),
-      link: this.link,
+      gateway: this.gateway,
       call,
       conversation: id => this.conversation(id),
       report: (error, conversation) => this.#emit('error', error, conversation),
@@ -262,7 +267,7 @@ export class Catbird {
   async handleMessages(handler: MessageHandler, options: HandlerOptions = {}): Promise<void> {
     const host: Host = {
       did: this.did,
-      lifetime: this.link.lifetime,
+      lifetime: this.gateway.lifetime,
       openReader: given => new Reader(this, this.#owner, this.#options.store.sharedName, given, false),
       isOnline: () => this.#online,
       report: (error, conversation) => {
@@ -517,7 +522,7 @@ export class Catbird {
 
   /** Waits for the files that are being stored, if there are any. */
   #staging(): Promise<unknown> | undefined {
-    const staged = this.link.lifetime.saved()
+    const staged = this.gateway.lifetime.saved()
     // The timer runs only after the files' messages, and the messages that waited behind them, are queued.
     return (
       staged && within(STAGING_TIMEOUT_MS, staged, () => undefined).then(() => new Promise(done => setTimeout(done)))
@@ -538,7 +543,7 @@ export class Catbird {
   #stop(reason: CatbirdError): void {
     if (this.#closed) return
     this.#closed = true
-    this.link.lifetime.end(reason)
+    this.gateway.lifetime.end(reason)
     this.#online = false
     for (const conversation of this.#conversations.values()) conversation.update(conversation.info, reason)
     this.#emit('close', reason)

@@ -26,7 +26,7 @@ import {
   downloadBytes,
   stage,
   upload,
-  type FileLink,
+  type FileGateway,
   type UploadOptions,
 } from '../files/files.js'
 import type { FileRef } from '../files/ref.js'
@@ -79,7 +79,7 @@ export interface WriteOptions {
 export interface Owner {
   did: string
   call: Backend['call']
-  link: FileLink
+  gateway: FileGateway
   handles: Handles
   unknownFields: UnknownFields
   conversation(id: string): Conversation
@@ -139,7 +139,7 @@ export class Conversation {
   }
 
   async #post(draft: string | Draft, options: WriteOptions & { id?: string }, supersedes?: string): Promise<string> {
-    const { did, link, call, unknownFields } = this.#owner
+    const { did, gateway, call, unknownFields } = this.#owner
     const { files = [], ...rest } = this.#timed(checkDraft(draft, this.id))
     for (const error of [
       ...unknownFields.errorsFor('draft', draft),
@@ -154,7 +154,7 @@ export class Conversation {
     const reserved: FileRef[] = []
     const message = files.every(file => 'url' in file && !('data' in file))
       ? compose(files as Attachment[])
-      : link.lifetime.saving(stage(link, this.id, files, reserved).then(compose))
+      : gateway.lifetime.saving(stage(gateway, this.id, files, reserved).then(compose))
     try {
       return await this.#write(id, options, () =>
         this.#order.run(message, composed => call('post', this.id, id, composed, named, supersedes)),
@@ -504,22 +504,22 @@ export class Conversation {
   async upload(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<Attachment> {
     const { replacedBy } = this.#info
     if (replacedBy) throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${replacedBy}`)
-    return upload(this.#owner.link, this.id, { ...options, data: file }, options)
+    return upload(this.#owner.gateway, this.id, { ...options, data: file }, options)
   }
 
   /** Deletes a result of upload() and frees its quota, unless a sent message has it. */
   discardUpload(file: Attachment): Promise<void> {
-    return discardUpload(this.#owner.link, file)
+    return discardUpload(this.#owner.gateway, file)
   }
 
   /** Returns a file of a message from the device, or else fetches and keeps it. It never fetches a foreign URL. */
   download(file: Attachment, options: TransferOptions = {}): Promise<Blob> {
-    return download(this.#owner.link, file, options)
+    return download(this.#owner.gateway, file, options)
   }
 
   /** Like download(), but returns bytes. Use it in React Native, whose Blob cannot hold a file. */
   downloadBytes(file: Attachment, options: TransferOptions = {}): Promise<Uint8Array<ArrayBuffer>> {
-    return downloadBytes(this.#owner.link, file, options)
+    return downloadBytes(this.#owner.gateway, file, options)
   }
 
   /** Returns how much space the files of the conversation and its predecessors use on this device. */

@@ -114,11 +114,11 @@ export class Reader {
     const { all = false, members = false, signal } = this.options
     const isAborted = () => signal?.aborted === true
     while (!isAborted()) {
-      owner.link.lifetime.throwIfEnded()
+      owner.gateway.lifetime.throwIfEnded()
       if (this.#failure) throw this.#failure
       this.#changed = new Deferred()
       const next = this.#hasTurn ? await owner.call('nextMessage', all, [...busy], members) : undefined
-      owner.link.lifetime.throwIfEnded()
+      owner.gateway.lifetime.throwIfEnded()
       const message = next && this.#toIncoming(next)
       if (isAborted()) break
       if (message) return message
@@ -156,7 +156,7 @@ export class Reader {
 
   /** Throws the reason why reading has failed, unless the app has closed the client. */
   throwUnlessClosed(error: unknown): void {
-    const reason = this.owner.link.lifetime.reason ?? error
+    const reason = this.owner.gateway.lifetime.reason ?? error
     if (!hasCode(reason, 'Closed')) throw reason
   }
 

@@ -46,6 +46,6 @@ async function successorOf(client: Client, owner: Owner, chat: Conversation): Pr
     if (find()) found.resolve()
   })
   const giveUp = () => void overdue.add(chat)
-  await owner.link.lifetime.limit(SUCCESSOR_PATIENCE_MS, () => found.promise, giveUp).finally(off)
+  await owner.gateway.lifetime.limit(SUCCESSOR_PATIENCE_MS, () => found.promise, giveUp).finally(off)
   return find()
 }

@@ -357,7 +357,7 @@ export class Actor {
   async skipSendAgain(ids?: string[]): Promise<void> {
     const positions: number[] = []
     for (const id of ids ?? [])
-      positions.push(...((await this.messages.index?.read(history => findOwn(history, id)))?.versions ?? []))
+      positions.push(...((await this.messages.index?.read(scrollback => findOwn(scrollback, id)))?.versions ?? []))
     await this.#ensure(current => settleLacks(current, ids && positions))
   }
 

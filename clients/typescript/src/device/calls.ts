@@ -76,7 +76,7 @@ const ofDevice = ({ context, actors, listing, push, subscription, timelines }: C
   /** Waits until the device has read what the server has listed, but not for long. */
   async catchUp() {
     const behind = actors.all().filter(({ id, state: { stored } }) => {
-      const listed = timelines.follower.histories.get(id)?.counted
+      const listed = timelines.follower.scrollbacks.get(id)?.counted
       return listed && (listed.lastSeq > stored.seq || !stored.group)
     })
     await Promise.all(behind.map(actor => actor.catchUpAndJoin()))
@@ -197,7 +197,7 @@ function ofTimelines(components: Components) {
     messageAfter: (message: Handled, all: boolean) => timelines.cursors.after(message, all),
     messageHandled: (message: Handled) => timelines.cursors.handled(message),
     reviewMembers: () => timelines.passages.review(),
-    scanStarts: () => scanStarts(timelines.follower.histories.values()),
+    scanStarts: () => scanStarts(timelines.follower.scrollbacks.values()),
     scan: timelines.scan.bind(timelines),
     reportMessage: timelines.report.bind(timelines),
     clearHistory: timelines.clear.bind(timelines),

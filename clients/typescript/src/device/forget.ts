@@ -49,7 +49,7 @@ export class Forgetting {
       const actor = this.actors.find(id)
       if (!actor) return // The call was repeated.
       checkEnded(actor)
-      for (const earlier of this.follower.histories.get(id)?.chain().toReversed() ?? []) {
+      for (const earlier of this.follower.scrollbacks.get(id)?.chain().toReversed() ?? []) {
         const done = this.#forgetOne(this.actors.get(earlier.id))
         this.#current = { id: earlier.id, done }
         await done.finally(() => (this.#current = undefined))

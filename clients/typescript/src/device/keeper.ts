@@ -7,13 +7,13 @@ import { CatbirdError, hasCode, toError } from '../base/errors.js'
 import { damaged } from '../files/exchange.js'
 import type { Source } from '../files/pieces.js'
 import { nameOf, PIECE_BYTES, type FileRef, type Upload } from '../files/ref.js'
-import { digest, getBytes, type Link } from '../files/transfer.js'
+import { digest, getBytes, type Gateway } from '../files/transfer.js'
 import type { ConversationInfo, FileUsage } from '../model/types.js'
 import type { Snapshot } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
 import { holdEarlierFiles } from '../messages/files.js'
 import type { Follower } from '../messages/follower.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 
 const MAX_PAUSE_MS = 600_000
 /** How long a file that the app is downloading is left to the app. */
@@ -55,7 +55,7 @@ export class Keeper {
     this.context.files.onDue = convoId => {
       this.#wake(convoId)
     }
-    for (const convoId of this.follower.histories.keys()) this.#wake(convoId)
+    for (const convoId of this.follower.scrollbacks.keys()) this.#wake(convoId)
   }
 
   stop(): void {
@@ -74,16 +74,16 @@ export class Keeper {
 
   /** Stores bytes that the caller has verified. */
   async keep(file: FileRef, bytes: Binary, reserveMs: number): Promise<void> {
-    const history = this.follower.histories.get(file.convoId)
-    if (!history) return
-    await this.#indexed(history)
+    const scrollback = this.follower.scrollbacks.get(file.convoId)
+    if (!scrollback) return
+    await this.#indexed(scrollback)
     const source: Source = index => readBinary(bytes.slice(index * PIECE_BYTES, (index + 1) * PIECE_BYTES))
     await this.#write(file, source, reserveMs)
   }
 
   /** With `claim`, the caller downloads the file if it is missing. So it is not fetched twice. */
   async readPiece(file: FileRef, index: number, claim: boolean): Promise<Uint8Array | undefined> {
-    if (!this.follower.histories.has(file.convoId)) return undefined
+    if (!this.follower.scrollbacks.has(file.convoId)) return undefined
     const key = keyOf(file)
     if (claim) {
       this.#claims.set(key, performance.now() + CLAIM_MS)
@@ -95,40 +95,41 @@ export class Keeper {
   /** Removes files that were reserved for a message, unless one has them by now. */
   async unreserve(files: FileRef[]): Promise<void> {
     for (const file of files) {
-      const history = this.follower.histories.get(file.convoId)
-      if (history) await this.follower.read(history, () => this.context.files.unreserve(file), 1)
+      const scrollback = this.follower.scrollbacks.get(file.convoId)
+      if (scrollback) await this.follower.read(scrollback, () => this.context.files.unreserve(file), 1)
     }
   }
 
   async usage(convoId?: string): Promise<FileUsage> {
-    const histories = this.#select(convoId)
-    for (const history of histories) if (await this.context.files.hasAny(history.id)) await this.#indexed(history)
-    return this.context.files.usage(histories.map(({ id }) => id))
+    const scrollbacks = this.#select(convoId)
+    for (const scrollback of scrollbacks)
+      if (await this.context.files.hasAny(scrollback.id)) await this.#indexed(scrollback)
+    return this.context.files.usage(scrollbacks.map(({ id }) => id))
   }
 
   async free(convoId?: string): Promise<void> {
-    for (const history of this.#select(convoId)) {
+    for (const scrollback of this.#select(convoId)) {
       // Otherwise files of earlier messages would be fetched right afterwards.
-      await this.#holdEarlier(history)
-      await this.context.files.free(history.id)
+      await this.#holdEarlier(scrollback)
+      await this.context.files.free(scrollback.id)
     }
     this.#isFull = this.#hasReportedTotal = false
     this.retry()
   }
 
   /** Returns a conversation with its predecessors, or all. */
-  #select(convoId?: string): History[] {
-    const { histories } = this.follower
-    return convoId === undefined ? [...histories.values()] : (histories.get(convoId)?.chain() ?? [])
+  #select(convoId?: string): Scrollback[] {
+    const { scrollbacks } = this.follower
+    return convoId === undefined ? [...scrollbacks.values()] : (scrollbacks.get(convoId)?.chain() ?? [])
   }
 
-  #indexed(history: History): Promise<void> {
-    return this.follower.read(history, () => undefined, 1)
+  #indexed(scrollback: Scrollback): Promise<void> {
+    return this.follower.read(scrollback, () => undefined, 1)
   }
 
-  async #holdEarlier(history: History): Promise<void> {
-    const isGone = () => this.follower.histories.get(history.id) !== history
-    while (!isGone() && !(await this.follower.read(history, () => isGone() || holdEarlierFiles(history), 1)));
+  async #holdEarlier(scrollback: Scrollback): Promise<void> {
+    const isGone = () => this.follower.scrollbacks.get(scrollback.id) !== scrollback
+    while (!isGone() && !(await this.follower.read(scrollback, () => isGone() || holdEarlierFiles(scrollback), 1)));
   }
 
   #wake(convoId: string): void {
@@ -144,17 +145,17 @@ export class Keeper {
     }
     for (const convoId of this.#due) {
       this.#due.delete(convoId)
-      const history = this.follower.histories.get(convoId)
-      if (history) await this.#visit(history)
+      const scrollback = this.follower.scrollbacks.get(convoId)
+      if (scrollback) await this.#visit(scrollback)
     }
     if (this.#later.size > 0) this.#retryWithin(MAX_PAUSE_MS)
   }
 
-  async #visit(history: History): Promise<void> {
-    const { id, state } = history
+  async #visit(scrollback: Scrollback): Promise<void> {
+    const { id, state } = scrollback
     const { files, signer } = this.context
     this.#later.add(id)
-    await this.#holdEarlier(history)
+    await this.#holdEarlier(scrollback)
     for await (const file of files.review(id)) {
       // The server would learn that the invitation was seen, and a stranger could fill the store.
       if (!hasConsent(state.current, signer.did)) this.#invitations.add(id)
@@ -167,7 +168,7 @@ export class Keeper {
 
   /** No file makes room for another, because the server may no longer have it. */
   async #fitsTotal(file: Upload): Promise<boolean> {
-    const used = await this.context.files.unaskedBytes([...this.follower.histories.keys()])
+    const used = await this.context.files.unaskedBytes([...this.follower.scrollbacks.keys()])
     if (used + file.size <= this.total) return true
     const text = `files that were fetched unasked have reached fetchFilesTotal, ${String(this.total)} bytes`
     if (!this.#hasReportedTotal) this.context.report(new CatbirdError('StoreFull', text), file.convoId)
@@ -187,7 +188,7 @@ export class Keeper {
 
   async #fetch(file: Upload): Promise<void> {
     try {
-      const bytes = await getBytes(this.#backgroundLink(), file)
+      const bytes = await getBytes(this.#backgroundGateway(), file)
       if (!equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
       await this.#write(file, index => bytes.subarray(index * PIECE_BYTES, (index + 1) * PIECE_BYTES), 0, true)
       this.#failures = 0
@@ -199,14 +200,14 @@ export class Keeper {
     }
   }
 
-  #backgroundLink(): Link {
+  #backgroundGateway(): Gateway {
     const api = this.context.api.background()
-    return { ...this.context.uploader.link, call: api.call.bind(api) }
+    return { ...this.context.uploader.gateway, call: api.call.bind(api) }
   }
 
   /** A full store is reported once. Nothing is fetched until space is freed, or a pause has passed. */
   async #write(file: FileRef, source: Source, reserveMs: number, unasked?: true): Promise<void> {
-    if (!this.follower.histories.has(file.convoId)) return // It was forgotten during the download.
+    if (!this.follower.scrollbacks.has(file.convoId)) return // It was forgotten during the download.
     try {
       await this.context.files.write(file, source, reserveMs, unasked)
     } catch (error) {

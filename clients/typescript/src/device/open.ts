@@ -8,7 +8,7 @@ import { Api } from '../api/api.js'
 import { within, type Lifetime } from '../base/async.js'
 import { forApp, toData, toError } from '../base/errors.js'
 import { KeptFiles } from '../files/kept.js'
-import { linkTo } from '../files/transfer.js'
+import { gatewayTo } from '../files/transfer.js'
 import { Uploader } from '../files/uploader.js'
 import type { Signer } from '../mls/engine.js'
 import { tsMls } from '../mls/tsmls.js'
@@ -54,7 +54,7 @@ export async function createContext(
   const lookups = new Lookups(options.identity, { lifetime, records, report })
   const { protection = 'required' } = options
   const files = new KeptFiles(records, () => api.session.now(), options.fetchFilesUpTo ?? 0)
-  const uploader = new Uploader(linkTo(api, options, lifetime), files, emit)
+  const uploader = new Uploader(gatewayTo(api, options, lifetime), files, emit)
   const base = {
     api,
     engine,

@@ -15,7 +15,7 @@ import { damaged } from '../files/exchange.js'
 import { Slots } from '../files/slots.js'
 import { getBytes, putBytes } from '../files/transfer.js'
 import type { Follower } from '../messages/follower.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { both, minus } from '../protection/extension.js'
 import { notSharing, sharesHistory } from '../protection/extras.js'
@@ -117,10 +117,12 @@ export class Shares {
 
   /** A newcomer's device also drops a pin whose key was deleted, so this looks up the keys as that device would. */
   async unsharedPins(convoId: string): Promise<string[]> {
-    const history = this.follower.historyOf(convoId)
-    const { info } = history.snapshot
+    const scrollback = this.follower.scrollbackOf(convoId)
+    const { info } = scrollback.snapshot
     if (!sharesHistory(info) || !info.accepted) return []
-    const pins = await readWithGaps(this.context.api, this.follower, history, missed => signedPins(history, missed))
+    const pins = await readWithGaps(this.context.api, this.follower, scrollback, missed =>
+      signedPins(scrollback, missed),
+    )
     const unshared = pins.map(async ({ id, versions }) => {
       const answers = versions && (await Promise.all(versions.map(({ author }) => this.#lookUp(author))))
       return !answers || answers.includes(false) ? id : []
@@ -193,7 +195,7 @@ export class Shares {
     const due = findDue().length > 0 && (await actor.readToEnd(true)) ? findDue() : []
     if (due.length === 0) return
     const hasExpired = due.some(({ step }) => step === 'served')
-    const invitees = hasExpired ? await inviteesOf(this.context, this.follower.historyOf(actor.id)) : []
+    const invitees = hasExpired ? await inviteesOf(this.context, this.follower.scrollbackOf(actor.id)) : []
     const share = await this.#choose(actor)
     const advance = (recipient: Recipient): Recipient[] => {
       const { did, seq, count, step } = recipient
@@ -216,9 +218,9 @@ export class Shares {
   }
 
   #choose({ id }: Actor): Promise<Share> {
-    const history = this.follower.historyOf(id)
-    return readWithGaps(this.context.api, this.follower, history, missed =>
-      chooseShare(history, newestRows(history), missed),
+    const scrollback = this.follower.scrollbackOf(id)
+    return readWithGaps(this.context.api, this.follower, scrollback, missed =>
+      chooseShare(scrollback, newestRows(scrollback), missed),
     )
   }
 
@@ -228,7 +230,7 @@ export class Shares {
     if (share.threads.length === 0) return false
     const { bytes, key } = await sealShare(share)
     const { uploader } = this.context
-    const uploadId = await putBytes(uploader.link, bytes, { convoId })
+    const uploadId = await putBytes(uploader.gateway, bytes, { convoId })
     const file = { uploadId, size: bytes.length, key, seq: share.seq, count: countEntries(share) }
     const pointer = composePointer({ did: state.self, convoId }, { to, ...file })
     await outbox.add({ kind: 'send', id: randomId(), ...pointer })
@@ -287,7 +289,7 @@ export class Shares {
     const { uploadId: id, size, key } = pointer
     if (size <= 0 || size > MAX_BYTES + 1024) throw damaged('with the shared messages is too large')
     const download = async () => {
-      const share = await openShare(await getBytes(this.context.uploader.link, { convoId: actor.id, id, size }), key)
+      const share = await openShare(await getBytes(this.context.uploader.gateway, { convoId: actor.id, id, size }), key)
       // What was edited or deleted since the share was written must be known first.
       await this.#readToEnd(actor, false)
       return { share, deleters: await deletersOf(this.context, actor.id, idsIn(share, actor.id)) }
@@ -296,19 +298,19 @@ export class Shares {
     const { share, deleters } = await download().finally(() => {
       clearTimeout(timer)
     })
-    const history = this.follower.historyOf(actor.id)
-    const receiver = this.#receiverOf(history, item)
+    const scrollback = this.follower.scrollbackOf(actor.id)
+    const receiver = this.#receiverOf(scrollback, item)
     const keep = async (threads: Thread[]) => {
       const { kept, isDecided } = await checkThreads(receiver, threads)
       const now = this.context.api.session.clock.earliest()
-      const taken = await this.follower.read(history, async () => {
+      const taken = await this.follower.read(scrollback, async () => {
         const isCleared = (await actor.messages.read(position)).erased
-        const wanted = isCleared ? [] : await threadsToTake(history, kept, receiver.joinedAt, deleters)
-        await importPage(history, itemsOf(wanted), now)
+        const wanted = isCleared ? [] : await threadsToTake(scrollback, kept, receiver.joinedAt, deleters)
+        await importPage(scrollback, itemsOf(wanted), now)
         return wanted
       })
       const shared = { seq: Math.min(share.seq, item.seq), at: item.createdAt }
-      await this.follower.read(history, () => noteShared(history, taken, shared))
+      await this.follower.read(scrollback, () => noteShared(scrollback, taken, shared))
       return isDecided
     }
     const texts = share.threads.slice(0, PORTION).map(({ entries }) => ({
@@ -323,7 +325,7 @@ export class Shares {
     return isDecided
   }
 
-  #receiverOf({ id: convoId, state, rows, registeredAt }: History, pointer: Item): Receiver {
+  #receiverOf({ id: convoId, state, rows, registeredAt }: Scrollback, pointer: Item): Receiver {
     const { arrival, info, trusted } = state.current
     const { joinedAt = 0, rejoinedAt = joinedAt } = rows.progress
     const roster = new Set(membersIn(rosterIn(state.current, state.self).granted))

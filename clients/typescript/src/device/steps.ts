@@ -4,7 +4,7 @@ import { ignore } from '../base/errors.js'
 import { settleLacks } from '../catchup/audience.js'
 import { findOwn } from '../catchup/resend.js'
 import { composePurge } from '../content/purge.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { inBatches } from '../model/batches.js'
 import type { Intent } from '../model/changes.js'
 import { both } from '../protection/extension.js'
@@ -47,10 +47,10 @@ async function supersede(parts: Parts, { supersedes: old = '', messageId }: Queu
   const { log, state } = parts
   log.doubt()
   await log.catchUp()
-  const own = await read(parts, history => findOwn(history, old))
+  const own = await read(parts, scrollback => findOwn(scrollback, old))
   if (own) await state.ensure(settleLacks(state.current, own.versions))
-  const isOpen = await read(parts, async history => {
-    const view = new View(history)
+  const isOpen = await read(parts, async scrollback => {
+    const view = new View(scrollback)
     const message = await view.find(old)
     const folded = message && (await view.stateOf(message))
     return folded && !folded.thread.closing
@@ -67,7 +67,7 @@ async function purge(parts: Parts, { did, until = 0, removed }: Of<'purge'>): Pr
   const { admins, members } = current.info
   if (removed || (admins.includes(self) && !members.includes(did)))
     return [{ kind: 'send', ...composePurge({ did: self, convoId }, did, until) }]
-  return [{ kind: 'delete', ids: (await read(parts, history => messagesOf(history, did, until))) ?? [] }]
+  return [{ kind: 'delete', ids: (await read(parts, scrollback => messagesOf(scrollback, did, until))) ?? [] }]
 }
 
 async function deleteFirst(parts: Parts, { ids: [target, ...ids] }: Of<'delete'>): Promise<Intent[]> {
@@ -76,13 +76,13 @@ async function deleteFirst(parts: Parts, { ids: [target, ...ids] }: Of<'delete'>
 
 /** Returns no step if the message is gone. */
 async function sendsFor(parts: Parts, action: Action): Promise<Intent[]> {
-  const planned = await read(parts, async history => {
-    const view = new View(history)
+  const planned = await read(parts, async scrollback => {
+    const view = new View(scrollback)
     const message = await view.find(action.target, false)
-    return message && plan(history, view, message, action, parts.state.now()).catch(ignore('MessageNotFound'))
+    return message && plan(scrollback, view, message, action, parts.state.now()).catch(ignore('MessageNotFound'))
   })
   return planned?.map(composed => ({ kind: 'send', ...composed })) ?? []
 }
 
-const read = <T>({ context }: Parts, work: (history: History) => Promise<T>) =>
+const read = <T>({ context }: Parts, work: (scrollback: Scrollback) => Promise<T>) =>
   context.wait(async () => context.messages.index?.read(work))

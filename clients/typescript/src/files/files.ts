@@ -9,7 +9,7 @@ import type { Appearance, Attachment, FileUsage, NewFile } from '../model/types.
 import { damaged, unlessAborted } from './exchange.js'
 import { countPieces, PIECE_BYTES, unsentUrl, uploadOf, type FileRef } from './ref.js'
 import type { Slots } from './slots.js'
-import { checkRoom, digest, getBytes, MAX_BYTES, putBytes, type Link, type TransferOptions } from './transfer.js'
+import { checkRoom, digest, getBytes, MAX_BYTES, putBytes, type Gateway, type TransferOptions } from './transfer.js'
 
 const KEY_BYTES = 16
 const NONCE_BYTES = 12
@@ -39,8 +39,8 @@ export interface FileOperations {
   freeFiles(convoId?: string): Promise<void>
 }
 
-export interface FileLink extends Link {
-  call: Link['call'] &
+export interface FileGateway extends Gateway {
+  call: Gateway['call'] &
     (<M extends keyof FileOperations>(
       method: M,
       ...args: Parameters<FileOperations[M]>
@@ -53,18 +53,18 @@ export interface FileLink extends Link {
 type Checked = Pick<Attachment, 'name' | 'type' | 'description'> & Appearance & { content: Binary }
 
 export async function upload(
-  link: FileLink,
+  gateway: FileGateway,
   convoId: string,
   given: NewFile,
   options: TransferOptions,
 ): Promise<Attachment> {
   const { signal } = options
   const checked = check(given)
-  await checkSize(link, convoId, checked, signal)
+  await checkSize(gateway, convoId, checked, signal)
   signal?.throwIfAborted()
   const { file, ref, bytes } = await encrypt(convoId, checked)
-  const id = await putBytes(link, bytes, { ...forPlaintext(options), convoId, sha256: ref.sha256, patient: true })
-  await link.call('keepFile', ref, toBinary(bytes), UPLOADED_MS).catch(ignore('StoreFull'))
+  const id = await putBytes(gateway, bytes, { ...forPlaintext(options), convoId, sha256: ref.sha256, patient: true })
+  await gateway.call('keepFile', ref, toBinary(bytes), UPLOADED_MS).catch(ignore('StoreFull'))
   return { ...file, url: fileUrl(convoId, id) }
 }
 
@@ -72,58 +72,58 @@ export async function upload(
  * Encrypts and stores the new files of a message, which its outbox then uploads. It copies its arguments at once.
  * `reserved` receives what the caller must unreserve.
  */
-export function stage(link: FileLink, convoId: string, files: (NewFile | Attachment)[], reserved: FileRef[]) {
+export function stage(gateway: FileGateway, convoId: string, files: (NewFile | Attachment)[], reserved: FileRef[]) {
   const all = files.map(file => ('data' in file ? check(file) : { ...file }))
   const store = async (checked: Checked) => {
     const { file, ref, bytes } = await encrypt(convoId, checked)
     reserved.push(ref)
-    await link.call('keepFile', ref, toBinary(bytes), STAGED_MS)
+    await gateway.call('keepFile', ref, toBinary(bytes), STAGED_MS)
     return file
   }
-  return link.staging.run(async () => {
+  return gateway.staging.run(async () => {
     const staged: Attachment[] = []
-    for (const file of all) if ('content' in file) await checkSize(link, convoId, file)
+    for (const file of all) if ('content' in file) await checkSize(gateway, convoId, file)
     for (const file of all) staged.push('content' in file ? await store(file) : file)
     return staged
   })
 }
 
-export async function download(link: FileLink, file: Attachment, options: TransferOptions): Promise<Blob> {
+export async function download(gateway: FileGateway, file: Attachment, options: TransferOptions): Promise<Blob> {
   if (!hasBinaryBlobs())
     throw new CatbirdError('PlatformUnsupported', "React Native's Blob cannot hold a file: call downloadBytes()")
-  const bytes = await downloadBytes(link, file, options)
+  const bytes = await downloadBytes(gateway, file, options)
   const type = mediaType(file.type)
   return new Blob([bytes], { type: PASSIVE_TYPE.test(type) ? type : BINARY })
 }
 
-export async function downloadBytes(link: FileLink, file: Attachment, options: TransferOptions) {
+export async function downloadBytes(gateway: FileGateway, file: Attachment, options: TransferOptions) {
   placeOf(file)
   const upload = uploadOf(file)
   if (!upload) throw damaged('has no usable hash')
   if (file.key.length !== KEY_BYTES || file.nonce.length !== NONCE_BYTES) throw damaged('has no usable key')
-  const kept = await readKept(link, upload, options)
-  const bytes = kept ?? (await getBytes(link, upload, forPlaintext(options)))
+  const kept = await readKept(gateway, upload, options)
+  const bytes = kept ?? (await getBytes(gateway, upload, forPlaintext(options)))
   if (!kept && !equal(await digest(bytes), file.sha256)) throw damaged('does not have the hash that its message states')
   const plaintext = await crypto.subtle.decrypt(gcm(file.nonce), await importKey(file.key), bytes).catch(() => {
     throw damaged('cannot be decrypted with the key in its message')
   })
   if (kept) queueMicrotask(() => options.onProgress?.(file.size, file.size))
-  else await link.call('keepFile', upload, toBinary(bytes), 0).catch(ignore('StoreFull'))
+  else await gateway.call('keepFile', upload, toBinary(bytes), 0).catch(ignore('StoreFull'))
   options.signal?.throwIfAborted()
   return new Uint8Array(plaintext)
 }
 
-export async function discardUpload(link: FileLink, file: Attachment): Promise<void> {
+export async function discardUpload(gateway: FileGateway, file: Attachment): Promise<void> {
   const place = placeOf(file)
-  await link.call('unreserveFiles', [uploadOf(file) ?? []].flat())
-  await link.call('deleteUpload', place)
+  await gateway.call('unreserveFiles', [uploadOf(file) ?? []].flat())
+  await gateway.call('deleteUpload', place)
 }
 
 /** Returns undefined unless the device has the whole file, undamaged. */
-async function readKept(link: FileLink, file: FileRef, { signal }: TransferOptions) {
+async function readKept(gateway: FileGateway, file: FileRef, { signal }: TransferOptions) {
   let bytes: Uint8Array<ArrayBuffer> | undefined
   for (let index = 0; index < countPieces(file); index++) {
-    const piece = await unlessAborted(signal, () => link.call('readFile', file, index, index === 0))
+    const piece = await unlessAborted(signal, () => gateway.call('readFile', file, index, index === 0))
     if (!piece) return undefined
     ;(bytes ??= new Uint8Array(file.size)).set(piece, index * PIECE_BYTES)
   }
@@ -144,10 +144,10 @@ function check({ data, name, type, description, ...appearance }: NewFile): Check
 }
 
 /** If the server cannot be asked, the upload finds out. */
-async function checkSize(link: Link, convoId: string, { content }: Checked, signal?: AbortSignal): Promise<void> {
+async function checkSize(gateway: Gateway, convoId: string, { content }: Checked, signal?: AbortSignal): Promise<void> {
   const size = sizeOf(content)
   if (size <= USUAL_MAX_BYTES) return
-  const asked = checkRoom(link, convoId, size + TAG_BYTES, signal).catch((error: unknown) => {
+  const asked = checkRoom(gateway, convoId, size + TAG_BYTES, signal).catch((error: unknown) => {
     if (!toError(error).temporary) throw error
   })
   await within(ROOM_TIMEOUT_MS, asked, () => undefined)

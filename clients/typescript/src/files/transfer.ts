@@ -19,7 +19,7 @@ const SMALL_BYTES = 256 << 10
 export const MAX_BYTES = 2 ** 31 - 1024
 
 /** What a transfer needs from its client. */
-export interface Link {
+export interface Gateway {
   call: {
     (method: 'createUpload', input: Input<'createUpload'>): Promise<Output<'createUpload'>>
     (method: 'getDownload', input: Input<'getDownload'>): Promise<Output<'getDownload'>>
@@ -54,12 +54,12 @@ export interface PutOptions extends TransferOptions {
 }
 
 /** @internal */
-export const networkOf = ({ service, fetch, usesDefaultFetch }: Options): Link['options'] => ({
+export const networkOf = ({ service, fetch, usesDefaultFetch }: Options): Gateway['options'] => ({
   service,
   fetch: usesDefaultFetch ? undefined : fetch,
 })
 
-export const linkTo = (api: Pick<Api, 'call'>, options: Options, lifetime: Lifetime): Link => ({
+export const gatewayTo = (api: Pick<Api, 'call'>, options: Options, lifetime: Lifetime): Gateway => ({
   call: api.call.bind(api),
   options: networkOf(options),
   lifetime,
@@ -69,11 +69,11 @@ export const digest = async (bytes: Uint8Array<ArrayBuffer>) =>
   new Uint8Array(await crypto.subtle.digest('SHA-256', bytes))
 
 /** Stores the bytes, and returns the id of the upload. After an interruption, it sends them in parts. A failure frees the quota. */
-export function putBytes(link: Link, content: Uint8Array, options: PutOptions = {}): Promise<string> {
+export function putBytes(gateway: Gateway, content: Uint8Array, options: PutOptions = {}): Promise<string> {
   const bytes = content as Uint8Array<ArrayBuffer>
   const { convoId, backupId, replaces, idempotencyKey = randomId(), patient = false } = options
   const mayBeStored = options.idempotencyKey !== undefined && bytes.length > SMALL_BYTES
-  return transfer(link, bytes.length, options, async ({ signal, attempt, pause, report }) => {
+  return transfer(gateway, bytes.length, options, async ({ signal, attempt, pause, report }) => {
     const sha256 = toHex(options.sha256 ?? (await digest(bytes)))
     const input = { convoId, backupId, replaces, size: bytes.length, sha256, idempotencyKey }
     let reserved: Promise<{ id: string } | undefined> | undefined
@@ -93,17 +93,17 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
     try {
       for (let failures = 0; ; failures++) {
         const { id, url, headers, partSize } = await ask(() => {
-          const created = link.call('createUpload', input)
+          const created = gateway.call('createUpload', input)
           const earlier = reserved
           reserved = created.catch(() => earlier)
           return created
         })
         // If only the response was lost, the bytes need not be sent again.
-        const find = () => link.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
+        const find = () => gateway.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
         if ((failures > 0 || mayBeStored) && (await ask(find))) return id
         if (partSize && mayDivide) {
-          const join = (parts: string[]) => ask(() => link.call('createUpload', { ...input, parts }))
-          if (await putParts(link, bytes, { id, partSize, join }, { signal, patient, onProgress: report })) return id
+          const join = (parts: string[]) => ask(() => gateway.call('createUpload', { ...input, parts }))
+          if (await putParts(gateway, bytes, { id, partSize, join }, { signal, patient, onProgress: report })) return id
           mayDivide = false
           continue // The URL may have expired.
         }
@@ -119,7 +119,7 @@ export function putBytes(link: Link, content: Uint8Array, options: PutOptions = 
         await pause(failures)
       }
     } catch (error) {
-      await release(link, convoId, reserved)
+      await release(gateway, convoId, reserved)
       throw error
     }
   })
@@ -136,7 +136,7 @@ interface Division {
  * false if the file must be sent whole, as when the quota has no room for the parts.
  */
 async function putParts(
-  link: Link,
+  gateway: Gateway,
   bytes: Uint8Array,
   { id, partSize, join }: Division,
   options: PutOptions,
@@ -147,39 +147,39 @@ async function putParts(
     for (let start = 0; start < bytes.length; start += partSize) {
       const onProgress = (done: number) => options.onProgress?.(Math.min(start + done, bytes.length - 1), bytes.length)
       const part = { ...options, onProgress, idempotencyKey: `${id}-${String(start)}`, isPart: true }
-      parts.push(await putBytes(link, bytes.subarray(start, start + partSize), part))
+      parts.push(await putBytes(gateway, bytes.subarray(start, start + partSize), part))
     }
     isJoined = (await join(parts)).joined === true
     if (isJoined) options.onProgress?.(bytes.length, bytes.length)
   } catch (error) {
     if (!hasCode(error, 'QuotaExceeded', 'UploadNotFound')) throw error
   } finally {
-    if (!isJoined) await Promise.all(parts.map(part => release(link, undefined, Promise.resolve({ id: part }))))
+    if (!isJoined) await Promise.all(parts.map(part => release(gateway, undefined, Promise.resolve({ id: part }))))
   }
   return isJoined
 }
 
 /** Throws if the server would refuse an upload of this size, without needing its bytes. */
-export async function checkRoom(link: Link, convoId: string, size: number, signal?: AbortSignal): Promise<void> {
+export async function checkRoom(gateway: Gateway, convoId: string, size: number, signal?: AbortSignal): Promise<void> {
   const input = { convoId, size, sha256: '0'.repeat(64), idempotencyKey: randomId() }
   await unlessAborted(signal, async () => {
-    const { id } = await link.call('createUpload', input)
-    await link.call('deleteUpload', { convoId, id })
+    const { id } = await gateway.call('createUpload', input)
+    await gateway.call('deleteUpload', { convoId, id })
   })
 }
 
 /** Fetches an upload of `size` bytes. After an interruption, it continues where it has stopped. */
 export function getBytes(
-  link: Link,
+  gateway: Gateway,
   { convoId, id, size, sha256 }: { convoId?: string; id: string; size: number; sha256?: Uint8Array },
   options: TransferOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const input = { convoId, id, sha256: sha256 && toHex(sha256) }
-  return transfer(link, size, options, async ({ signal, attempt, pause }) => {
+  return transfer(gateway, size, options, async ({ signal, attempt, pause }) => {
     let bytes: Uint8Array<ArrayBuffer> | undefined
     let received = 0
     for (let failures = 0; ; failures++) {
-      const found = await unlessAborted(signal, () => link.call('getDownload', input))
+      const found = await unlessAborted(signal, () => gateway.call('getDownload', input))
       // The size comes from another member, so nothing is allocated until the server has confirmed it.
       if (found.size !== size) throw damaged('does not have the size that its message states')
       if (size > MAX_BYTES) throw new CatbirdError('UploadTooLarge', 'the file is too large for this client')
@@ -211,7 +211,7 @@ interface Transfer {
 
 /** Runs a transfer with a signal that also aborts when the client closes. */
 async function transfer<T>(
-  { lifetime, options: { service, fetch } }: Link,
+  { lifetime, options: { service, fetch } }: Gateway,
   total: number,
   options: TransferOptions,
   work: (transfer: Transfer) => Promise<T>,
@@ -261,12 +261,12 @@ function checkStored(status: number): void {
 
 /** Deletes an upload to free its quota. Failures are ignored: the server deletes an abandoned upload after a day. */
 function release(
-  link: Link,
+  gateway: Gateway,
   convoId: string | undefined,
   reserved?: Promise<{ id: string } | undefined>,
 ): Promise<unknown> {
   const deleted = Promise.resolve(reserved).then(
-    upload => upload && link.call('deleteUpload', { convoId, id: upload.id }),
+    upload => upload && gateway.call('deleteUpload', { convoId, id: upload.id }),
   )
   return within(RELEASE_TIMEOUT_MS, deleted).catch(() => undefined)
 }

@@ -5,7 +5,7 @@ import { unlessAborted } from './exchange.js'
 import type { KeptFiles } from './kept.js'
 import { countPieces, isUnsent, PIECE_BYTES, type Upload } from './ref.js'
 import { Slots } from './slots.js'
-import { putBytes, type Link } from './transfer.js'
+import { putBytes, type Gateway } from './transfer.js'
 import { TAG_BYTES } from '../content/attachment.js'
 
 const CONCURRENT_UPLOADS = 2
@@ -26,7 +26,7 @@ export class Uploader {
   readonly #slots = new Slots(CONCURRENT_UPLOADS)
 
   constructor(
-    readonly link: Link,
+    readonly gateway: Gateway,
     private readonly kept: KeptFiles,
     private readonly emit: (event: DeviceEvent) => void,
   ) {}
@@ -71,11 +71,11 @@ export class Uploader {
 
   /** Frees the quota of an upload that no message will have. If that fails, the server does it after a day. */
   discard(convoId: string, id: string): void {
-    this.link.call('deleteUpload', { convoId, id }).catch(() => undefined)
+    this.gateway.call('deleteUpload', { convoId, id }).catch(() => undefined)
   }
 
   async #exists({ convoId, id }: Upload, signal: AbortSignal): Promise<boolean> {
-    const find = () => this.link.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
+    const find = () => this.gateway.call('getDownload', { convoId, id }).catch(ignore('UploadNotFound'))
     return (await unlessAborted(signal, find)) !== undefined
   }
 
@@ -90,6 +90,6 @@ export class Uploader {
     }
     // With the same key, a device that was restarted finds the upload that it has begun.
     const options = { convoId, sha256, idempotencyKey: toHex(sha256), patient: true, signal, onProgress }
-    return putBytes(this.link, bytes ?? new Uint8Array(), options)
+    return putBytes(this.gateway, bytes ?? new Uint8Array(), options)
   }
 }

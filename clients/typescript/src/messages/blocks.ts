@@ -1,5 +1,5 @@
 // Divides the messages of a conversation into blocks of up to 1,024, which a backup writes again only if they change.
-import type { Progress } from './history.js'
+import type { Progress } from './scrollback.js'
 import type { Location } from './messages.js'
 
 const POSITIONS = 1024

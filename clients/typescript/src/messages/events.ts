@@ -12,7 +12,7 @@ import type { Snapshot } from '../state/snapshot.js'
 import { rosterIn } from '../state/standing.js'
 import { headKey } from '../store/heads.js'
 import { drop, put, type Records, type Write } from '../store/store.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import { affectsMembers, updateMembers, type MemberUpdate } from './members.js'
 import { MAIN, type EventRow, type GroupChange } from './rows.js'
 
@@ -42,7 +42,7 @@ export class Events {
   #isStored = false
 
   constructor(
-    private readonly history: History,
+    private readonly scrollback: Scrollback,
     private readonly records: Records,
     private readonly now: () => string,
   ) {}
@@ -53,9 +53,9 @@ export class Events {
 
   /** Call it after loading the state and the rows. */
   async load(): Promise<void> {
-    this.#unsaved = (await this.records.get<Event[]>(eventsKey(this.history.id))) ?? []
+    this.#unsaved = (await this.records.get<Event[]>(eventsKey(this.scrollback.id))) ?? []
     this.#isStored = this.#unsaved.length > 0
-    this.#noteMembers(this.history.state.current, {}) // Earlier releases did not store the members.
+    this.#noteMembers(this.scrollback.state.current, {}) // Earlier releases did not store the members.
   }
 
   /** Records the events of an update, and returns the writes that must be in the update's transaction. */
@@ -76,7 +76,7 @@ export class Events {
   }
 
   noteDevice(did: string, deviceId: string): void {
-    this.#note(this.history.state.stored, { kind: 'device', did, deviceId })
+    this.#note(this.scrollback.state.stored, { kind: 'device', did, deviceId })
   }
 
   /** Adds the rows of the events that come before the message at `position`. */
@@ -89,13 +89,14 @@ export class Events {
       else if (event.kind === 'profile')
         this.#append({ kind: 'renamed', id: `profile/${event.hash}`, at, did: event.did, name: '', closed: true })
       else this.#append({ kind: 'device', id: randomId(), at, did: event.did, deviceId: event.deviceId })
-      this.history.touch()
+      this.scrollback.touch()
     }
   }
 
   #noteMembers(after: Snapshot, { turnover }: News): void {
-    const { members: known } = this.#unsaved.findLast(event => event.kind === 'members') ?? this.history.rows.progress
-    const update = updateMembers(known, after, this.history.did, turnover)
+    const { members: known } =
+      this.#unsaved.findLast(event => event.kind === 'members') ?? this.scrollback.rows.progress
+    const update = updateMembers(known, after, this.scrollback.did, turnover)
     if (update.changes.length > 0 || (known === undefined) !== (update.members === undefined))
       this.#note(after, { kind: 'members', ...update })
   }
@@ -119,7 +120,7 @@ export class Events {
 
   /** Compares only the roster, so that the server cannot invent an event. A member who leaves gets no role event. */
   #noteRoles(before: Snapshot, after: Snapshot): void {
-    const [old, next] = [rosterIn(before, this.history.did), rosterIn(after, this.history.did)]
+    const [old, next] = [rosterIn(before, this.scrollback.did), rosterIn(after, this.scrollback.did)]
     if (old.granted === next.granted || !hasStarted(old) || !hasStarted(next) || after.info.directWith !== undefined)
       return
     const [was, is] = [standingOf(old.granted), standingOf(next.granted)]
@@ -151,14 +152,14 @@ export class Events {
   }
 
   #writes(): Write[] {
-    const key = eventsKey(this.history.id)
+    const key = eventsKey(this.scrollback.id)
     this.#isStored = this.#unsaved.length > 0
     return [this.#isStored ? put(key, this.#unsaved) : drop(key)]
   }
 
   /** Members whom replace() carries over from the predecessor get no `joined` entry. */
   #addMembers({ members, changes }: MemberUpdate, now: string): void {
-    const { rows } = this.history
+    const { rows } = this.scrollback
     const { progress } = rows
     const carried = new Set(rows.count(MAIN) === 0 ? this.#replaced()?.info.members : [])
     progress.members = members
@@ -171,7 +172,7 @@ export class Events {
 
   /** Fills in the placeholder row that the profile's commit has added, or else appends a new row. */
   async #addName({ hash, name, isFirst }: Extract<Change, { kind: 'name' }>, at: string): Promise<void> {
-    const { rows } = this.history
+    const { rows } = this.scrollback
     const kept = await rows.find(`profile/${hash}`)
     if (kept?.row.kind === 'renamed' && kept.row.closed) {
       const { closed: _closed, ...row } = kept.row
@@ -181,11 +182,11 @@ export class Events {
 
   /** Returns the predecessor. Unlike chain(), this works before the server has confirmed the successor's link to it. */
   #replaced(): Snapshot | undefined {
-    const all = Array.from(this.history.others.values(), ({ state }) => state.current)
-    return all.find(snapshot => successorOf(snapshot) === this.history.id)
+    const all = Array.from(this.scrollback.others.values(), ({ state }) => state.current)
+    return all.find(snapshot => successorOf(snapshot) === this.scrollback.id)
   }
 
   #append(row: EventRow): void {
-    this.history.rows.append(MAIN, row)
+    this.scrollback.rows.append(MAIN, row)
   }
 }

@@ -3,7 +3,7 @@ import type { Source } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
 import { uploadsIn, type Upload } from '../files/ref.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 
 const BATCH = 64
 
@@ -17,18 +17,18 @@ function uploadsOf(item: Pick<Item, 'data' | 'typed' | 'erased'> | undefined, co
   return kind === 'message' ? uploadsIn(files, convoId) : []
 }
 
-export async function holdFiles({ files }: History, uploads: Upload[], place: Place): Promise<void> {
+export async function holdFiles({ files }: Scrollback, uploads: Upload[], place: Place): Promise<void> {
   for (const upload of uploads) await files.hold(upload, holderAt(place))
 }
 
 /** Must be called before the content is erased. */
-export async function releaseFiles({ id, files, contents }: History, place: Place): Promise<void> {
+export async function releaseFiles({ id, files, contents }: Scrollback, place: Place): Promise<void> {
   if (!(await files.hasAny(id))) return
   for (const upload of uploadsOf(await contents.read(place), id)) await files.release(upload, holderAt(place))
 }
 
 /** The index must have all messages of the snapshot. */
-export function noteUnsentFiles({ id, files }: History, { outbox, failed }: Snapshot): Promise<void> {
+export function noteUnsentFiles({ id, files }: Scrollback, { outbox, failed }: Snapshot): Promise<void> {
   const uploads = [...outbox, ...failed].flatMap(change =>
     change.kind === 'send' && change.typed?.attachments ? uploadsOf({ data: change.data, typed: true }, id) : [],
   )
@@ -36,12 +36,12 @@ export function noteUnsentFiles({ id, files }: History, { outbox, failed }: Snap
 }
 
 /** Takes up some of the messages that release 0.3 has indexed, newest first. Reports whether it has them all. */
-export async function holdEarlierFiles(history: History): Promise<boolean> {
-  const { id, contents, rows } = history
+export async function holdEarlierFiles(scrollback: Scrollback): Promise<boolean> {
+  const { id, contents, rows } = scrollback
   const { unheld, cleared, imports } = rows.progress
   const start = cleared?.position ?? 0
   if (!unheld || (unheld.position <= start && unheld.page <= imports.first)) return true
-  const hold = (item: Item | undefined, place: Place) => holdFiles(history, uploadsOf(item, id), place)
+  const hold = (item: Item | undefined, place: Place) => holdFiles(scrollback, uploadsOf(item, id), place)
   if (unheld.position > start) {
     for (const end = Math.max(start, unheld.position - BATCH); unheld.position > end; unheld.position--) {
       const place = { position: unheld.position - 1 }
@@ -52,6 +52,6 @@ export async function holdEarlierFiles(history: History): Promise<boolean> {
     for (const [offset, item] of (await contents.imported(position)).entries()) await hold(item, { position, offset })
     unheld.page--
   }
-  history.noteProgress()
+  scrollback.noteProgress()
   return false
 }

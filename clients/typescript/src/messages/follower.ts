@@ -8,7 +8,7 @@ import { subjectsOf } from '../state/failed.js'
 import type { OutboxRequests } from '../state/outbox.js'
 import { countPending } from '../state/unsent.js'
 import { headKey, HEADS } from '../store/heads.js'
-import { BATCH, History } from './history.js'
+import { BATCH, Scrollback } from './scrollback.js'
 import { isOwnErased } from './indexer.js'
 import { openMentionsIn } from './mentions.js'
 import type { MessagesView } from './messages.js'
@@ -30,11 +30,11 @@ const MAX_SLEEP_MS = 1000
  * A reference can cross from one conversation into another, so only one piece of work runs at a time. Each is short.
  */
 export class Follower {
-  readonly histories = new Map<string, History>()
+  readonly scrollbacks = new Map<string, Scrollback>()
   readonly #cache: Cache
-  readonly #behind = new Set<History>()
+  readonly #behind = new Set<Scrollback>()
   /** The conversations with overdue messages that are hidden but not yet erased, and when the app was last notified. */
-  readonly #overdue = new Map<History, number>()
+  readonly #overdue = new Map<Scrollback, number>()
   readonly #task = new Task(
     () => this.#run(),
     error => {
@@ -51,35 +51,35 @@ export class Follower {
   constructor(
     private readonly context: WorkerContext,
     private readonly outboxOf: (convoId: string) => Pick<OutboxRequests, 'discard'>,
-    private readonly lastMessageOf: (history: History) => Promise<LastMessage | undefined>,
-    private readonly offerOf: (history: History) => Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>>,
+    private readonly lastMessageOf: (scrollback: Scrollback) => Promise<LastMessage | undefined>,
+    private readonly offerOf: (scrollback: Scrollback) => Promise<Pick<Summary, 'toSendAgain' | 'mayLack'>>,
   ) {
     this.#cache = new Cache(context.records)
   }
 
   follow(messages: MessagesView): void {
-    const history = new History(this.context, messages, this.#cache, this.histories)
-    this.histories.set(history.id, history)
-    messages.index = new Index(this, history)
+    const scrollback = new Scrollback(this.context, messages, this.#cache, this.scrollbacks)
+    this.scrollbacks.set(scrollback.id, scrollback)
+    messages.index = new Index(this, scrollback)
   }
 
-  historyOf(convoId: string): History {
-    const history = this.histories.get(convoId)
-    if (!history) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
-    return history
+  scrollbackOf(convoId: string): Scrollback {
+    const scrollback = this.scrollbacks.get(convoId)
+    if (!scrollback) throw new CatbirdError('ConvoNotFound', `this device has no conversation ${convoId}`)
+    return scrollback
   }
 
   /** Stops following a conversation, and returns the keys of its pages. */
   release(id: string): Promise<string[]> {
     return this.exclusive(async () => {
-      const history = this.histories.get(id)
-      if (!history) return []
-      const successors = history.successors()
-      this.histories.delete(id)
-      this.#behind.delete(history)
-      this.#overdue.delete(history)
+      const scrollback = this.scrollbacks.get(id)
+      if (!scrollback) return []
+      const successors = scrollback.successors()
+      this.scrollbacks.delete(id)
+      this.#behind.delete(scrollback)
+      this.#overdue.delete(scrollback)
       for (const successor of successors) await this.#publish(successor)
-      const keys = history.dropPages()
+      const keys = scrollback.dropPages()
       this.#cache.evict(keys)
       return keys
     })
@@ -87,10 +87,10 @@ export class Follower {
 
   async forget(id: string): Promise<void> {
     await this.exclusive(async () => {
-      const history = this.histories.get(id)
-      this.histories.delete(id)
-      if (history) this.#behind.delete(history)
-      if (history) this.#overdue.delete(history)
+      const scrollback = this.scrollbacks.get(id)
+      this.scrollbacks.delete(id)
+      if (scrollback) this.#behind.delete(scrollback)
+      if (scrollback) this.#overdue.delete(scrollback)
       await this.context.files.forget(id)
       for (const of of ['timeline', 'events'] as const) await this.context.records.delete(headKey(id, of))
     })
@@ -98,21 +98,21 @@ export class Follower {
 
   /** Loads the indexes after the states. A long backlog, as in a store of an earlier version, is left for later. */
   async load(): Promise<void> {
-    const all = [...this.histories.values()]
+    const all = [...this.scrollbacks.values()]
     await this.context.records.preload(HEADS)
-    await Promise.all(all.flatMap(history => [history.load(), history.files.hasAny(history.id)]))
-    const isShort = (history: History) => history.backlog <= BATCH && !history.rows.progress.clearing
-    for (const history of all) if (!isShort(history)) this.#behind.add(history)
+    await Promise.all(all.flatMap(scrollback => [scrollback.load(), scrollback.files.hasAny(scrollback.id)]))
+    const isShort = (scrollback: Scrollback) => scrollback.backlog <= BATCH && !scrollback.rows.progress.clearing
+    for (const scrollback of all) if (!isShort(scrollback)) this.#behind.add(scrollback)
     for (const due = all.filter(isShort); due.length > 0;) {
       const batch = due.splice(0, LOADED_TOGETHER)
       // The steps below run one at a time, so first load what they need into the caches, in few transactions.
       await Promise.all(batch.map(this.lastMessageOf))
-      for (const history of batch) await this.read(history, () => undefined, 1)
+      for (const scrollback of batch) await this.read(scrollback, () => undefined, 1)
     }
   }
 
-  wake(history: History): void {
-    this.#behind.add(history)
+  wake(scrollback: Scrollback): void {
+    this.#behind.add(scrollback)
     this.#task.wake()
   }
 
@@ -132,15 +132,16 @@ export class Follower {
   }
 
   /** Runs `work` once the conversation and its first `depth` - 1 predecessors are up to date. */
-  async read<T>(history: History, work: () => T | Promise<T>, depth = Infinity): Promise<T> {
+  async read<T>(scrollback: Scrollback, work: () => T | Promise<T>, depth = Infinity): Promise<T> {
     for (;;) {
       this.#readAt = performance.now()
       const done = await this.exclusive(async () => {
-        if (this.histories.get(history.id) !== history)
-          throw new CatbirdError('ConvoNotFound', `this device has no conversation ${history.id}`)
-        for (const owner of history.chain().slice(0, depth).reverse()) if (!(await this.#step(owner))) return undefined
+        if (this.scrollbacks.get(scrollback.id) !== scrollback)
+          throw new CatbirdError('ConvoNotFound', `this device has no conversation ${scrollback.id}`)
+        for (const owner of scrollback.chain().slice(0, depth).reverse())
+          if (!(await this.#step(owner))) return undefined
         const value = await work()
-        await this.#settle(history)
+        await this.#settle(scrollback)
         return { value }
       })
       if (done) return done.value
@@ -152,18 +153,18 @@ export class Follower {
     const isReview = this.#now() >= this.#reviewAt
     if (isReview) {
       this.#reviewAt = Infinity
-      for (const history of this.histories.values())
-        if (!history.isSaved || history.rows.nextDue) this.#behind.add(history)
+      for (const scrollback of this.scrollbacks.values())
+        if (!scrollback.isSaved || scrollback.rows.nextDue) this.#behind.add(scrollback)
     }
     // A conversation that is added again goes to the end, so that each gets its turn.
-    for (const history of this.#behind) {
-      this.#behind.delete(history)
+    for (const scrollback of this.#behind) {
+      this.#behind.delete(scrollback)
       await this.exclusive(async () => {
-        if (this.histories.get(history.id) !== history) return
-        if (!(await this.#step(history))) this.#behind.add(history)
-        else if (isReview) await this.#save(history)
+        if (this.scrollbacks.get(scrollback.id) !== scrollback) return
+        if (!(await this.#step(scrollback))) this.#behind.add(scrollback)
+        else if (isReview) await this.#save(scrollback)
       }).catch((error: unknown) => {
-        this.#behind.add(history)
+        this.#behind.add(scrollback)
         throw error
       })
     }
@@ -171,52 +172,52 @@ export class Follower {
   }
 
   /** Saves only some search texts and schedules a review for the rest, so that messages expire on time in between. */
-  async #save(history: History): Promise<void> {
-    await history.saveWithTexts()
-    history.contents.forget()
+  async #save(scrollback: Scrollback): Promise<void> {
+    await scrollback.saveWithTexts()
+    scrollback.contents.forget()
     const pause = performance.now() < this.#readAt + TEXT_PAUSE_MS ? TEXT_PAUSE_MS : 0
-    if (!history.isSaved) this.#reviewBy(this.#now() + pause)
+    if (!scrollback.isSaved) this.#reviewBy(this.#now() + pause)
   }
 
-  async #step(history: History): Promise<boolean> {
+  async #step(scrollback: Scrollback): Promise<boolean> {
     this.context.lifetime.throwIfEnded()
-    const done = await history.step()
-    if (done) this.#noteOverdue(history)
-    if (done) await this.#discardErased(history)
-    await this.#settle(history, done)
+    const done = await scrollback.step()
+    if (done) this.#noteOverdue(scrollback)
+    if (done) await this.#discardErased(scrollback)
+    await this.#settle(scrollback, done)
     return done
   }
 
   /** Discards each failed message or edit whose message was erased, so that its text does not stay on the device. */
-  async #discardErased(history: History): Promise<void> {
-    for (const owner of history.chain()) {
+  async #discardErased(scrollback: Scrollback): Promise<void> {
+    for (const owner of scrollback.chain()) {
       for (const change of owner.state.current.failed) {
         for (const id of subjectsOf(change, owner.did, owner.id))
-          if (await isOwnErased(history, owner, id)) await this.outboxOf(owner.id).discard(change)
+          if (await isOwnErased(scrollback, owner, id)) await this.outboxOf(owner.id).discard(change)
       }
     }
   }
 
   /** Refreshes the app regularly while messages are hidden only by the device's clock, and once more when that ends. */
-  #noteOverdue(history: History): void {
-    const isOverdue = history.isOverdue({ expiresAt: history.rows.nextDue?.time })
+  #noteOverdue(scrollback: Scrollback): void {
+    const isOverdue = scrollback.isOverdue({ expiresAt: scrollback.rows.nextDue?.time })
     if (isOverdue) void this.context.api.session.checkTime()
-    const since = this.#overdue.get(history)
+    const since = this.#overdue.get(scrollback)
     if (isOverdue && performance.now() < (since ?? -Infinity) + MAX_SLEEP_MS) return
-    history.changed ||= isOverdue || since !== undefined
-    if (isOverdue) this.#overdue.set(history, performance.now())
-    else this.#overdue.delete(history)
+    scrollback.changed ||= isOverdue || since !== undefined
+    if (isOverdue) this.#overdue.set(scrollback, performance.now())
+    else this.#overdue.delete(scrollback)
   }
 
   /**
    * Saves the indexes that are due, and notifies the app. Predecessors are saved first: after a crash in between, a
    * successor can apply its changes to them again.
    */
-  async #settle(history: History, publish = true): Promise<void> {
-    const chain = history.chain()
+  async #settle(scrollback: Scrollback, publish = true): Promise<void> {
+    const chain = scrollback.chain()
     for (const owner of chain.toReversed()) await owner.save()
     if (publish && chain.some(owner => owner.changed)) {
-      const oldest = chain.findLast(owner => owner.changed) ?? history
+      const oldest = chain.findLast(owner => owner.changed) ?? scrollback
       for (const affected of [oldest, ...oldest.successors()]) await this.#publish(affected)
     }
     for (const owner of chain) {
@@ -226,22 +227,22 @@ export class Follower {
     }
   }
 
-  async #publish(history: History): Promise<void> {
-    history.changed = false
-    const { activeAt } = history.rows.progress
-    const lastMessage = await this.lastMessageOf(history)
+  async #publish(scrollback: Scrollback): Promise<void> {
+    scrollback.changed = false
+    const { activeAt } = scrollback.rows.progress
+    const lastMessage = await this.lastMessageOf(scrollback)
     const mentions: string[] = []
-    for (const owner of history.chain()) mentions.unshift(...(await openMentionsIn(owner)).map(({ row }) => row.id))
-    const unsent = history.chain().reduce((sum, owner) => sum + countPending(owner.snapshot), 0)
-    history.state.summarize({
+    for (const owner of scrollback.chain()) mentions.unshift(...(await openMentionsIn(owner)).map(({ row }) => row.id))
+    const unsent = scrollback.chain().reduce((sum, owner) => sum + countPending(owner.snapshot), 0)
+    scrollback.state.summarize({
       lastMessage,
       unsent: unsent > 0 ? unsent : undefined,
       unreadMentions: mentions.length > 0 ? mentions : undefined,
-      ...(await this.offerOf(history)),
-      unread: history.chain().reduce((sum, owner) => sum + countUnread(owner.rows.progress.reading), 0),
+      ...(await this.offerOf(scrollback)),
+      unread: scrollback.chain().reduce((sum, owner) => sum + countUnread(owner.rows.progress.reading), 0),
       ...(activeAt > 0 && { activeAt: new Date(activeAt).toISOString() }),
     })
-    this.context.emit({ kind: 'timeline', convoId: history.id })
+    this.context.emit({ kind: 'timeline', convoId: scrollback.id })
   }
 
   #reviewBy(time: number): void {

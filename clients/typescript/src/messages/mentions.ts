@@ -1,7 +1,7 @@
 // Keeps track of the messages that mention the account, until they are seen.
 import type { MessageRow } from '../content/fold.js'
 import { meaningOf } from '../content/meaning.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import type { Found } from './rows.js'
 import { isUnread, type Reading } from './unread.js'
 
@@ -17,29 +17,29 @@ export function noteMention(reading: Reading, id: string, list: 'mentions' | 'un
 }
 
 /** Reports whether the latest version of a message mentions the account. */
-export async function mentionsAccount(history: History, row: MessageRow): Promise<boolean> {
+export async function mentionsAccount(scrollback: Scrollback, row: MessageRow): Promise<boolean> {
   const source = row.edits?.at(-1) ?? row.source
-  const item = await history.holderOf(source)?.contents.read(source)
-  return item?.typed === true && !item.erased && meaningOf(item).mentions?.includes(history.did) === true
+  const item = await scrollback.holderOf(source)?.contents.read(source)
+  return item?.typed === true && !item.erased && meaningOf(item).mentions?.includes(scrollback.did) === true
 }
 
 /** Updates the mentions after an edit turned `found` into `edited`. A mention that was already seen is not renewed. */
-export async function followEdit(history: History, found: Found, edited: MessageRow): Promise<void> {
+export async function followEdit(scrollback: Scrollback, found: Found, edited: MessageRow): Promise<void> {
   const { row } = found
-  const { reading } = history.rows.progress
+  const { reading } = scrollback.rows.progress
   const latest = edited.edits?.at(-1)
-  if (row.kind !== 'message' || row.sender === history.did || latest === row.edits?.at(-1)) return
+  if (row.kind !== 'message' || row.sender === scrollback.did || latest === row.edits?.at(-1)) return
   const list = isUnread(reading, found) ? 'mentions' : 'unseen'
-  if (!(await mentionsAccount(history, edited))) {
+  if (!(await mentionsAccount(scrollback, edited))) {
     for (const name of ['mentions', 'unseen'] as const)
       keep(reading, name, reading[name]?.filter(id => id !== row.id) ?? [])
   } else if (latest?.offset === undefined || list === 'mentions') {
-    if (!(await mentionsAccount(history, row))) noteMention(reading, row.id, list)
+    if (!(await mentionsAccount(scrollback, row))) noteMention(reading, row.id, list)
   }
 }
 
 /** Returns the mentions that have yet to be seen, oldest first. */
-export async function openMentionsIn({ rows }: History): Promise<Found<MessageRow>[]> {
+export async function openMentionsIn({ rows }: Scrollback): Promise<Found<MessageRow>[]> {
   const { reading } = rows.progress
   const { mentions = [], unseen = [] } = reading
   const open: Found<MessageRow>[] = []

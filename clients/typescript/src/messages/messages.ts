@@ -63,7 +63,7 @@ export class Messages implements Watcher {
     const { current, self } = state
     const message = withTimer(current, item.typed || isNeverPlain(current) ? item : { ...item, plain: true })
     const { messageCount } = current.info
-    this.index?.history.added(messageCount, message)
+    this.index?.scrollback.added(messageCount, message)
     this.#pages.add(messageCount, message)
     return [
       patchMessages({ info: { messageCount: messageCount + 1 } }),
@@ -131,7 +131,7 @@ export class Messages implements Watcher {
 
   async written(before: Snapshot, after: Snapshot, news: News): Promise<() => Write[]> {
     const pages = await this.#pages.writesFor(after.info.messageCount)
-    return () => [...pages, ...(this.index?.history.events.writesFor(before, after, news) ?? [])]
+    return () => [...pages, ...(this.index?.scrollback.events.writesFor(before, after, news) ?? [])]
   }
 
   stored(snapshot: Snapshot): void {

@@ -1,7 +1,7 @@
 import { pinLifetimes } from '../protection/extras.js'
 import { extrasOf } from '../protection/profile.js'
 import { shownProfile } from '../state/profiles.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import { locate } from './indexer.js'
 
 /** What a device knows of a pinned message. For one that it lacks, the profile has the expiry. */
@@ -13,12 +13,12 @@ export interface Pin {
   expiresAt?: number
 }
 
-export async function pinsIn(history: History, ids = history.state.current.info.pins ?? []): Promise<Pin[]> {
-  const { state, did } = history
+export async function pinsIn(scrollback: Scrollback, ids = scrollback.state.current.info.pins ?? []): Promise<Pin[]> {
+  const { state, did } = scrollback
   const lifetimes = pinLifetimes(extrasOf(shownProfile(state.current, did)))
   const pins: Pin[] = []
   for (const id of ids) {
-    const found = (await locate(history, id))?.row
+    const found = (await locate(scrollback, id))?.row
     const row = found?.kind === 'message' ? found : undefined
     const { expiresAt = lifetimes.get(id), erased } = row ?? {}
     pins.push({ id, isLacked: !row, isGone: erased !== undefined || (expiresAt ?? Infinity) <= state.now(), expiresAt })

@@ -2,7 +2,7 @@
 import type { Reference, Source } from '../content/fold.js'
 import { sentAt } from '../content/meaning.js'
 import { purgeIn, purgePrefix, purgeTarget } from '../content/purge.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import { deleteRow, type Deletable, type Fact } from './indexer.js'
 import { MAIN, type Found } from './rows.js'
 
@@ -15,25 +15,25 @@ export interface Purge {
 }
 
 /** Call it for each message that was added to the index. */
-export async function followPurges(history: History, fact: Fact, isImported: boolean): Promise<void> {
+export async function followPurges(scrollback: Scrollback, fact: Fact, isImported: boolean): Promise<void> {
   const stated = fact.kind === 'deletion' && fact.byAdmin ? purgeIn(fact.target) : undefined
   if (stated) {
     // A purge never covers what is written after it.
     const until = Math.min(stated.until, Date.parse(fact.createdAt))
     const purge = { target: purgeTarget(stated.prefix, until), by: fact.sender }
-    const { progress } = history.rows
+    const { progress } = scrollback.rows
     const others = progress.purges?.filter(({ target, by }) => target !== purge.target || by !== purge.by) ?? []
     progress.purges = [...others, purge].slice(-MAX_PURGES)
-    for (const owner of history.chain()) await sweep(history, owner, purge)
+    for (const owner of scrollback.chain()) await sweep(scrollback, owner, purge)
     return
   }
   // The server could backdate a new message. So a purge covers only those later ones that are known to be older.
   const isOlder = isImported || fact.late === true || fact.firstSent !== undefined
-  for (const from of [...(isOlder ? [history] : []), ...history.successors()]) {
+  for (const from of [...(isOlder ? [scrollback] : []), ...scrollback.successors()]) {
     const purge = from.rows.progress.purges?.find(covering(fact.sender, sentAt(fact)))
     if (!purge) continue
-    const found = await history.rows.find(fact.kind === 'edit' ? (fact.target ?? '') : fact.id)
-    if (found) await eraseCovered(from, history, found, purge)
+    const found = await scrollback.rows.find(fact.kind === 'edit' ? (fact.target ?? '') : fact.id)
+    if (found) await eraseCovered(from, scrollback, found, purge)
   }
 }
 
@@ -41,7 +41,7 @@ export async function followPurges(history: History, fact: Fact, isImported: boo
  * Describes what the notice of a purge would delete, or returns undefined if the index has that purge. Only an admin
  * can send one, so it has no author.
  */
-export async function findPurgeable({ rows }: History, target: string): Promise<Deletable | undefined> {
+export async function findPurgeable({ rows }: Scrollback, target: string): Promise<Deletable | undefined> {
   if (rows.progress.purges?.some(known => known.target === target)) return undefined
   const purgeable = { sender: '', typed: false, imported: false }
   const until = purgeIn(target)?.until ?? 0
@@ -58,7 +58,7 @@ function covering(sender: string, time: number): (purge: Purge) => boolean {
   return purge => purge.target >= target && purgeIn(purge.target)?.prefix === prefix
 }
 
-async function sweep(from: History, owner: History, purge: Purge): Promise<void> {
+async function sweep(from: Scrollback, owner: Scrollback, purge: Purge): Promise<void> {
   const isAuthor = new Map<string, boolean>()
   const wrote = ({ sender }: { sender: string }) =>
     isAuthor.get(sender) ?? isAuthor.set(sender, covering(sender, 0)(purge)).get(sender)
@@ -72,7 +72,7 @@ async function sweep(from: History, owner: History, purge: Purge): Promise<void>
 }
 
 /** Erases a message or a reaction, or the edits of a message that the device lacks, if the purge covers them. */
-async function eraseCovered(from: History, owner: History, found: Found, purge: Purge): Promise<void> {
+async function eraseCovered(from: Scrollback, owner: Scrollback, found: Found, purge: Purge): Promise<void> {
   const isCovered = async ({ sender, source }: { sender: string; source: Source }) => {
     const item = await owner.holderOf(source)?.contents.read(source)
     return item !== undefined && covering(sender, sentAt(item))(purge)

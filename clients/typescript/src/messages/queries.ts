@@ -2,7 +2,7 @@ import { sentAt } from '../content/meaning.js'
 import { purgeIn } from '../content/purge.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { Follower } from './follower.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import { findDeletable, locate, type Deletable } from './indexer.js'
 import { findPurgeable } from './purges.js'
 
@@ -10,28 +10,28 @@ import { findPurgeable } from './purges.js'
 export class Index {
   constructor(
     private readonly follower: Follower,
-    readonly history: History,
+    readonly scrollback: Scrollback,
   ) {}
 
   stored(snapshot: Snapshot, gapsChanged: boolean): void {
-    if (this.history.stored(snapshot, gapsChanged)) this.follower.wake(this.history)
+    if (this.scrollback.stored(snapshot, gapsChanged)) this.follower.wake(this.scrollback)
   }
 
   /** Resolves when the stored messages have had their effects, such as erasing others. */
   caughtUp(): Promise<void> {
-    return this.follower.read(this.history, () => undefined, 1)
+    return this.follower.read(this.scrollback, () => undefined, 1)
   }
 
   /** Runs `work` on the index of the conversation and its predecessors. */
-  read<T>(work: (history: History) => Promise<T>): Promise<T> {
-    return this.follower.read(this.history, () => work(this.history))
+  read<T>(work: (scrollback: Scrollback) => Promise<T>): Promise<T> {
+    return this.follower.read(this.scrollback, () => work(this.scrollback))
   }
 
   /** Looks for these ids in the conversation and its predecessors. */
   findDeletable(ids: string[]): Promise<(Deletable | undefined)[]> {
-    return this.read(async history => {
-      const found = await findDeletable(history, ids)
-      for (const [i, id] of ids.entries()) if (purgeIn(id)) found[i] = await findPurgeable(history, id)
+    return this.read(async scrollback => {
+      const found = await findDeletable(scrollback, ids)
+      for (const [i, id] of ids.entries()) if (purgeIn(id)) found[i] = await findPurgeable(scrollback, id)
       return found
     })
   }
@@ -44,12 +44,12 @@ export class Index {
   async originOf(id: string): Promise<{ sender: string; convoId: string; at: string; item?: Item } | undefined> {
     const { owner, row } = (await this.#locate(id)) ?? {}
     if (!owner || !row || !('sender' in row)) return undefined
-    const item = await this.follower.read(this.history, () => owner.contents.read(row.source))
+    const item = await this.follower.read(this.scrollback, () => owner.contents.read(row.source))
     const at = item?.firstSent === undefined ? row.source.at : new Date(sentAt(item)).toISOString()
     return { sender: row.sender, convoId: owner.id, at, item }
   }
 
   #locate(id: string) {
-    return this.follower.read(this.history, () => locate(this.history, id))
+    return this.follower.read(this.scrollback, () => locate(this.scrollback, id))
   }
 }

@@ -6,7 +6,7 @@ import type { Source } from '../content/fold.js'
 import { searchTextOf } from '../content/match.js'
 import { meaningOf } from '../content/meaning.js'
 import { MAX_READ_TOGETHER, put, type Records, type Write } from '../store/store.js'
-import type { History } from './history.js'
+import type { Scrollback } from './scrollback.js'
 import { HIDDEN, PAGE_ROWS, TEXT_ROWS, type Found, type Row } from './rows.js'
 
 /** It bounds the size of a record. */
@@ -23,29 +23,29 @@ const versionOf = (source?: Source) => source && [source.convoId, source.positio
 
 export class Texts {
   constructor(
-    private readonly history: History,
+    private readonly scrollback: Scrollback,
     private readonly records: Records,
   ) {}
 
   /** A list that has a full page of rows without their text. */
   get behind(): string | undefined {
-    const { rows } = this.history
+    const { rows } = this.scrollback
     return Object.keys(rows.lists).find(list => list !== HIDDEN && rows.count(list) >= this.count(list) + PAGE_ROWS)
   }
 
   /** The rows before this index have their text. */
   count(list: string): number {
-    return this.history.rows.lists[list]?.texts ?? 0
+    return this.scrollback.rows.lists[list]?.texts ?? 0
   }
 
   /** Returns the record that has the text of a row, at `index % TEXT_ROWS`. */
   async read(list: string, index: number): Promise<Text[]> {
-    return (await this.records.get<Text[]>(this.history.rows.textKey(list, index))) ?? []
+    return (await this.records.get<Text[]>(this.scrollback.rows.textKey(list, index))) ?? []
   }
 
   /** Returns the writes that must join the next commit of the rows. With `extend`, they also add some texts. */
   async writesWithRows(extend: boolean): Promise<Write[]> {
-    const { rows } = this.history
+    const { rows } = this.scrollback
     const due: Found[] = []
     for (const found of rows.changed) {
       if (found.index >= this.count(found.list)) continue
@@ -66,9 +66,9 @@ export class Texts {
   async #packed(list: string, start: number, end: number): Promise<Found[]> {
     const found: Found[] = []
     for (let index = start; index < end; index++)
-      found.push({ list, index, row: await this.history.rows.get(list, index) })
+      found.push({ list, index, row: await this.scrollback.rows.get(list, index) })
     const sources = found.flatMap(({ row }) => (row.kind === 'message' ? [row.source] : []))
-    await this.history.messages.pack(sources.filter(({ offset }) => offset === undefined).map(one => one.position))
+    await this.scrollback.messages.pack(sources.filter(({ offset }) => offset === undefined).map(one => one.position))
     return found
   }
 
@@ -78,7 +78,7 @@ export class Texts {
       const batch = due.slice(at, at + MAX_READ_TOGETHER)
       const texts = await Promise.all(batch.map(({ row }) => this.#textOf(row)))
       for (const [i, { list, index }] of batch.entries()) {
-        const key = this.history.rows.textKey(list, index)
+        const key = this.scrollback.rows.textKey(list, index)
         const record = values.get(key) ?? (await this.read(list, index))
         record[index % TEXT_ROWS] = texts[i] ?? null
         values.set(key, record)
@@ -90,7 +90,7 @@ export class Texts {
   async #textOf(row: Row): Promise<Text> {
     const source = currentSource(row)
     if (source?.convoId !== undefined) return null
-    const item = source && (await this.history.contents.read(source))
+    const item = source && (await this.scrollback.contents.read(source))
     if (!item || item.erased) return ''
     const meaning = meaningOf(item, 4 * (MAX_LENGTH + 1))
     const text = meaning.text.length > MAX_LENGTH ? meaning.text : searchTextOf(meaning)

@@ -12,7 +12,7 @@ export type NoticeContext = Pick<TaskContext, 'api' | 'engine' | 'signer' | 'wai
 const BEFORE_ALL = '2000-01-01T00:00:00.000Z'
 
 /** Returns the ids of the conversation and its predecessors. */
-export const chainOf = ({ index, state }: MessagesView) => index?.history.chain().map(({ id }) => id) ?? [state.id]
+export const chainOf = ({ index, state }: MessagesView) => index?.scrollback.chain().map(({ id }) => id) ?? [state.id]
 
 export const NO_ACCESS = ['NotMember', 'ConvoNotFound', 'ConvoReplaced', 'NotAccepted']
 

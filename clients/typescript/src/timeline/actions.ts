@@ -17,7 +17,7 @@ import type { Attachment } from '../model/types.js'
 import { deleteIfAllowed } from '../receive/erasures.js'
 import { possibleIds } from '../state/renames.js'
 import type { Outgoing, Queued } from '../state/snapshot.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { otherIds } from '../messages/indexer.js'
 import type { Action } from './types.js'
 import type { Message, View } from './view.js'
@@ -28,12 +28,12 @@ const isClosed = () => new CatbirdError('InvalidRequest', 'the message is not an
 
 export const notFound = (id: string) => new CatbirdError('MessageNotFound', `this device has no message ${id}`)
 
-const entryOf = (owner: History, { convoId = owner.id, seq, at }: Source) => ({ convoId, seq, createdAt: at })
+const entryOf = (owner: Scrollback, { convoId = owner.id, seq, at }: Source) => ({ convoId, seq, createdAt: at })
 
-/** Returns the log entries of these versions of a message in `owner`, for a deletion that is sent in `history`. */
-async function entriesOf(history: History, owner: History, sources: Source[]) {
+/** Returns the log entries of these versions of a message in `owner`, for a deletion that is sent in `scrollback`. */
+async function entriesOf(scrollback: Scrollback, owner: Scrollback, sources: Source[]) {
   const sent = sources.filter(source => source.queued === undefined)
-  const here = sent.filter(source => owner.holderOf(source) === history && source.offset === undefined)
+  const here = sent.filter(source => owner.holderOf(source) === scrollback && source.offset === undefined)
   const erasesElsewhere: LogEntry[] = []
   for (const source of sent.filter(source => !here.includes(source))) {
     const entry = entryOf(owner, source)
@@ -43,23 +43,23 @@ async function entriesOf(history: History, owner: History, sources: Source[]) {
   return { erases: here.map(source => source.position), erasesElsewhere }
 }
 
-const idsIfSent = ({ did, id }: History, change: Outgoing) =>
+const idsIfSent = ({ did, id }: Scrollback, change: Outgoing) =>
   change.mayRepeatSince === undefined ? [] : possibleIds(change, did, id)
 
 export const versionsOf = ({ source, edits = [] }: MessageRow) => [source, ...edits]
 
 /** Returns the messages for an action, or none if it is already done. `now` must not be ahead of the server. */
 export async function plan(
-  history: History,
+  scrollback: Scrollback,
   view: View,
   message: Message,
   action: Action,
   now: number,
   // The order comes from the device's own clock, so that the server cannot influence it.
-  order = nextOrder(message.row, history.did, Date.now()),
+  order = nextOrder(message.row, scrollback.did, Date.now()),
 ): Promise<Composed[]> {
   const { owner, row, change } = message
-  const author = { did: history.did, convoId: history.id }
+  const author = { did: scrollback.did, convoId: scrollback.id }
   const isOwn = row.sender === author.did
   if (row.erased) {
     if (action.kind === 'delete' || action.kind === 'unreact') return []
@@ -75,13 +75,13 @@ export async function plan(
       other => other.sender === author.did && emojiKey(other.emoji ?? '') === emojiKey(emoji),
     )
   const deletion = async (replaces: string, sources: Source[], fields?: Pick<Content, 'inReplyTo' | 'extensions'>) =>
-    composeDeletion(author, { replaces, ...fields }, await entriesOf(history, owner, sources))
+    composeDeletion(author, { replaces, ...fields }, await entriesOf(scrollback, owner, sources))
   const reaction = (emoji: string) => {
     const part = textPart(emoji, Disposition.reaction)
     return compose(author, { inReplyTo: row.id, part, extensions: withOrder(order) }, { expiresIn })
   }
   const edit = { replaces: row.id, order, sent: change ? undefined : Date.parse(row.source.at) }
-  const isAdmin = [history, owner].every(({ state }) => state.current.info.admins.includes(author.did))
+  const isAdmin = [scrollback, owner].every(({ state }) => state.current.info.admins.includes(author.did))
 
   switch (action.kind) {
     case 'edit': {
@@ -99,7 +99,7 @@ export async function plan(
       // An edit gets a proof only if its message has one. A newcomer's device keeps an edit with a proof, because it
       // expects the message in a share.
       const isShareable =
-        owner === history && (change ? change.shareable : (await owner.contents.read(row.source))?.proof)
+        owner === scrollback && (change ? change.shareable : (await owner.contents.read(row.source))?.proof)
       return [isShareable ? composed : unshareable(composed)]
     }
     case 'delete': {
@@ -123,14 +123,14 @@ export async function plan(
       const hasAll =
         action.hasReadAll &&
         !message.pendingChange &&
-        (change ?? (await new Missed(history).hasAllReactions(owner, row)))
-      const complete = hasAll ? { asOf: history.snapshot.anchor?.createdAt } : undefined
+        (change ?? (await new Missed(scrollback).hasAllReactions(owner, row)))
+      const complete = hasAll ? { asOf: scrollback.snapshot.anchor?.createdAt } : undefined
       const composer = { ...folded.thread, self: author.did, text: (await view.contentOf(message)).text, complete }
       const take = async (step: Step): Promise<Composed[]> => {
         const { target } = action
         if (step.kind === 'react') return [reaction(step.emoji)]
-        if (step.kind !== 'close') return plan(history, view, message, { ...step, target }, now, order)
-        if (isOwn) return plan(history, view, message, { ...step, kind: 'edit', target }, now, order)
+        if (step.kind !== 'close') return plan(scrollback, view, message, { ...step, target }, now, order)
+        if (isOwn) return plan(scrollback, view, message, { ...step, kind: 'edit', target }, now, order)
         if (!isAdmin || composer.members.includes(row.sender))
           throw notAllowed('only the author can close a poll, or an admin once the author has left')
         return [unshareable(composeMessage(author, { ...step, expiresIn }, edit))]
@@ -143,10 +143,10 @@ export async function plan(
 const unshareable = ({ data, typed }: Composed): Composed => ({ data, typed: { ...typed, unshareable: true } })
 
 /** Returns the deletions of the account's reactions that it has since taken back or replaced on another device. */
-export async function withdrawOverruled(history: History, view: View, message: Message): Promise<Composed[]> {
+export async function withdrawOverruled(scrollback: Scrollback, view: View, message: Message): Promise<Composed[]> {
   const { owner, row } = message
   const { kind, state } = (await view.stateOf(message)) ?? {}
-  const own = row.reactions?.filter(({ sender }) => sender === history.did) ?? []
+  const own = row.reactions?.filter(({ sender }) => sender === scrollback.did) ?? []
   const deletions: Composed[] = []
   for (const { id, emoji = '', source } of own) {
     const rivals = kind?.rivalsOf?.(state, emoji) ?? [emoji]
@@ -157,8 +157,8 @@ export async function withdrawOverruled(history: History, view: View, message: M
       own.some(other => marks.includes(markOf(row.id, other.emoji)) && isLater(other.source.signed?.order))
     if (!isOverruled || source.queued !== undefined) continue
     const fields = { replaces: id, inReplyTo: row.id }
-    const author = { did: history.did, convoId: history.id }
-    deletions.push(composeDeletion(author, fields, await entriesOf(history, owner, [source])))
+    const author = { did: scrollback.did, convoId: scrollback.id }
+    deletions.push(composeDeletion(author, fields, await entriesOf(scrollback, owner, [source])))
   }
   return deletions
 }
@@ -182,16 +182,17 @@ export function isSameAction(change: Queued, action: Action): change is Extract<
   }
 }
 
-/** Composes an unsent message anew for `history`, which is its conversation or a successor, with `edit` applied. */
+/** Composes an unsent message anew for `scrollback`, which is its conversation or a successor, with `edit` applied. */
 export async function carryOver(
-  history: History,
+  scrollback: Scrollback,
   view: View,
   message: Message,
   edit?: Pick<Draft, 'text' | 'custom' | 'mentions'>,
 ): Promise<Composed> {
   const content = await view.contentOf(message)
   const files: Attachment[] = []
-  for (const file of content.files) files.push(message.owner === history ? file : await restageFile(history, file))
+  for (const file of content.files)
+    files.push(message.owner === scrollback ? file : await restageFile(scrollback, file))
   const { row, change } = message
   const draft = {
     ...pickContent(content),
@@ -201,11 +202,11 @@ export async function carryOver(
     replyTo: row.replyTo,
     expiresIn: change?.typed?.expiresIn,
   }
-  return composeMessage({ did: history.did, convoId: history.id }, draft)
+  return composeMessage({ did: scrollback.did, convoId: scrollback.id }, draft)
 }
 
 /** An upload belongs to one conversation, so the successor needs its own. */
-async function restageFile({ id, files }: History, file: Attachment): Promise<Attachment> {
+async function restageFile({ id, files }: Scrollback, file: Attachment): Promise<Attachment> {
   const original = uploadOf(file)
   if (!original || !(await files.readPiece(original, 0)))
     throw new CatbirdError('ConvoReplaced', 'the files belong to the replaced conversation: post them again')

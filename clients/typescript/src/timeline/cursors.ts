@@ -5,7 +5,7 @@ import { idOf, meaningOf } from '../content/meaning.js'
 import type { Item } from '../state/snapshot.js'
 import { shownInfo } from '../state/standing.js'
 import type { Records } from '../store/store.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import type { Passages } from './passages.js'
 import type { Handled, Next, NextPassage, Passage } from './types.js'
 import { View, type Message } from './view.js'
@@ -27,23 +27,23 @@ interface Cursor {
 }
 
 /** Runs `work` while the conversation's index is up to date and locked, which also keeps it from being forgotten. */
-type Show = <T>(history: History, work: () => Promise<T>) => Promise<T>
+type Show = <T>(scrollback: Scrollback, work: () => Promise<T>) => Promise<T>
 
-const isAccepted = ({ state, did }: History) => shownInfo(state.stored, did).accepted
+const isAccepted = ({ state, did }: Scrollback) => shownInfo(state.stored, did).accepted
 
 export class Cursors {
-  readonly #cursors = new WeakMap<History, Cursor>()
-  readonly #countAtOpen = new WeakMap<History, number>()
-  readonly #progress = new WeakMap<History, { seq: number; at: number }>()
+  readonly #cursors = new WeakMap<Scrollback, Cursor>()
+  readonly #countAtOpen = new WeakMap<Scrollback, number>()
+  readonly #progress = new WeakMap<Scrollback, { seq: number; at: number }>()
   /** The predecessors whose next update a successor waits for. */
-  readonly #watched = new WeakSet<History>()
+  readonly #watched = new WeakSet<Scrollback>()
   #started?: Promise<void>
   #turn = 0
 
   constructor(
     private readonly records: Records,
     private readonly lifetime: Lifetime,
-    private readonly histories: ReadonlyMap<string, History>,
+    private readonly scrollbacks: ReadonlyMap<string, Scrollback>,
     private readonly show: Show,
     private readonly exclusive: (work: () => Promise<void>) => Promise<void>,
     private readonly passages: Passages,
@@ -51,8 +51,8 @@ export class Cursors {
 
   /** Call it after loading the store, and before receiving anything. */
   noteOpen(): void {
-    for (const history of this.histories.values())
-      this.#countAtOpen.set(history, history.state.stored.info.messageCount)
+    for (const scrollback of this.scrollbacks.values())
+      this.#countAtOpen.set(scrollback, scrollback.state.stored.info.messageCount)
   }
 
   /**
@@ -63,8 +63,8 @@ export class Cursors {
   async next(all: boolean, busy: string[] = [], members = false): Promise<Next | NextPassage | undefined> {
     await (this.#started ??= this.exclusive(() => this.#start()))
     if (members) await this.passages.load()
-    for (let history; (history = await this.#choose(busy, members));) {
-      const chosen = history
+    for (let scrollback; (scrollback = await this.#choose(busy, members));) {
+      const chosen = scrollback
       const found = await this.#unlessForgotten(chosen, () => this.#find(chosen, all, members))
       if (found) return found
     }
@@ -76,17 +76,17 @@ export class Cursors {
    * or a departure come first the joins and departures of other accounts, and then the messages.
    */
   async after({ convoId, index, id }: Handled, all: boolean): Promise<Next | NextPassage | undefined> {
-    const first = this.histories.get(convoId)
+    const first = this.scrollbacks.get(convoId)
     if (first && index === undefined) {
       const waiting = this.passages.waitingIn(first)
       const later = waiting.slice(waiting.findIndex(passage => passage.id === id) + 1)
       const found = later.find(passage => passage === waiting.find(({ did }) => did === passage.did))
       if (found) return placed(first, found)
     }
-    for (const history of first ? [first, ...first.successors()].filter(isAccepted) : []) {
-      const start = history === first && index !== undefined ? index + 1 : (await this.#cursorOf(history)).next
-      for (let at = start; at < history.state.stored.info.messageCount; at++) {
-        const found = await this.#unlessForgotten(history, () => messageAt(history, at, all))
+    for (const scrollback of first ? [first, ...first.successors()].filter(isAccepted) : []) {
+      const start = scrollback === first && index !== undefined ? index + 1 : (await this.#cursorOf(scrollback)).next
+      for (let at = start; at < scrollback.state.stored.info.messageCount; at++) {
+        const found = await this.#unlessForgotten(scrollback, () => messageAt(scrollback, at, all))
         if (found) return found
       }
     }
@@ -96,20 +96,20 @@ export class Cursors {
   handled({ convoId, index, id }: Handled): Promise<void> {
     if (index === undefined) return this.passages.handled(convoId, id)
     return this.exclusive(async () => {
-      const history = this.histories.get(convoId)
+      const scrollback = this.scrollbacks.get(convoId)
       // The conversation may have been forgotten, and may have started again.
-      if (!history || index >= history.state.stored.info.messageCount) return
-      if (idOf(await history.messages.read(index), convoId) !== id) return
-      const cursor = await this.#cursorOf(history)
+      if (!scrollback || index >= scrollback.state.stored.info.messageCount) return
+      if (idOf(await scrollback.messages.read(index), convoId) !== id) return
+      const cursor = await this.#cursorOf(scrollback)
       cursor.next = Math.max(cursor.next, index + 1)
       cursor.turn = ++this.#turn
-      await this.#save(history, cursor)
+      await this.#save(scrollback, cursor)
     })
   }
 
-  #unlessForgotten<T>(history: History, find: () => Promise<T | undefined>): Promise<T | undefined> {
-    return this.show(history, find).catch((error: unknown) => {
-      if (this.histories.get(history.id) === history) throw error
+  #unlessForgotten<T>(scrollback: Scrollback, find: () => Promise<T | undefined>): Promise<T | undefined> {
+    return this.show(scrollback, find).catch((error: unknown) => {
+      if (this.scrollbacks.get(scrollback.id) === scrollback) throw error
       return undefined
     })
   }
@@ -117,20 +117,20 @@ export class Cursors {
   /** On first use, moves the cursors past the stored messages, so that a program does not get its whole history. */
   async #start(): Promise<void> {
     if (await this.records.get(STARTED)) return
-    for (const history of [...this.histories.values()]) {
-      const count = this.#countAtOpen.get(history)
-      if (count && !(await this.records.get(cursorKey(history.id))))
-        await this.records.set(cursorKey(history.id), count)
+    for (const scrollback of [...this.scrollbacks.values()]) {
+      const count = this.#countAtOpen.get(scrollback)
+      if (count && !(await this.records.get(cursorKey(scrollback.id))))
+        await this.records.set(cursorKey(scrollback.id), count)
     }
     await this.records.set(STARTED, true)
   }
 
-  async #choose(busy: string[], members: boolean): Promise<History | undefined> {
+  async #choose(busy: string[], members: boolean): Promise<Scrollback | undefined> {
     const due = await this.#waiting(members)
-    const taken = busy.flatMap(id => this.histories.get(id) ?? [])
-    const skipped = new Set(taken.flatMap(history => [...history.chain(), ...history.successors()]))
-    for (const history of due.filter(history => !skipped.has(history))) {
-      const oldest = history.chain().findLast(earlier => due.includes(earlier) || this.#patienceWith(earlier) > 0)
+    const taken = busy.flatMap(id => this.scrollbacks.get(id) ?? [])
+    const skipped = new Set(taken.flatMap(scrollback => [...scrollback.chain(), ...scrollback.successors()]))
+    for (const scrollback of due.filter(scrollback => !skipped.has(scrollback))) {
+      const oldest = scrollback.chain().findLast(earlier => due.includes(earlier) || this.#patienceWith(earlier) > 0)
       if (oldest && due.includes(oldest)) return oldest
       if (oldest) this.#watch(oldest)
     }
@@ -141,18 +141,18 @@ export class Cursors {
    * Returns how long to wait for more messages of a predecessor. If it was an invitation, its log is read only after
    * the successor is accepted.
    */
-  #patienceWith(history: History): number {
-    const { info, locked, seq } = history.state.stored
+  #patienceWith(scrollback: Scrollback): number {
+    const { info, locked, seq } = scrollback.state.stored
     const isRead = info.status === 'replaced' && !locked
-    if (info.status === 'removed' || (isRead && this.#cursors.get(history)?.next === info.messageCount)) return 0
-    const known = this.#progress.get(history)
+    if (info.status === 'removed' || (isRead && this.#cursors.get(scrollback)?.next === info.messageCount)) return 0
+    const known = this.#progress.get(scrollback)
     const progress = known?.seq === seq ? known : { seq, at: performance.now() }
-    this.#progress.set(history, progress)
+    this.#progress.set(scrollback, progress)
     return Math.max(0, progress.at + PATIENCE_MS - performance.now())
   }
 
   /** Makes the reader ask again when the predecessor has changed, or the wait for it is over. */
-  #watch(predecessor: History): void {
+  #watch(predecessor: Scrollback): void {
     if (this.#watched.has(predecessor)) return
     this.#watched.add(predecessor)
     const successors = predecessor.successors()
@@ -164,69 +164,76 @@ export class Cursors {
   }
 
   /** Returns the conversations that have new messages, in the order of their turns. */
-  async #waiting(members: boolean): Promise<History[]> {
-    const waiting = new Map<History, number>()
-    for (const history of this.histories.values()) {
-      const { next, turn } = this.#cursors.get(history) ?? (await this.#cursorOf(history))
-      const isDue = next < history.state.stored.info.messageCount || (members && this.passages.isDue(history))
-      if (isDue && isAccepted(history)) waiting.set(history, turn)
+  async #waiting(members: boolean): Promise<Scrollback[]> {
+    const waiting = new Map<Scrollback, number>()
+    for (const scrollback of this.scrollbacks.values()) {
+      const { next, turn } = this.#cursors.get(scrollback) ?? (await this.#cursorOf(scrollback))
+      const isDue = next < scrollback.state.stored.info.messageCount || (members && this.passages.isDue(scrollback))
+      if (isDue && isAccepted(scrollback)) waiting.set(scrollback, turn)
     }
-    return [...waiting].sort((a, b) => a[1] - b[1]).map(([history]) => history)
+    return [...waiting].sort((a, b) => a[1] - b[1]).map(([scrollback]) => scrollback)
   }
 
-  async #find(history: History, all: boolean, members: boolean): Promise<Next | NextPassage | undefined> {
-    const cursor = await this.#cursorOf(history)
-    const end = Math.min(history.rows.progress.position, cursor.next + MAX_SKIPPED)
+  async #find(scrollback: Scrollback, all: boolean, members: boolean): Promise<Next | NextPassage | undefined> {
+    const cursor = await this.#cursorOf(scrollback)
+    const end = Math.min(scrollback.rows.progress.position, cursor.next + MAX_SKIPPED)
     for (; cursor.next < end; cursor.next++) {
-      const found = await messageAt(history, cursor.next, all)
-      if (found) return (members ? await this.#passageBefore(history, cursor, found.item) : undefined) ?? found
+      const found = await messageAt(scrollback, cursor.next, all)
+      if (found) return (members ? await this.#passageBefore(scrollback, cursor, found.item) : undefined) ?? found
     }
     cursor.turn = ++this.#turn
-    if (cursor.next - cursor.saved >= MAX_SKIPPED) await this.#save(history, cursor)
-    return members && cursor.next >= history.rows.progress.position ? this.#passageBefore(history, cursor) : undefined
+    if (cursor.next - cursor.saved >= MAX_SKIPPED) await this.#save(scrollback, cursor)
+    return members && cursor.next >= scrollback.rows.progress.position
+      ? this.#passageBefore(scrollback, cursor)
+      : undefined
   }
 
-  async #passageBefore(history: History, cursor: Cursor, item?: Item): Promise<NextPassage | undefined> {
-    const passage = await this.passages.before(history, item)
+  async #passageBefore(scrollback: Scrollback, cursor: Cursor, item?: Item): Promise<NextPassage | undefined> {
+    const passage = await this.passages.before(scrollback, item)
     if (passage) cursor.turn = ++this.#turn
-    return passage && placed(history, passage)
+    return passage && placed(scrollback, passage)
   }
 
-  async #cursorOf(history: History): Promise<Cursor> {
-    const saved = this.#cursors.has(history) ? 0 : ((await this.records.get<number>(cursorKey(history.id))) ?? 0)
-    const cursor = this.#cursors.get(history) ?? { next: saved, saved, turn: 0 }
-    this.#cursors.set(history, cursor)
+  async #cursorOf(scrollback: Scrollback): Promise<Cursor> {
+    const saved = this.#cursors.has(scrollback) ? 0 : ((await this.records.get<number>(cursorKey(scrollback.id))) ?? 0)
+    const cursor = this.#cursors.get(scrollback) ?? { next: saved, saved, turn: 0 }
+    this.#cursors.set(scrollback, cursor)
     return cursor
   }
 
-  #save(history: History, cursor: Cursor): Promise<void> {
+  #save(scrollback: Scrollback, cursor: Cursor): Promise<void> {
     cursor.saved = cursor.next
-    return this.records.set(cursorKey(history.id), cursor.next)
+    return this.records.set(cursorKey(scrollback.id), cursor.next)
   }
 }
 
 /** Returns undefined if the stream leaves this message out. */
-async function messageAt(history: History, index: number, all: boolean): Promise<Next | undefined> {
-  const [item] = await history.messages.page(index, 1)
+async function messageAt(scrollback: Scrollback, index: number, all: boolean): Promise<Next | undefined> {
+  const [item] = await scrollback.messages.page(index, 1)
   if (!item) return undefined
-  if (all) return { item, index, ...placeOf(history) }
-  const news = await asNews(history, item, index)
-  const edit = news?.row.edits?.length ? await new View(history).contentOf(news) : undefined
-  return news && { item, index, ...(edit && { edit }), ...placeOf(history) }
+  if (all) return { item, index, ...placeOf(scrollback) }
+  const news = await asNews(scrollback, item, index)
+  const edit = news?.row.edits?.length ? await new View(scrollback).contentOf(news) : undefined
+  return news && { item, index, ...(edit && { edit }), ...placeOf(scrollback) }
 }
 
-function placeOf(history: History): Pick<Next, 'convoId' | 'continuesIn'> {
-  const latest = history.successors().findLast(isAccepted) ?? history
-  return { convoId: history.id, continuesIn: latest.id }
+function placeOf(scrollback: Scrollback): Pick<Next, 'convoId' | 'continuesIn'> {
+  const latest = scrollback.successors().findLast(isAccepted) ?? scrollback
+  return { convoId: scrollback.id, continuesIn: latest.id }
 }
 
-const placed = (history: History, { id, kind, did }: Passage): NextPassage => ({ id, kind, did, ...placeOf(history) })
+const placed = (scrollback: Scrollback, { id, kind, did }: Passage): NextPassage => ({
+  id,
+  kind,
+  did,
+  ...placeOf(scrollback),
+})
 
 /** Returns the message if another account has written it, the timeline shows it, and it is no duplicate of another. */
-async function asNews(history: History, item: Item, index: number): Promise<Message | undefined> {
-  if (item.erased || item.sender === history.did || meaningOf(item, 0).kind !== 'message') return undefined
-  const found = await new View(history).find(idOf(item, history.id))
-  if (found?.owner !== history) return undefined
+async function asNews(scrollback: Scrollback, item: Item, index: number): Promise<Message | undefined> {
+  if (item.erased || item.sender === scrollback.did || meaningOf(item, 0).kind !== 'message') return undefined
+  const found = await new View(scrollback).find(idOf(item, scrollback.id))
+  if (found?.owner !== scrollback) return undefined
   const { erased, source } = found.row
   return !erased && source.position === index && source.offset === undefined ? found : undefined
 }

@@ -6,7 +6,7 @@ import { bytesOf } from '../base/json.js'
 import { minus } from '../protection/extension.js'
 import { accountsIn } from '../state/turnover.js'
 import type { Follower } from '../messages/follower.js'
-import { BATCH, type History } from '../messages/history.js'
+import { BATCH, type Scrollback } from '../messages/scrollback.js'
 import { MAIN, type Found, type MemberRow } from '../messages/rows.js'
 
 const MAX_COMMITS = 2000
@@ -31,10 +31,10 @@ export function disprovedAmong<R extends { row: MemberRow }>(rows: R[], addition
 }
 
 /** Checks an index of release 0.4 once. It does nothing until the index has all the members of the group. */
-export async function hideDisproved(api: Api, follower: Follower, history: History): Promise<void> {
-  const { rows, did: self } = history
+export async function hideDisproved(api: Api, follower: Follower, scrollback: Scrollback): Promise<void> {
+  const { rows, did: self } = scrollback
   const { generation, progress } = rows
-  const { group, departed = [] } = history.snapshot
+  const { group, departed = [] } = scrollback.snapshot
   if (!group || minus(accountsIn(group, self), [...departed, ...(progress.members ?? [])]).length > 0) return
 
   const changes: Found<MemberRow>[] = []
@@ -44,22 +44,23 @@ export async function hideDisproved(api: Api, follower: Follower, history: Histo
       if (row.kind === 'joined' || row.kind === 'left') changes.push({ list: MAIN, index, row })
     }
   }
-  for (let start = 0; start < rows.count(MAIN); start += BATCH) await follower.read(history, () => readSome(start), 1)
+  for (let start = 0; start < rows.count(MAIN); start += BATCH)
+    await follower.read(scrollback, () => readSome(start), 1)
   const suspects = new Set(disprovedAmong(changes, new Map()).map(({ row }) => row.did))
-  const additions = suspects.size > 0 ? await fetchAdditions(api, history, [...suspects]) : undefined
+  const additions = suspects.size > 0 ? await fetchAdditions(api, scrollback, [...suspects]) : undefined
 
   const hide = () => {
     if (additions && rows.generation === generation)
       for (const found of disprovedAmong(changes, additions))
         rows.put({ ...found, row: { ...found.row, closed: true } })
     progress.membersChecked = true
-    history.touch()
+    scrollback.touch()
   }
-  await follower.read(history, hide, 1)
+  await follower.read(scrollback, hide, 1)
 }
 
 /** Returns when the accounts were added after this one, or undefined if the server lacks a commit of that time. */
-async function fetchAdditions(api: Api, { id: convoId, did: self, state }: History, dids: string[]) {
+async function fetchAdditions(api: Api, { id: convoId, did: self, state }: Scrollback, dids: string[]) {
   const additions = new Map(dids.map((did): [string, number[]] => [did, []]))
   const end = state.current.group?.epoch ?? Infinity
   let last = 0

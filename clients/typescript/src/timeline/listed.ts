@@ -3,7 +3,7 @@ import type { Context } from '../account/context.js'
 import type { ConvoView } from '../api/api.js'
 import { within } from '../base/async.js'
 import { both } from '../protection/extension.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 
 const PATIENCE_MS = 3000
 
@@ -14,14 +14,14 @@ export function joinedAtIn({ members, createdAt }: ConvoView, self: string): num
 }
 
 /** Returns the server's list of the members, or when offline, the last list that the device has stored, if any. */
-export async function listedMembers({ api }: Context, { id, state }: History) {
+export async function listedMembers({ api }: Context, { id, state }: Scrollback) {
   const asked = api.call('getMembers', { convoId: id }, 1).catch(() => undefined)
   return ((await within(PATIENCE_MS, asked, () => undefined)) ?? state.current.knownMembers)?.members
 }
 
 /** Returns the members who have yet to accept. No event announces that, so offline the result may be out of date. */
-export async function inviteesOf(context: Context, history: History): Promise<string[]> {
-  const members = (await listedMembers(context, history)) ?? []
+export async function inviteesOf(context: Context, scrollback: Scrollback): Promise<string[]> {
+  const members = (await listedMembers(context, scrollback)) ?? []
   const invitees = members.flatMap(({ did, accepted }) => (accepted ? [] : [did]))
-  return both(invitees, history.state.current.info.members)
+  return both(invitees, scrollback.state.current.info.members)
 }

@@ -1,6 +1,6 @@
 import type { Context } from '../account/context.js'
 import { Deferred } from '../base/async.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 
 /** A mark waits until no message has arrived for this long, but at most MAX_DELAY_MS. */
 const QUIET_MS = 500
@@ -27,7 +27,7 @@ export class Marks {
 
   constructor(
     private readonly context: Context,
-    private readonly history: History,
+    private readonly scrollback: Scrollback,
     private readonly sendReceipt: (ids: string[]) => void,
   ) {}
 
@@ -37,7 +37,7 @@ export class Marks {
     const isKnown = this.#acknowledged?.interruptions === api.interruptions && seq <= this.#acknowledged.seq
     if (isKnown && ids.length === 0) return
     // A caller that awaits the mark of each message in turn must not fall further behind.
-    const waits = this.#next !== undefined || seq >= this.history.state.stored.seq
+    const waits = this.#next !== undefined || seq >= this.scrollback.state.stored.seq
     const batch = (this.#next ??= { seq, ids: [], waits, since: performance.now(), sent: new Deferred() })
     Object.assign(batch, { seq: Math.max(batch.seq, seq), waits })
     batch.ids.push(...ids)
@@ -60,7 +60,7 @@ export class Marks {
     const batch = this.#next
     clearTimeout(this.#timer)
     if (!batch || this.#sending || this.context.lifetime.reason) return
-    const dueAt = Math.min(this.history.arrivedAt + QUIET_MS, batch.since + MAX_DELAY_MS)
+    const dueAt = Math.min(this.scrollback.arrivedAt + QUIET_MS, batch.since + MAX_DELAY_MS)
     if (batch.waits && performance.now() < dueAt) {
       this.#timer = setTimeout(() => {
         this.#schedule()
@@ -79,17 +79,17 @@ export class Marks {
   }
 
   async #send({ seq, waits }: Batch): Promise<void> {
-    const { context, history } = this
+    const { context, scrollback } = this
     const { interruptions } = context.api
-    const reached = Math.min(seq, history.state.stored.seq) // The server stops at the end of its log.
-    const input = { convoId: history.id, seq }
+    const reached = Math.min(seq, scrollback.state.stored.seq) // The server stops at the end of its log.
+    const input = { convoId: scrollback.id, seq }
     // A busy server lets a mark wait longer if it comes over the subscription.
     const isStored = waits && (await context.api.calls.updateRead(input))
-    if (!isStored) await context.api.background(history.id).call('updateRead', input)
+    if (!isStored) await context.api.background(scrollback.id).call('updateRead', input)
     this.#acknowledged = { seq: reached, interruptions }
-    const { reading } = history.rows.progress
+    const { reading } = scrollback.rows.progress
     if (!reading.unsent || reading.seq > seq) return
     reading.unsent = undefined
-    history.touch(false)
+    scrollback.touch(false)
   }
 }

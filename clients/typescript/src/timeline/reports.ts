@@ -6,7 +6,7 @@ import { emojiKey } from '../content/emoji.js'
 import { marksOf } from '../messages/duplicates.js'
 import type { Mark } from '../state/snapshot.js'
 import { notFound } from './actions.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { locate } from '../messages/indexer.js'
 import type { Reacted } from './types.js'
 import { View } from './view.js'
@@ -47,10 +47,15 @@ export function checkShownText(text: unknown = ''): string {
 }
 
 /** Returns the versions of a message that the device has. If it has erased them all, `shownText` takes their place. */
-export async function evidenceOf(context: Context, history: History, id: string, shownText: string): Promise<Evidence> {
-  const found = await locate(history, id)
+export async function evidenceOf(
+  context: Context,
+  scrollback: Scrollback,
+  id: string,
+  shownText: string,
+): Promise<Evidence> {
+  const found = await locate(scrollback, id)
   if (found?.row.kind !== 'message' && found?.row.kind !== 'reference') {
-    if (await new View(history).find(id)) throw new CatbirdError('InvalidReport', 'the message has not been sent')
+    if (await new View(scrollback).find(id)) throw new CatbirdError('InvalidReport', 'the message has not been sent')
     throw notFound(id)
   }
   const { owner, row } = found
@@ -66,22 +71,22 @@ export async function evidenceOf(context: Context, history: History, id: string,
     const marks = [{ seq: row.source.seq, createdAt: row.source.at }]
     versions.push({ convoId: owner.id, marks, content: toUtf8(shownText), untyped: true })
   }
-  return { convoId: history.id, sender: row.sender, versions }
+  return { convoId: scrollback.id, sender: row.sender, versions }
 }
 
 /** A reaction that was taken back is reported without proof. */
 export async function evidenceOfReaction(
   context: Context,
-  history: History,
+  scrollback: Scrollback,
   id: string,
   { sender, emoji }: Reacted,
 ): Promise<Evidence> {
-  const row = (await locate(history, id))?.row
+  const row = (await locate(scrollback, id))?.row
   if (row?.kind !== 'message') throw notFound(id)
   const found = row.reactions?.find(other => other.sender === sender && emojiKey(other.emoji ?? '') === emojiKey(emoji))
-  if (found) return evidenceOf(context, history, found.id, emoji)
-  const version = { convoId: history.id, marks: [], content: toUtf8(emoji), untyped: true }
-  return { convoId: history.id, sender, versions: [version] }
+  if (found) return evidenceOf(context, scrollback, found.id, emoji)
+  const version = { convoId: scrollback.id, marks: [], content: toUtf8(emoji), untyped: true }
+  return { convoId: scrollback.id, sender, versions: [version] }
 }
 
 /** Versions that are too large for one report become several reports. */

@@ -1,7 +1,7 @@
 // The device's side of a search. The stored texts say which messages may match, and only those are read.
 import { hasTerms, includesTerms } from '../content/match.js'
 import { MAX_READ_TOGETHER } from '../store/store.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { isShown, TEXT_ROWS } from '../messages/rows.js'
 import type { Text } from '../messages/texts.js'
 import type { Scan, ScanStart, ScanStep } from './types.js'
@@ -13,15 +13,15 @@ const STEP_HITS = 32
 const STEP_MS = 50
 
 /** Returns the conversations whose timelines together have all messages. */
-export function scanStarts(histories: Iterable<History>): ScanStart[] {
-  const newest = ({ backlog, rows: { progress }, state }: History) => {
+export function scanStarts(scrollbacks: Iterable<Scrollback>): ScanStart[] {
+  const newest = ({ backlog, rows: { progress }, state }: Scrollback) => {
     const { outbox, failed } = state.current
     const isKnown = backlog + outbox.length + failed.length === 0 && progress.imports.next >= progress.imports.end
     return isKnown ? progress.activeAt : Infinity
   }
-  return [...histories]
-    .filter(history => history.successors().length === 0)
-    .map(history => ({ convoId: history.id, time: Math.max(...history.chain().map(newest)) }))
+  return [...scrollbacks]
+    .filter(scrollback => scrollback.successors().length === 0)
+    .map(scrollback => ({ convoId: scrollback.id, time: Math.max(...scrollback.chain().map(newest)) }))
 }
 
 /** Skips the rows whose text lacks a term. After the deadline, it skips none, so that the step can end at a row. */
@@ -46,9 +46,9 @@ async function candidates(view: View, { terms, mentions }: Scan, deadline: numbe
   }
 }
 
-export async function scanStep(history: History, scan: Scan): Promise<ScanStep> {
+export async function scanStep(scrollback: Scrollback, scan: Scan): Promise<ScanStep> {
   const { terms, mentions, before } = scan
-  const view = new View(history)
+  const view = new View(scrollback)
   const deadline = performance.now() + STEP_MS
   const hits: ScanStep['hits'] = []
   const batch: Message[] = []

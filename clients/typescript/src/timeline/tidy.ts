@@ -1,6 +1,6 @@
 // Sends what follows from earlier decisions, from whichever device notices it. No caller waits for these changes.
 import { randomId } from '../base/bytes.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { pinsIn } from '../messages/pins.js'
 import type { Change } from '../model/changes.js'
 import { hidesSetting } from '../protection/profile.js'
@@ -9,10 +9,10 @@ import { withdrawOverruled } from './actions.js'
 import { View } from './view.js'
 
 /** What each conversation had when its profile was last checked. */
-const checked = new WeakMap<History, string>()
+const checked = new WeakMap<Scrollback, string>()
 
 /** Returns a text that changes whenever the profile may need tidying. Only admins tidy it, so that few devices try. */
-function profileState({ state: { current }, rows, did }: History): string | undefined {
+function profileState({ state: { current }, rows, did }: Scrollback): string | undefined {
   const { accepted, admins, direct, pins, profileMissing, unconfirmed } = shownInfo(current, did)
   const { profile } = current
   const mayChange = accepted && (direct || admins.includes(did)) && !profileMissing && !unconfirmed
@@ -20,31 +20,31 @@ function profileState({ state: { current }, rows, did }: History): string | unde
   return JSON.stringify([profile.hash, rows.progress.erasures])
 }
 
-export function mayBeUntidy(history: History): boolean {
-  if (history.state.current.info.status !== 'active') return false
-  const state = profileState(history)
-  return history.rows.progress.contested !== undefined || (state !== undefined && state !== checked.get(history))
+export function mayBeUntidy(scrollback: Scrollback): boolean {
+  if (scrollback.state.current.info.status !== 'active') return false
+  const state = profileState(scrollback)
+  return scrollback.rows.progress.contested !== undefined || (state !== undefined && state !== checked.get(scrollback))
 }
 
 /**
  * Queues the deletions of the account's reactions that a later choice on another device has overruled. Also queues a
  * change of the profile if that has a pin whose message is gone, or if its hash does not show the group's setting.
  */
-export async function tidy(history: History, queue: (change: Change) => Promise<unknown>): Promise<void> {
-  const { progress } = history.rows
-  const view = new View(history)
+export async function tidy(scrollback: Scrollback, queue: (change: Change) => Promise<unknown>): Promise<void> {
+  const { progress } = scrollback.rows
+  const view = new View(scrollback)
   for (const id of progress.contested ?? []) {
     const message = await view.find(id)
-    for (const deletion of message ? await withdrawOverruled(history, view, message) : [])
+    for (const deletion of message ? await withdrawOverruled(scrollback, view, message) : [])
       await queue({ kind: 'send', id: randomId(), ...deletion })
   }
-  if (progress.contested) history.noteProgress()
+  if (progress.contested) scrollback.noteProgress()
   progress.contested = undefined
 
-  const [state, { profile, outbox }] = [profileState(history), history.state.current]
-  if (!profile || state === undefined || state === checked.get(history)) return
-  checked.set(history, state)
-  const isUntidy = hidesSetting(profile) || (await pinsIn(history)).some(pin => pin.isGone)
+  const [state, { profile, outbox }] = [profileState(scrollback), scrollback.state.current]
+  if (!profile || state === undefined || state === checked.get(scrollback)) return
+  checked.set(scrollback, state)
+  const isUntidy = hidesSetting(profile) || (await pinsIn(scrollback)).some(pin => pin.isGone)
   if (isUntidy && !outbox.some(change => change.kind === 'configure' && change.profile?.tidies))
     await queue({ kind: 'configure', id: randomId(), profile: { tidies: true } })
 }

@@ -19,7 +19,7 @@ import { Cursors } from './cursors.js'
 import { hideDisproved } from './disproved.js'
 import type { Bound } from '../messages/blocks.js'
 import { Follower } from '../messages/follower.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { MAX_RECEIPT } from '../messages/indexer.js'
 import { findOriginal, newcomersSince } from '../catchup/newcomers.js'
 import { summarizeOffer } from '../catchup/resend.js'
@@ -47,10 +47,10 @@ export class Timelines {
   readonly follower: Follower
   readonly cursors: Cursors
   readonly passages: Passages
-  readonly #marks = new WeakMap<History, Marks>()
+  readonly #marks = new WeakMap<Scrollback, Marks>()
   /** The conversations that the app has shown. */
-  readonly #opened = new WeakSet<History>()
-  readonly #checking = new Set<History>()
+  readonly #opened = new WeakSet<Scrollback>()
+  readonly #checking = new Set<Scrollback>()
   /** The order of the last timer that the app has set, which may not be in an outbox yet. */
   #lastOrder = 0
 
@@ -60,12 +60,12 @@ export class Timelines {
     private readonly readReceipts: boolean,
   ) {
     this.follower = new Follower(context, outboxOf, lastMessageOf, summarizeOffer)
-    this.passages = new Passages(context, this.follower.histories, work => this.follower.exclusive(work))
+    this.passages = new Passages(context, this.follower.scrollbacks, work => this.follower.exclusive(work))
     this.cursors = new Cursors(
       context.records,
       context.lifetime,
-      this.follower.histories,
-      (history, work) => this.#show(history, work),
+      this.follower.scrollbacks,
+      (scrollback, work) => this.#show(scrollback, work),
       work => this.follower.exclusive(work),
       this.passages,
     )
@@ -76,8 +76,8 @@ export class Timelines {
     const bind =
       (query: Question) =>
       (convoId: string, ...args: never[]) => {
-        const history = this.#history(convoId)
-        return this.#show(history, () => query(history, ...args))
+        const scrollback = this.#scrollback(convoId)
+        return this.#show(scrollback, () => query(scrollback, ...args))
       }
     return Object.fromEntries(Object.entries(QUERIES).map(([name, query]) => [name, bind(query)])) as Queries
   }
@@ -87,7 +87,7 @@ export class Timelines {
    * `supersedes`, it takes the place of that message, unless a queued change already does.
    */
   async post(convoId: string, changeId: string, message: Composed, named: boolean, supersedes?: string) {
-    const { state } = this.#history(convoId)
+    const { state } = this.#scrollback(convoId)
     const messageId = contentId(message.data, this.context.signer.did, roomUri(convoId))
     const id = state.current.outbox.find(other => supersedes && other.supersedes === supersedes)?.id ?? changeId
     const anew = supersedes !== undefined && { supersedes, messageId, next: [{ kind: 'supersede' as const }] }
@@ -98,7 +98,7 @@ export class Timelines {
 
   /** Waits for the message with this change id, and returns its id. Returns undefined if there is none. */
   async earlierPost(convoId: string, id: string): Promise<string | undefined> {
-    const { state } = this.#history(convoId)
+    const { state } = this.#scrollback(convoId)
     const queued = state.current.outbox.find(change => change.id === id)
     if (queued?.kind === 'send') await this.outboxOf(convoId).add(queued)
     const finished = state.current.finished.find(change => change.id === id)
@@ -107,11 +107,12 @@ export class Timelines {
   }
 
   async act(convoId: string, changeId: string, action: Action): Promise<void> {
-    const history = this.#history(convoId)
-    const queued = this.#show(history, () => this.#queue(history, changeId, action))
+    const scrollback = this.#scrollback(convoId)
+    const queued = this.#show(scrollback, () => this.#queue(scrollback, changeId, action))
     const { message, tickets, isDeletion } = await this.context.lifetime.saving(queued)
     await Promise.all(tickets.map(ticket => ticket.outcome))
-    const deleted = isDeletion && (await this.follower.read(history, () => new View(history).find(message.row.id)))
+    const deleted =
+      isDeletion && (await this.follower.read(scrollback, () => new View(scrollback).find(message.row.id)))
     if (!deleted) return
     // A message that still has a change has failed to send, so it only needs to be discarded.
     if (deleted.change) await this.outboxOf(deleted.owner.id).discard(deleted.change)
@@ -120,7 +121,7 @@ export class Timelines {
 
   setTimer(convoId: string, id: string, seconds: number): Promise<void> {
     const { api, signer } = this.context
-    const { current } = this.#history(convoId).state
+    const { current } = this.#scrollback(convoId).state
     const now = Math.min(api.session.clock.estimate(), api.session.clock.earliest() + MAX_LEAD_MS / 2)
     this.#lastOrder = Math.max(now, this.#lastOrder + 1)
     const known = [nextSetting(current), current.timers?.at(-1)].map(setting => (setting?.order ?? 0) + 1)
@@ -130,22 +131,25 @@ export class Timelines {
   }
 
   async newcomers(convoId: string, id: string): Promise<string[]> {
-    const history = this.#history(convoId)
-    const message = await this.follower.read(history, () => new View(history).find(id))
+    const scrollback = this.#scrollback(convoId)
+    const message = await this.follower.read(scrollback, () => new View(scrollback).find(id))
     if (!message) throw notFound(id)
-    const original = await this.follower.read(history, () => findOriginal(history, message.row.id))
+    const original = await this.follower.read(scrollback, () => findOriginal(scrollback, message.row.id))
     if (!original) return [] // The message is still in the outbox.
-    if (original.owner === history && (await this.follower.read(history, () => isShared(history, original.row))))
+    if (
+      original.owner === scrollback &&
+      (await this.follower.read(scrollback, () => isShared(scrollback, original.row)))
+    )
       return []
     const listed = original.isWitnessed ? undefined : await listedMembers(this.context, original.owner)
-    return newcomersSince(history, original, listed)
+    return newcomersSince(scrollback, original, listed)
   }
 
   /** A closed poll needs no `hasReadAll`, because its votes come before its closing. */
   hasAllVotes(convoId: string, id: string, hasReadAll: boolean): Promise<boolean> {
-    const history = this.#history(convoId)
-    return readWithGaps(this.context.api, this.follower, history, async missed => {
-      const { owner, row, change } = (await new View(history).find(id)) ?? {}
+    const scrollback = this.#scrollback(convoId)
+    return readWithGaps(this.context.api, this.follower, scrollback, async missed => {
+      const { owner, row, change } = (await new View(scrollback).find(id)) ?? {}
       if (change || !owner || !row) return change !== undefined
       const closing = closingIn(row)
       const isClosed = closing !== undefined && closing.queued === undefined
@@ -154,191 +158,195 @@ export class Timelines {
   }
 
   activePins(convoId: string): Promise<string[]> {
-    return activePins(this.context, this.follower, this.#history(convoId))
+    return activePins(this.context, this.follower, this.#scrollback(convoId))
   }
 
   /** Must be called when a conversation or its timeline has changed. */
   tidy(convoId: string): void {
-    const history = this.follower.histories.get(convoId)
-    if (!history || !mayBeUntidy(history)) return
+    const scrollback = this.follower.scrollbacks.get(convoId)
+    if (!scrollback || !mayBeUntidy(scrollback)) return
     const queue = (change: Change) => this.outboxOf(convoId).queue(change)
     this.#inBackground(
       convoId,
-      this.follower.read(history, () => tidy(history, queue)),
+      this.follower.read(scrollback, () => tidy(scrollback, queue)),
     )
   }
 
   invitees(convoId: string): Promise<string[]> {
-    return inviteesOf(this.context, this.#history(convoId))
+    return inviteesOf(this.context, this.#scrollback(convoId))
   }
 
   withSuccessors(convoId: string): string[] {
-    const successors = this.#history(convoId).successors()
+    const successors = this.#scrollback(convoId).successors()
     return [convoId, ...successors.map(({ id }) => id)]
   }
 
   /** Returns a page of the stored messages. */
   async stored(convoId: string, from: number): Promise<Item[]> {
-    const history = this.#history(convoId)
-    const page = await history.messages.page(from)
+    const scrollback = this.#scrollback(convoId)
+    const page = await scrollback.messages.page(from)
     // A reader sees each message only once. So wait for the index, which may still discard an edit, and for the
     // server's time, which may show that a message has not expired.
     const isEdit = (item: Item) => meaningOf(item, 0).kind === 'edit'
     const inDoubt = this.context.api.session.clock.isInDoubt && page.some(item => item.erased === 'expired')
     if (!inDoubt && !page.some(isEdit)) return page
-    await this.#show(history, () => undefined)
-    return (await history.messages.page(from)).slice(0, page.length)
+    await this.#show(scrollback, () => undefined)
+    return (await scrollback.messages.page(from)).slice(0, page.length)
   }
 
   slice(convoId: string, query: Query): Promise<Slice> {
-    const history = this.#history(convoId)
-    this.#opened.add(history)
-    this.#checkMembers(history)
-    return this.#show(history, () => new View(history).slice(query))
+    const scrollback = this.#scrollback(convoId)
+    this.#opened.add(scrollback)
+    this.#checkMembers(scrollback)
+    return this.#show(scrollback, () => new View(scrollback).slice(query))
   }
 
   scan(scan: Scan): Promise<ScanStep> {
-    const history = this.#history(scan.convoId)
-    return this.#show(history, () => scanStep(history, scan))
+    const scrollback = this.#scrollback(scan.convoId)
+    return this.#show(scrollback, () => scanStep(scrollback, scan))
   }
 
   async report(convoId: string, id: string, reason: string, text: string, reaction?: Reacted): Promise<void> {
-    const history = this.#history(convoId)
-    const evidence = await this.follower.read(history, () =>
-      reaction ? evidenceOfReaction(this.context, history, id, reaction) : evidenceOf(this.context, history, id, text),
+    const scrollback = this.#scrollback(convoId)
+    const evidence = await this.follower.read(scrollback, () =>
+      reaction
+        ? evidenceOfReaction(this.context, scrollback, id, reaction)
+        : evidenceOf(this.context, scrollback, id, text),
     )
     await submitReport(this.context, evidence, reason)
   }
 
   async clear(convoId: string): Promise<void> {
-    const history = this.#history(convoId)
-    await this.follower.read(history, async () => {
-      for (const owner of history.chain()) {
+    const scrollback = this.#scrollback(convoId)
+    await this.follower.read(scrollback, async () => {
+      for (const owner of scrollback.chain()) {
         await owner.clear()
         await this.outboxOf(owner.id).discard()
       }
     })
-    await this.follower.read(history, () => undefined)
+    await this.follower.read(scrollback, () => undefined)
   }
 
   /** Returns a page of messages, oldest first, without erased ones, and by default without disappearing ones. */
   export(convoId: string, cursor?: string, disappearing?: boolean, until?: Bound): Promise<ArchivedPage> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => exportPage(history, cursor, disappearing, until))
+    const scrollback = this.#scrollback(convoId)
+    return this.follower.read(scrollback, () => exportPage(scrollback, cursor, disappearing, until))
   }
 
   outline(convoId: string): Promise<Outline> {
-    const history = this.#history(convoId)
-    return this.follower.read(history, () => outlineOf(history))
+    const scrollback = this.#scrollback(convoId)
+    return this.follower.read(scrollback, () => outlineOf(scrollback))
   }
 
   async import(convoId: string, messages: Archived[]): Promise<void> {
-    const history = this.#history(convoId)
+    const scrollback = this.#scrollback(convoId)
     checkArchived(messages)
     for (let at = 0; at < messages.length; at += IMPORT_BATCH) {
       const batch = messages.slice(at, at + IMPORT_BATCH)
-      await this.follower.read(history, () => importPage(history, batch, this.context.api.session.clock.earliest()))
+      await this.follower.read(scrollback, () =>
+        importPage(scrollback, batch, this.context.api.session.clock.earliest()),
+      )
     }
-    await this.follower.read(history, () => undefined)
+    await this.follower.read(scrollback, () => undefined)
   }
 
   /** The unread count drops at once on this device. If the server is unreachable, it gets the read position later. */
   async markRead(convoId: string, upTo?: number, seen?: string[]): Promise<void> {
-    const history = this.#history(convoId)
-    const seq = upTo ?? history.state.stored.seq
+    const scrollback = this.#scrollback(convoId)
+    const seq = upTo ?? scrollback.state.stored.seq
     const isSeenUpTo =
       (last = Infinity) =>
       (row: MessageRow) =>
         seen?.includes(row.id) ?? row.source.seq <= last
-    const isBehind = ({ state, rows: { progress } }: History) =>
+    const isBehind = ({ state, rows: { progress } }: Scrollback) =>
       state.current.seq > progress.reading.seq || progress.reading.unseen !== undefined
-    const predecessors = history.chain().slice(1).filter(isBehind)
+    const predecessors = scrollback.chain().slice(1).filter(isBehind)
     for (const earlier of predecessors) await this.#read(earlier, earlier.state.current.seq, isSeenUpTo())
-    const ids = await this.#read(history, Math.min(seq, history.state.stored.seq), isSeenUpTo(upTo))
-    await this.#marksOf(history).mark(seq, ids)
+    const ids = await this.#read(scrollback, Math.min(seq, scrollback.state.stored.seq), isSeenUpTo(upTo))
+    await this.#marksOf(scrollback).mark(seq, ids)
     for (const earlier of predecessors)
       await this.#marksOf(earlier).mark(earlier.rows.progress.reading.seq).catch(ignore('NotMember', 'ConvoNotFound'))
   }
 
   /** Queues the receipts that wait for the end of a burst. */
   flushReceipts(): void {
-    for (const history of this.follower.histories.values()) this.#marks.get(history)?.flushReceipt()
+    for (const scrollback of this.follower.scrollbacks.values()) this.#marks.get(scrollback)?.flushReceipt()
   }
 
   /** Another device of the account, or this one, has read up to `seq`. */
   noteRead(convoId: string, seq: number): void {
-    this.#inBackground(convoId, this.#read(this.#history(convoId), seq))
+    this.#inBackground(convoId, this.#read(this.#scrollback(convoId), seq))
   }
 
   noteDevice({ did, deviceId }: NewDevice): void {
-    for (const history of this.follower.histories.values()) {
-      const { accepted, status, members } = history.state.current.info
+    for (const scrollback of this.follower.scrollbacks.values()) {
+      const { accepted, status, members } = scrollback.state.current.info
       if (!accepted || status === 'removed' || status === 'replaced' || !members.includes(did)) continue
-      history.events.noteDevice(did, deviceId)
-      this.follower.wake(history)
+      scrollback.events.noteDevice(did, deviceId)
+      this.follower.wake(scrollback)
     }
   }
 
   /** Applies what an entry of getConvos shows about the time when the device was away, or did not exist yet. */
   observe(view: ConvoView): void {
-    const history = this.#history(view.id)
-    const { progress } = history.rows
-    const joinedAt = view.members?.find(member => member.did === history.did)?.joinedAt ?? view.createdAt
+    const scrollback = this.#scrollback(view.id)
+    const { progress } = scrollback.rows
+    const joinedAt = view.members?.find(member => member.did === scrollback.did)?.joinedAt ?? view.createdAt
     const isNew = progress.activeAt === 0
     const activeAt = Math.max(Date.parse(joinedAt), isNew ? Date.parse(view.lastMessageAt ?? joinedAt) : 0)
     if (activeAt > progress.activeAt) {
       progress.activeAt = activeAt
-      history.touch(false)
+      scrollback.touch(false)
     }
-    const memberSince = Math.min(joinedAtIn(view, history.did), progress.joinedAt ?? Infinity)
-    const rejoinedAt = joinedAtIn(view, history.did) > memberSince ? joinedAtIn(view, history.did) : undefined
+    const memberSince = Math.min(joinedAtIn(view, scrollback.did), progress.joinedAt ?? Infinity)
+    const rejoinedAt = joinedAtIn(view, scrollback.did) > memberSince ? joinedAtIn(view, scrollback.did) : undefined
     if (view.members && (memberSince !== progress.joinedAt || rejoinedAt !== progress.rejoinedAt)) {
       Object.assign(progress, { joinedAt: memberSince, rejoinedAt })
-      history.touch() // Save now, because the server does not send the members again once the device has them.
+      scrollback.touch() // Save now, because the server does not send the members again once the device has them.
     }
     // An `unsent` read position may have reached the server after all. Send it only if messages are unread there.
     if (progress.reading.unsent && view.unreadCount > 0)
-      this.#inBackground(view.id, this.#marksOf(history).mark(progress.reading.seq))
-    if (this.#opened.has(history)) this.#checkMembers(history)
-    history.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
-    this.follower.wake(history)
+      this.#inBackground(view.id, this.#marksOf(scrollback).mark(progress.reading.seq))
+    if (this.#opened.has(scrollback)) this.#checkMembers(scrollback)
+    scrollback.counted = { lastSeq: view.lastSeq, count: view.unreadCount }
+    this.follower.wake(scrollback)
   }
 
   /** Returns the unread count that the server should have, or undefined if observe() has work to do even then. */
   expectedUnread(convoId: string): number | undefined {
-    const { joinedAt, reading } = this.#history(convoId).rows.progress
+    const { joinedAt, reading } = this.#scrollback(convoId).rows.progress
     const hasWork = joinedAt === undefined || reading.imported !== undefined || (reading.unsent && reading.count > 0)
     return hasWork ? undefined : reading.count
   }
 
   /** Like observe, when the server has the expected count. The count is kept for held and imported messages. */
   noteUnchanged({ convoId, lastSeq, unreadCount = 0 }: KnownConvo): void {
-    const history = this.#history(convoId)
-    if (this.#opened.has(history)) this.#checkMembers(history)
-    history.counted = { lastSeq, count: unreadCount }
+    const scrollback = this.#scrollback(convoId)
+    if (this.#opened.has(scrollback)) this.#checkMembers(scrollback)
+    scrollback.counted = { lastSeq, count: unreadCount }
   }
 
-  #checkMembers(history: History): void {
-    if (history.rows.progress.membersChecked || !this.context.online || this.#checking.has(history)) return
-    this.#checking.add(history)
-    const checked = hideDisproved(this.context.api, this.follower, history)
+  #checkMembers(scrollback: Scrollback): void {
+    if (scrollback.rows.progress.membersChecked || !this.context.online || this.#checking.has(scrollback)) return
+    this.#checking.add(scrollback)
+    const checked = hideDisproved(this.context.api, this.follower, scrollback)
     this.#inBackground(
-      history.id,
-      checked.finally(() => this.#checking.delete(history)),
+      scrollback.id,
+      checked.finally(() => this.#checking.delete(scrollback)),
     )
   }
 
   /** Like Follower.read, but first gives the server a moment to say whether a message has really disappeared. */
-  async #show<T>(history: History, work: () => T | Promise<T>): Promise<T> {
+  async #show<T>(scrollback: Scrollback, work: () => T | Promise<T>): Promise<T> {
     const { session } = this.context.api
-    const hasOverdue = () => history.chain().some(owner => owner.isOverdue({ expiresAt: owner.rows.nextDue?.time }))
-    if (session.clock.isInDoubt && (await this.follower.read(history, hasOverdue))) await session.checkTime()
-    return this.follower.read(history, work)
+    const hasOverdue = () => scrollback.chain().some(owner => owner.isOverdue({ expiresAt: owner.rows.nextDue?.time }))
+    if (session.clock.isInDoubt && (await this.follower.read(scrollback, hasOverdue))) await session.checkTime()
+    return this.follower.read(scrollback, work)
   }
 
   /** Queues the changes for an action while the index is locked, so that the next action sees them in the outbox. */
-  async #queue(history: History, changeId: string, action: Action) {
-    const view = new View(history)
+  async #queue(scrollback: Scrollback, changeId: string, action: Action) {
+    const view = new View(scrollback)
     // A message that is hidden as overdue can still be deleted: if the clock is wrong, the other members still have it.
     const message = await view.find(action.target, action.kind !== 'delete')
     if (!message || (message.row.erased === 'expired' && action.kind !== 'delete')) throw notFound(action.target)
@@ -349,14 +357,14 @@ export class Timelines {
     // A separate edit would be lost if the upload failed, because the message then gets another id.
     if (action.kind === 'edit' && change && !change.error && hasUnsentFiles(change)) {
       const revised = await outbox.revise(change, await carryOver(owner, view, message, action))
-      if (revised) this.context.emit({ kind: 'stored', convoId: history.id, changeId: `${changeId}/0` })
+      if (revised) this.context.emit({ kind: 'stored', convoId: scrollback.id, changeId: `${changeId}/0` })
       if (revised) return { message, tickets: [revised], isDeletion }
     }
     if (change?.error && !(action.kind === 'delete' && mayHaveArrived(change))) {
-      if (action.kind === 'retry' && owner !== history) {
+      if (action.kind === 'retry' && owner !== scrollback) {
         // The new message is stored before the old one is discarded.
-        const carried = await carryOver(history, view, message)
-        tickets.push(await this.outboxOf(history.id).queue({ kind: 'send', id: changeId, ...carried }))
+        const carried = await carryOver(scrollback, view, message)
+        tickets.push(await this.outboxOf(scrollback.id).queue({ kind: 'send', id: changeId, ...carried }))
         await outbox.discard(change)
       } else if (action.kind === 'retry') tickets.push(await outbox.retry(change))
       else if (action.kind === 'discard' || action.kind === 'delete') await outbox.discard(change)
@@ -366,11 +374,11 @@ export class Timelines {
     } else if (action.kind === 'retry') {
       if (change) tickets.push(await outbox.queue(change))
     } else if (action.kind !== 'delete' || !change || !(await outbox.cancel(change))) {
-      const messages = await plan(history, view, message, action, this.context.api.session.clock.earliest())
+      const messages = await plan(scrollback, view, message, action, this.context.api.session.clock.earliest())
       const send = (composed: Composed, i: number) =>
-        this.outboxOf(history.id).queue({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
+        this.outboxOf(scrollback.id).queue({ kind: 'send', id: `${changeId}/${String(i)}`, ...composed })
       tickets.push(
-        ...(await Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(history, action))),
+        ...(await Promise.all(messages.length > 0 ? messages.map(send) : this.#awaitEarlier(scrollback, action))),
       )
       isDeletion = action.kind === 'delete'
     }
@@ -378,8 +386,8 @@ export class Timelines {
   }
 
   /** An action can look done because an equal action is still in the outbox. It then shares that action's outcome. */
-  #awaitEarlier(history: History, action: Action): Promise<Ticket>[] {
-    return history
+  #awaitEarlier(scrollback: Scrollback, action: Action): Promise<Ticket>[] {
+    return scrollback
       .chain()
       .flatMap(({ id, snapshot }) =>
         snapshot.outbox.filter(change => isSameAction(change, action)).map(change => this.outboxOf(id).queue(change)),
@@ -390,34 +398,37 @@ export class Timelines {
    * Marks the messages up to `seq` as read, and returns the ids for a receipt. `isSeen` is given if the user has read
    * them on this device. The mentions for which it returns false then stay unseen.
    */
-  #read(history: History, seq: number, isSeen?: (row: MessageRow) => boolean): Promise<string[]> {
+  #read(scrollback: Scrollback, seq: number, isSeen?: (row: MessageRow) => boolean): Promise<string[]> {
     const work = async () => {
-      const { reading } = history.rows.progress
+      const { reading } = scrollback.rows.progress
       const before = { ...reading }
       const wanted = isSeen && this.readReceipts ? MAX_RECEIPT : 0
-      const unseen = isSeen && (await openMentionsIn(history)).filter(({ row }) => !isSeen(row))
-      const ids = [...(await unreadImportedUpTo(history, seq, wanted)), ...(await readUpTo(history.rows, seq, wanted))]
+      const unseen = isSeen && (await openMentionsIn(scrollback)).filter(({ row }) => !isSeen(row))
+      const ids = [
+        ...(await unreadImportedUpTo(scrollback, seq, wanted)),
+        ...(await readUpTo(scrollback.rows, seq, wanted)),
+      ]
       if (unseen) keepUnseen(reading, unseen)
       if (isSeen && reading.seq > before.seq) reading.unsent = true
       if (countUnread(reading) !== countUnread(before) || reading.unseen?.join() !== before.unseen?.join())
-        history.touch()
-      else if (reading.seq !== before.seq) history.touch(false)
+        scrollback.touch()
+      else if (reading.seq !== before.seq) scrollback.touch(false)
       return ids
     }
-    return this.follower.read(history, work, 1)
+    return this.follower.read(scrollback, work, 1)
   }
 
-  #marksOf(history: History): Marks {
+  #marksOf(scrollback: Scrollback): Marks {
     const marks =
-      this.#marks.get(history) ??
-      new Marks(this.context, history, ids => {
-        this.#sendReceipt(history, ids)
+      this.#marks.get(scrollback) ??
+      new Marks(this.context, scrollback, ids => {
+        this.#sendReceipt(scrollback, ids)
       })
-    this.#marks.set(history, marks)
+    this.#marks.set(scrollback, marks)
     return marks
   }
 
-  #sendReceipt({ did, id: convoId, state }: History, ids: string[]): void {
+  #sendReceipt({ did, id: convoId, state }: Scrollback, ids: string[]): void {
     const { accepted, status } = state.current.info
     if (!accepted || status !== 'active') return // Sending would accept an invitation.
     const receipt = compose({ did, convoId }, { part: encodeReceipt(ids.slice(-MAX_RECEIPT)) })
@@ -430,7 +441,7 @@ export class Timelines {
     })
   }
 
-  #history(convoId: string): History {
-    return this.follower.historyOf(convoId)
+  #scrollback(convoId: string): Scrollback {
+    return this.follower.scrollbackOf(convoId)
   }
 }

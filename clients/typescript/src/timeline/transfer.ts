@@ -10,7 +10,7 @@ import { coverageOf } from '../messages/coverage.js'
 import { shownProfile } from '../state/profiles.js'
 import type { Item } from '../state/snapshot.js'
 import { put } from '../store/store.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { isDisplacedBy, locate } from '../messages/indexer.js'
 import type { Archived, ArchivedPage, Outline } from './types.js'
 
@@ -51,10 +51,10 @@ const archived = ({
 })
 
 /** Gives an edit or a reaction the lifetime of its message, which may be gone by the time of the import. */
-async function withLifetime(history: History, item: Item): Promise<Item> {
+async function withLifetime(scrollback: Scrollback, item: Item): Promise<Item> {
   if (!item.typed) return item
   const { expiresAt, target } = meaningOf(item)
-  const row = target === undefined || expiresAt !== undefined ? undefined : (await locate(history, target))?.row
+  const row = target === undefined || expiresAt !== undefined ? undefined : (await locate(scrollback, target))?.row
   if (row?.kind !== 'message' || row.expiresAt === undefined) return item
   return { ...item, keptFor: Math.max(1, Math.ceil((row.expiresAt - sentAt(item)) / 1000)) }
 }
@@ -65,14 +65,14 @@ async function withLifetime(history: History, item: Item): Promise<Item> {
  * `leftOut`, and no `closing`.
  */
 export async function exportPage(
-  history: History,
+  scrollback: Scrollback,
   cursor = '0.0.0.0',
   disappearing = false,
   until?: Bound,
 ): Promise<ArchivedPage> {
   if (!/^\d{1,15}(\.\d{1,15}){3}$/.test(cursor))
     throw new CatbirdError('InvalidRequest', 'the cursor is not from an export')
-  const { imports, cleared, position: end } = history.rows.progress
+  const { imports, cleared, position: end } = scrollback.rows.progress
   const start = cleared?.position ?? 0
   let [page = 0, position = 0, fromSeq = 0, toSeq = 0] = cursor.split('.').map(Number)
   page = Math.max(page, imports.first)
@@ -81,13 +81,13 @@ export async function exportPage(
   const hasPages = () => page < Math.min(imports.end, until?.page ?? Infinity)
   const hasMore = () => hasPages() || position < Math.min(end, until?.position ?? Infinity)
   for (let seen = 0, bytes = 0; hasMore() && seen < EXPORT_PAGE.messages && bytes < EXPORT_PAGE.bytes;) {
-    const items = hasPages() ? await history.contents.imported(page++) : [await history.messages.read(position++)]
+    const items = hasPages() ? await scrollback.contents.imported(page++) : [await scrollback.messages.read(position++)]
     for (const item of items) {
       seen++
       bytes += item.data.length
       // A message that announces a share is left out, and does not count as missing from the archive.
       if (item.erased || pointerIn(item)) continue
-      const message = archived(await withLifetime(history, item))
+      const message = archived(await withLifetime(scrollback, item))
       if (disappearing || meaningOf(message, 0).expiresAt === undefined) messages.push(message)
       else [fromSeq, toSeq] = [Math.min(fromSeq || Infinity, item.seq), Math.max(toSeq, item.seq)]
     }
@@ -95,20 +95,20 @@ export async function exportPage(
   const total = imports.messages + end - start
   if (hasMore()) return { messages, total, cursor: [page, position, fromSeq, toSeq].join('.') }
   const leftOut = toSeq > 0 ? { fromSeq, toSeq } : undefined
-  return until ? { messages, total, leftOut } : { messages, total, closing: await closingOf(history, leftOut) }
+  return until ? { messages, total, leftOut } : { messages, total, closing: await closingOf(scrollback, leftOut) }
 }
 
-export const outlineOf = async (history: History): Promise<Outline> => ({
-  activeAt: history.rows.progress.activeAt,
-  blocks: blocksOf(history.rows.progress),
-  closing: await closingOf(history),
+export const outlineOf = async (scrollback: Scrollback): Promise<Outline> => ({
+  activeAt: scrollback.rows.progress.activeAt,
+  blocks: blocksOf(scrollback.rows.progress),
+  closing: await closingOf(scrollback),
 })
 
-async function closingOf(history: History, leftOut?: Covered): Promise<Outline['closing']> {
-  const { snapshot, state, did } = history
-  const { cleared, position: end } = history.rows.progress
+async function closingOf(scrollback: Scrollback, leftOut?: Covered): Promise<Outline['closing']> {
+  const { snapshot, state, did } = scrollback
+  const { cleared, position: end } = scrollback.rows.progress
   const start = cleared?.position ?? 0
-  const clearedTo = cleared && (start < end ? (await history.messages.read(start)).seq - 1 : snapshot.seq)
+  const clearedTo = cleared && (start < end ? (await scrollback.messages.read(start)).seq - 1 : snapshot.seq)
   const profile = shownProfile(state.current, did)
   const gaps = gapsOf(snapshot, cleared).slice(-MAX_GAPS).map(toGap)
   const covers = coverageOf(snapshot, clearedTo, leftOut ? [leftOut] : [])
@@ -130,10 +130,10 @@ export function checkArchived(messages: Archived[]): void {
 }
 
 /** Stores the messages that the index lacks. The index must be up to date, and indexes them in its next steps. */
-export async function importPage(history: History, messages: Archived[], now: number): Promise<void> {
-  const { rows, contents } = history
-  const typed = messages.map(message => withType(archived(message), history.id))
-  const byId = new Map(typed.map(message => [idOf(message, history.id), message]))
+export async function importPage(scrollback: Scrollback, messages: Archived[], now: number): Promise<void> {
+  const { rows, contents } = scrollback
+  const typed = messages.map(message => withType(archived(message), scrollback.id))
+  const byId = new Map(typed.map(message => [idOf(message, scrollback.id), message]))
   await rows.prefetch([...byId.keys()])
   const pages: { items: Item[]; bytes: number }[] = []
   for (const [messageId, message] of byId) {
@@ -150,6 +150,6 @@ export async function importPage(history: History, messages: Archived[], now: nu
   const { imports } = rows.progress
   const writes = pages.map(({ items }) => put(contents.keyOf(imports.end++), items))
   imports.messages += pages.reduce((sum, { items }) => sum + items.length, 0)
-  history.touch()
-  await history.save(true, writes)
+  scrollback.touch()
+  await scrollback.save(true, writes)
 }

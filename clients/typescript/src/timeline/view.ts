@@ -13,7 +13,7 @@ import { gapId, gapsOf, toGap } from '../messages/gaps.js'
 import type { LastMessage } from '../model/types.js'
 import { currentName, firstName } from '../state/renames.js'
 import type { Item, Outgoing } from '../state/snapshot.js'
-import type { History } from '../messages/history.js'
+import type { Scrollback } from '../messages/scrollback.js'
 import { factOf, locate, referenceOf, withdrawalOf, type Fact } from '../messages/indexer.js'
 import { MAIN, type EventRow, type Found } from '../messages/rows.js'
 import { contains } from '../messages/runs.js'
@@ -22,7 +22,7 @@ import type { MessageEntry, Place, Query, Slice, TimelineEntry } from './types.j
 
 /** A message, and the conversation that it is in. `change` is set until the server has it. */
 export interface Message {
-  owner: History
+  owner: Scrollback
   row: MessageRow
   change?: Outgoing
   pendingChange?: MessageEntry['pendingChange']
@@ -37,15 +37,15 @@ interface Unsent {
 
 interface Walked extends RankedRow {
   place: Place
-  owner: History
+  owner: Scrollback
 }
 
 interface OwnedGap extends RankedGap {
-  owner: History
+  owner: Scrollback
 }
 
 /** Yields rows of a list from `start` on. The caller stops at the index `first`. */
-export type RowsOf = (owner: History, list: string, start: number, first: number) => AsyncIterable<Found>
+export type RowsOf = (owner: Scrollback, list: string, start: number, first: number) => AsyncIterable<Found>
 
 /** The time given to an edit in the outbox, so that it sorts after all edits that the server has. */
 const END_OF_TIME = '9999-12-31T00:00:00.000Z'
@@ -58,16 +58,24 @@ const keyOf = ({ owner, row }: Message) => firstName(owner.snapshot, row.id)
 const contentIn = (item?: Item): Meaning =>
   item && !item.erased ? meaningOf(item.typed ? { ...item, data: item.data.slice() } : item) : NOTHING
 
-function unsentIn(history: History): Unsent[] {
-  const { failed, outbox } = history.snapshot
+function unsentIn(scrollback: Scrollback): Unsent[] {
+  const { failed, outbox } = scrollback.snapshot
   return [...failed, ...outbox.filter(change => change.kind === 'send')].map((change: Outgoing) => {
     let unsent = unsentCache.get(change)
     if (!unsent) {
       const { data, key, typed, queuedAt = Date.now() } = change
       const createdAt = new Date(queuedAt).toISOString()
-      const item: Item = { seq: 0, createdAt, sender: history.did, deviceId: '', data, id: key, typed: typed && true }
+      const item: Item = {
+        seq: 0,
+        createdAt,
+        sender: scrollback.did,
+        deviceId: '',
+        data,
+        id: key,
+        typed: typed && true,
+      }
       const source = { position: -1, queued: key, seq: 0, at: createdAt }
-      unsentCache.set(change, (unsent = { change, item, source, fact: factOf(item, history.id) }))
+      unsentCache.set(change, (unsent = { change, item, source, fact: factOf(item, scrollback.id) }))
     }
     return unsent
   })
@@ -75,20 +83,20 @@ function unsentIn(history: History): Unsent[] {
 
 /** Reads one conversation and its predecessors. It is valid until the index changes. */
 export class View {
-  readonly #chain: History[]
+  readonly #chain: Scrollback[]
   readonly #unsent: Unsent[]
   readonly #members: Set<string>
   #messages?: Promise<Message[]>
 
-  constructor(private readonly history: History) {
-    this.#chain = history.chain()
-    this.#members = new Set(history.snapshot.info.members)
+  constructor(private readonly scrollback: Scrollback) {
+    this.#chain = scrollback.chain()
+    this.#members = new Set(scrollback.snapshot.info.members)
     this.#unsent = this.#chain.toReversed().flatMap(unsentIn)
   }
 
   async slice(query: Query): Promise<Slice> {
     const { from, back, count, known } = await this.#centered(query)
-    const { id: convoId, rows } = this.history
+    const { id: convoId, rows } = this.scrollback
     const end: Place = { convoId, generation: rows.generation, list: MAIN, index: rows.count(MAIN) }
     const unsent = await this.#unsentMessages()
     let start = from && this.#isValid(from) ? from : end
@@ -132,23 +140,24 @@ export class View {
   async *newestFirst(rowsOf: RowsOf, before?: Place): AsyncGenerator<{ message: Message; place?: Place }, void> {
     if (!before) for (const message of (await this.#unsentMessages()).toReversed()) yield { message }
     else if (!this.#isValid(before)) return
-    const start = before ?? { convoId: this.history.id, list: MAIN, index: this.history.rows.count(MAIN) }
+    const start = before ?? { convoId: this.scrollback.id, list: MAIN, index: this.scrollback.rows.count(MAIN) }
     for await (const { place, owner, row } of walk(this.#chain, { ...start, index: start.index - 1 }, -1, rowsOf))
       if (row.kind === 'message') yield { place, message: this.#withUnsent({ owner, row }) }
   }
 
   /** Returns the stored messages whose text an edit in the outbox replaces. */
-  async editedInOutbox(): Promise<(Found & { owner: History })[]> {
+  async editedInOutbox(): Promise<(Found & { owner: Scrollback })[]> {
     const found = []
     for (const { fact } of this.#unsent)
-      if (fact.kind === 'edit' && fact.target !== undefined) found.push((await locate(this.history, fact.target)) ?? [])
+      if (fact.kind === 'edit' && fact.target !== undefined)
+        found.push((await locate(this.scrollback, fact.target)) ?? [])
     return found.flat()
   }
 
   /** Returns a stored, pending or failed message, even an expired one. With `byEstimate`, an overdue one is expired. */
   async find(known: string, byEstimate = true): Promise<Message | undefined> {
     const id = this.#chain.reduce((name, owner) => currentName(owner.snapshot, name), known)
-    const found = await locate(this.history, id)
+    const found = await locate(this.scrollback, id)
     if (found?.row.kind !== 'message') return (await this.#unsentMessages()).find(message => message.row.id === id)
     const { owner, row } = found
     return this.#withUnsent({ owner, row: byEstimate && owner.isOverdue(row) ? { ...row, erased: 'expired' } : row })
@@ -235,7 +244,7 @@ export class View {
   }
 
   async #centered(query: Query): Promise<Query> {
-    const found = query.around === undefined ? undefined : await locate(this.history, query.around)
+    const found = query.around === undefined ? undefined : await locate(this.scrollback, query.around)
     if (found?.row.kind !== 'message') return query
     const { owner, list, index } = found
     const from = { convoId: owner.id, generation: owner.rows.generation, list, index }
@@ -342,7 +351,7 @@ async function missesOf({
 
 /** Yields the rows that are shown, across imports and predecessors. */
 async function* walk(
-  chain: History[],
+  chain: Scrollback[],
   start: Omit<Place, 'generation'>,
   step: 1 | -1,
   rowsOf: RowsOf = ({ rows }, list, begin) => rows.walk(list, begin, step),
@@ -406,12 +415,12 @@ function groupReactions(reactions: Reference[]): MessageEntry['reactions'] {
 }
 
 /** Yields the stored rows of a conversation and its predecessors, newest first. */
-export const newestRows = (history: History) =>
-  walk(history.chain(), { convoId: history.id, list: MAIN, index: history.rows.count(MAIN) - 1 }, -1)
+export const newestRows = (scrollback: Scrollback) =>
+  walk(scrollback.chain(), { convoId: scrollback.id, list: MAIN, index: scrollback.rows.count(MAIN) - 1 }, -1)
 
 /** Returns the newest message that the server has stored and that is not deleted. */
-export async function lastMessageOf(history: History): Promise<LastMessage | undefined> {
-  for await (const { owner, row } of newestRows(history)) {
+export async function lastMessageOf(scrollback: Scrollback): Promise<LastMessage | undefined> {
+  for await (const { owner, row } of newestRows(scrollback)) {
     if (row.kind !== 'message' || row.erased) continue
     const source = row.edits?.at(-1) ?? row.source
     const summary = (await owner.holderOf(source)?.summaryAt(source)) ?? summarize(NOTHING)

@@ -56,9 +56,9 @@ async function entry(scene: Scene, author: Signer, text: string, forgery: Forger
 /** Sends one thread as a changed client would. */
 async function send({ chat }: Scene, { client }: Device, to: Device, entries: Signed[]): Promise<void> {
   const { bytes, key } = await sealShare({ seq: 0, threads: [{ entries, hasAllVotes: false }] })
-  const uploadId = await putBytes(client.link, bytes, { convoId: chat.id })
+  const uploadId = await putBytes(client.gateway, bytes, { convoId: chat.id })
   const pointer = { to: [to.peer.did], uploadId, size: bytes.length, key }
-  await client.link.call(
+  await client.gateway.call(
     'post',
     chat.id,
     randomId(),
@@ -168,7 +168,7 @@ export const HISTORY_TRICKS: Record<string, Trick> = {
     }),
   ],
   shareChangesNothingRead: [
-    ['catchup/share/store.ts', 'await partToTake(history, missed, row, joinedAt)', `'all'`],
+    ['catchup/share/store.ts', 'await partToTake(scrollback, missed, row, joinedAt)', `'all'`],
     shares(async s => {
       const { id, data } = await readByErin(s)
       return [await entry(s, s.alice.signer, '', { data }), await entry(s, s.alice.signer, SECRET, { edits: id })]

@@ -104,7 +104,7 @@ async function play(world: World, until: Until, install: Install, release: typeo
   /** `effects` says which parts of the action have happened. If none has, the user tries again. */
   async function decide(app: App, what: string, action: () => Promise<unknown>, effects: () => Promise<boolean[]>) {
     await app.interrupt(what, action)
-    await app.client.link.call('windUp')
+    await app.client.gateway.call('windUp')
     if (!(await effects()).includes(true)) await action()
     const done = await effects()
     if (done.includes(false)) throw new Error(`the ${app.account.name} ${what} only in part: ${done.join()}`)

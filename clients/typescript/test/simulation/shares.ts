@@ -72,7 +72,7 @@ async function datedAfter(time: number, { client }: Device, convoId: string): Pr
   const ids = new Set<string>()
   let cursor: string | undefined
   do {
-    const page = await client?.link.call('exportMessages', convoId, cursor)
+    const page = await client?.gateway.call('exportMessages', convoId, cursor)
     for (const item of page?.messages ?? [])
       if (item.proof && new Reader(item.proof.bytes).integer(8) >= time)
         ids.add(meaningOf(item, 0).target ?? idOf(item, convoId))

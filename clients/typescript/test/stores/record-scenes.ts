@@ -27,6 +27,8 @@ const COMMITS = { '0.2': '21f0b9e', '0.3': '7100726', '0.4': '0905592b', '0.5': 
 type Release = keyof typeof COMMITS
 const moduleOf = <T>(release: Release, name: string): Promise<T> =>
   import(new URL(name, releasedUrl(COMMITS[release])).href)
+/** Up to release 0.7, a client has its gateway under another name. */
+const gatewayOf = (client: Catbird) => (client as unknown as { link: Catbird['gateway'] }).link
 const clientOf = (release: Release) => importClient(releasedUrl(COMMITS[release]))
 
 /** Ten years before the day of recording, so that each run of the tests shows that the age does not matter. */
@@ -260,7 +262,7 @@ scene('0.3-imported', async ({ run }) => {
     await chat.updateKeys()
   }
   await chat.post('three')
-  await old.link.call('importMessages', { id: chat.id, name: '', description: '', members: [] }, imported)
+  await gatewayOf(old).call('importMessages', { id: chat.id, name: '', description: '', members: [] }, imported)
   return { notes: { id: chat.id }, devices: { alice } }
 })
 
@@ -434,7 +436,7 @@ scene('0.5-planned-deletion', async ({ run }) => {
     await moduleOf<typeof backup>('0.5', 'backup.js'),
   ]
   const l = await run('0.6', laptop)
-  await l.link.call('importMessages', { ...PAST, id: 'a1' }, [
+  await gatewayOf(l).call('importMessages', { ...PAST, id: 'a1' }, [
     { seq: 1, createdAt: '2010-01-01T00:00:00.000Z', sender: l.did, deviceId: 'x', data: toUtf8('a1') },
   ])
   await newer.startBackup(l, codes[0])

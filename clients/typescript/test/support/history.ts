@@ -20,7 +20,7 @@ function pastMessage(seq: number, length: number): Archived {
 
 /** Gives a device `count` messages in PAST, much faster than sending them. */
 export async function fillHistory(me: Catbird, count: number, length: number): Promise<void> {
-  const { call } = me.link
+  const { call } = me.gateway
   for (let from = 0; from < count; from += 1000) {
     const page = Array.from({ length: Math.min(1000, count - from) }, (_, i) => pastMessage(from + i + 1, length))
     await call('importMessages', PAST, page)
@@ -33,7 +33,7 @@ export async function digestHistory(me: Catbird, convoId = PAST.id): Promise<{ c
   let count = 0
   let cursor: string | undefined
   do {
-    const page = await me.link.call('exportMessages', convoId, cursor)
+    const page = await me.gateway.call('exportMessages', convoId, cursor)
     for (const message of page.messages) hash.update(message.data)
     count += page.messages.length
     cursor = page.cursor

@@ -68,9 +68,9 @@ export const thread = (...entries: Signed[]): Thread => ({ entries, hasAllVotes:
 /** Sends a share as a changed client would. */
 export async function sendShare(from: Client, convoId: string, to: string[], threads: Thread[]): Promise<string> {
   const { bytes, key } = await sealShare({ seq: 0, threads })
-  const uploadId = await putBytes(from.link, bytes, { convoId })
+  const uploadId = await putBytes(from.gateway, bytes, { convoId })
   const pointer = composePointer({ did: from.did, convoId }, { to, uploadId, size: bytes.length, key })
-  await from.link.call('post', convoId, randomId(), pointer, false)
+  await from.gateway.call('post', convoId, randomId(), pointer, false)
   return uploadId
 }
 

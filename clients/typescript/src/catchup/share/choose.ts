@@ -2,7 +2,7 @@
 import { closingIn, type MessageRow, type Source } from '../../content/fold.js'
 import { isClosing, traitsOf } from '../../content/kinds.js'
 import { meaningOf } from '../../content/meaning.js'
-import type { History } from '../../messages/history.js'
+import type { Scrollback } from '../../messages/scrollback.js'
 import { locate } from '../../messages/indexer.js'
 import { gapsOf } from '../../messages/gaps.js'
 import { MAIN, type Row } from '../../messages/rows.js'
@@ -15,7 +15,7 @@ import { MAX_BYTES, MAX_ENTRIES, sizeOf, type Share, type Signed, type Thread } 
 const REACH = 5000
 const MAX_FIRST = 20
 
-async function signedAt({ contents }: History, source: Source): Promise<Signed | undefined> {
+async function signedAt({ contents }: Scrollback, source: Source): Promise<Signed | undefined> {
   const item = source.convoId === undefined ? await contents.read(source) : undefined
   if (!item?.proof || !mayHaveProof(meaningOf(item, 0))) return undefined
   const { sender: did, deviceId, proof, data } = item
@@ -29,27 +29,30 @@ const meaningIn = ({ data }: Signed) => meaningOf({ data, typed: true, createdAt
  * Returns a message and its latest edit, or undefined if a share cannot have it. Of an edited message, the first entry
  * has only the proof.
  */
-async function versionsOf(history: History, row: MessageRow, missed?: Missed): Promise<Signed[] | undefined> {
+async function versionsOf(scrollback: Scrollback, row: MessageRow, missed?: Missed): Promise<Signed[] | undefined> {
   // A newcomer could not check the role of an admin who has closed a poll.
-  const first = (row.erased ?? row.closings) ? undefined : await signedAt(history, row.source)
-  if (!first || !history.state.current.info.members.includes(row.sender)) return undefined
+  const first = (row.erased ?? row.closings) ? undefined : await signedAt(scrollback, row.source)
+  if (!first || !scrollback.state.current.info.members.includes(row.sender)) return undefined
   if (missed && !(await missed.hasAllEdits(row))) return undefined
   const [closing, last] = [closingIn(row), row.edits?.at(-1)]
   if (!closing || !last) return [first]
-  const latest = await signedAt(history, last)
+  const latest = await signedAt(scrollback, last)
   const isClosed = latest && isClosing(meaningIn(first), meaningIn(latest))
-  const edit = isClosed ? await signedAt(history, closing) : latest
+  const edit = isClosed ? await signedAt(scrollback, closing) : latest
   return edit && [isClosed ? first : { ...first, data: new Uint8Array() }, edit]
 }
 
 /** Returns the pins that the device shows. A pin has no `versions` if this device cannot share its message. */
-export async function signedPins(history: History, missed: Missed): Promise<{ id: string; versions?: Signed[] }[]> {
-  const { pins = [] } = history.state.current.info
+export async function signedPins(
+  scrollback: Scrollback,
+  missed: Missed,
+): Promise<{ id: string; versions?: Signed[] }[]> {
+  const { pins = [] } = scrollback.state.current.info
   const shown = []
   for (const id of pins) {
-    const { owner, row } = (await locate(history, id)) ?? {}
+    const { owner, row } = (await locate(scrollback, id)) ?? {}
     if (row?.kind !== 'message' || row.erased) continue
-    shown.push({ id, versions: owner === history ? await versionsOf(history, row, missed) : undefined })
+    shown.push({ id, versions: owner === scrollback ? await versionsOf(scrollback, row, missed) : undefined })
   }
   return shown
 }
@@ -58,11 +61,11 @@ export async function signedPins(history: History, missed: Missed): Promise<{ id
  * Reports whether members who joined after a message should have received it in a share: the message is pinned or
  * recent, it can be shared, and the group's `history` setting has been on ever since.
  */
-export async function isShared(history: History, row: MessageRow): Promise<boolean> {
-  const { info } = history.state.current
-  if (!sharesHistory(info) || !(await versionsOf(history, row))) return false
-  let left = info.pins?.includes(row.id) ? Infinity : (await goesFirst(history, row)) ? REACH : MAX_ENTRIES
-  for await (const { row: later } of history.rows.walk(MAIN, history.rows.count(MAIN) - 1, -1)) {
+export async function isShared(scrollback: Scrollback, row: MessageRow): Promise<boolean> {
+  const { info } = scrollback.state.current
+  if (!sharesHistory(info) || !(await versionsOf(scrollback, row))) return false
+  let left = info.pins?.includes(row.id) ? Infinity : (await goesFirst(scrollback, row)) ? REACH : MAX_ENTRIES
+  for await (const { row: later } of scrollback.rows.walk(MAIN, scrollback.rows.count(MAIN) - 1, -1)) {
     if (later.id === row.id) break
     if (later.kind === 'history' || left-- === 0) return false
   }
@@ -70,37 +73,39 @@ export async function isShared(history: History, row: MessageRow): Promise<boole
 }
 
 /** Returns the members whose share can bring this device the votes of a poll: the admins, or nobody. */
-export async function sharersOf(history: History, id: string): Promise<string[]> {
-  const { row } = (await history.rows.find(id)) ?? {}
-  if (row?.kind !== 'message' || !(await goesFirst(history, row)) || !(await isShared(history, row))) return []
-  const isLost = gapsOf(history.snapshot).some(gap => gap.reason === 'restored' && gap.position > row.source.position)
+export async function sharersOf(scrollback: Scrollback, id: string): Promise<string[]> {
+  const { row } = (await scrollback.rows.find(id)) ?? {}
+  if (row?.kind !== 'message' || !(await goesFirst(scrollback, row)) || !(await isShared(scrollback, row))) return []
+  const isLost = gapsOf(scrollback.snapshot).some(
+    gap => gap.reason === 'restored' && gap.position > row.source.position,
+  )
   // A share that has come without all votes shows that some cannot be shared.
-  return isLost || (row.shared && !row.allVotes) ? [] : history.state.current.info.admins
+  return isLost || (row.shared && !row.allVotes) ? [] : scrollback.state.current.info.admins
 }
 
 /** Reports whether a message goes before the newest ones, as an open poll does. */
-async function goesFirst({ contents }: History, row: MessageRow): Promise<boolean> {
+async function goesFirst({ contents }: Scrollback, row: MessageRow): Promise<boolean> {
   const item = (row.erased ?? closingIn(row)) ? undefined : await contents.read(row.source)
   return item?.proof !== undefined && traitsOf(meaningOf(item)).goesFirst === true
 }
 
 /** The index must be up to date. */
 export async function chooseShare(
-  history: History,
-  newestFirst: AsyncIterable<{ owner: History; row: Row }>,
+  scrollback: Scrollback,
+  newestFirst: AsyncIterable<{ owner: Scrollback; row: Row }>,
   missed: Missed,
 ): Promise<Share> {
-  const { info, seq } = history.snapshot
+  const { info, seq } = scrollback.snapshot
   const members = new Set(info.members)
   const [pinned, first, newest] = [[], [], []] as [MessageRow[], MessageRow[], MessageRow[]]
   for (const id of info.pins ?? []) {
-    const row = (await history.rows.find(id))?.row
+    const row = (await scrollback.rows.find(id))?.row
     if (row?.kind === 'message') pinned.push(row)
   }
   for await (const { owner, row } of newestFirst) {
-    if (owner !== history || newest.length === REACH) break
+    if (owner !== scrollback || newest.length === REACH) break
     if (row.kind !== 'message') continue
-    if (first.length < MAX_FIRST && (await goesFirst(history, row))) first.push(row)
+    if (first.length < MAX_FIRST && (await goesFirst(scrollback, row))) first.push(row)
     newest.push(row)
   }
 
@@ -115,16 +120,16 @@ export async function chooseShare(
   }
   for (const row of new Map([...pinned, ...first, ...newest].map(row => [row.id, row])).values()) {
     if (room.entries === 0) break
-    const versions = await versionsOf(history, row, missed)
+    const versions = await versionsOf(scrollback, row, missed)
     if (!versions || !take(versions)) continue
     const present = row.reactions?.filter(({ sender }) => members.has(sender)) ?? []
     const reactions: Signed[] = []
-    for (const { source } of present) reactions.push(...[(await signedAt(history, source)) ?? []].flat())
+    for (const { source } of present) reactions.push(...[(await signedAt(scrollback, source)) ?? []].flat())
     const fits = take(reactions)
-    const isWhole = fits && reactions.length === present.length && (await goesFirst(history, row))
+    const isWhole = fits && reactions.length === present.length && (await goesFirst(scrollback, row))
     threads.push({
       entries: [...versions, ...(fits ? reactions : [])],
-      hasAllVotes: isWhole && (await missed.hasAllReactions(history, row)),
+      hasAllVotes: isWhole && (await missed.hasAllReactions(scrollback, row)),
     })
   }
   return { seq, threads }

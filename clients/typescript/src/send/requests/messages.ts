@@ -63,6 +63,9 @@ export class MessageRequests {
     const { context } = this.parts
     const edit = typed?.silent ? meaningOf({ data, typed: true, createdAt: '' }) : undefined
     if (edit?.kind !== 'edit') return false
-    return (await context.wait(async () => context.messages.index?.read(history => isOutdated(history, edit)))) === true
+    return (
+      (await context.wait(async () => context.messages.index?.read(scrollback => isOutdated(scrollback, edit)))) ===
+      true
+    )
   }
 }

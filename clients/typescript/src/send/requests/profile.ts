@@ -18,7 +18,8 @@ export class ProfileRequests {
   async change(group: Group, change: Of<'configure'>, wanted: ProfileChange & ExtrasChange): Promise<void> {
     const { amendments, commits, context, outbox, protection, state } = this.parts
     const ids = [state.current.info.pins ?? [], wanted.pin ?? []].flat()
-    const pins = (await context.wait(async () => context.messages.index?.read(history => pinsIn(history, ids)))) ?? []
+    const pins =
+      (await context.wait(async () => context.messages.index?.read(scrollback => pinsIn(scrollback, ids)))) ?? []
     const gone = pins.flatMap(({ id, isGone }) => (isGone ? id : []))
     const expires = pins.flatMap(({ id, expiresAt }): [string, number][] => (expiresAt ? [[id, expiresAt]] : []))
     const profile = { ...wanted, unpin: [...gone, ...(wanted.unpin ?? [])], expires }

@@ -76,7 +76,7 @@ const idsOf = ({ id, alias }: Fact) => (alias === undefined ? [id] : [id, alias]
  * The index can be rebuilt from the messages, so it is saved only now and then. Two things cannot be rebuilt, and are
  * saved at once: events, and the decision to erase content, which is stored before the content is erased.
  */
-export class History {
+export class Scrollback {
   readonly rows: Rows<Progress>
   readonly contents: Contents
   readonly events: Events
@@ -103,7 +103,7 @@ export class History {
     private readonly context: WorkerContext,
     readonly messages: MessagesView,
     private readonly cache: Cache,
-    readonly others: ReadonlyMap<string, History>,
+    readonly others: ReadonlyMap<string, Scrollback>,
   ) {
     const { state } = messages
     const reading = { count: 0, marker: 0, seq: 0, lastSeq: 0 }
@@ -173,16 +173,16 @@ export class History {
   }
 
   /** Returns this conversation and its predecessors, newest first. */
-  chain(): History[] {
+  chain(): Scrollback[] {
     return [this, ...this.#follow(shownBefore)]
   }
 
-  successors(): History[] {
+  successors(): Scrollback[] {
     return this.#follow(shownAfter)
   }
 
   /** Returns the conversation that stores the content of `source`. */
-  holderOf({ convoId }: Source): History | undefined {
+  holderOf({ convoId }: Source): Scrollback | undefined {
     return convoId === undefined ? this : this.others.get(convoId)
   }
 
@@ -435,7 +435,7 @@ export class History {
     }
   }
 
-  #follow(walk: typeof shownBefore): History[] {
+  #follow(walk: typeof shownBefore): Scrollback[] {
     const found = walk(this.state.current, id => this.others.get(id)?.state.current)
     return found.flatMap(({ info }) => this.others.get(info.id) ?? [])
   }

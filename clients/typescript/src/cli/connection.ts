@@ -31,7 +31,7 @@ interface Holding {
   close(): Promise<void>
 }
 
-export class Link {
+export class Connection {
   /**
    * With `apart`, a child process opens the store, so that it can serve other commands while this process is paused.
    */
