@@ -104,6 +104,9 @@ export class Shares {
     const actor = this.actors.get(convoId)
     await this.#readToEnd(actor)
     const { info } = actor.state.current
+    // The hash of a profile that an earlier release has written does not show the setting.
+    if (info.profileMissing && !info.history)
+      throw new CatbirdError('ProfileMissing', "the device has yet to get the group's settings", { temporary: true })
     if (!sharesHistory(info)) throw notSharing()
     if (!info.admins.includes(actor.state.self) && minus(dids, info.toShareWith ?? []).length > 0)
       throw new CatbirdError('NotAuthorized', 'only an admin can share the history with a member')
