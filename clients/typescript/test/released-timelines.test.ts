@@ -209,7 +209,7 @@ function testChoir(recording: Recording, newcomers: string[]) {
     await assertChoir(me.conversation(convos.choir))
   })
 
-  test('stay with a late joiner, whose notifications continue from their checkpoint', async t => {
+  test('stay with a late joiner, whose notifications read past a checkpoint of the old format', async t => {
     const replayed = await replay(recording)
     const pushStore = (await recorded(t, recording, 'heidisPushes')).store
     const heidi = await open(t, { ...(await recorded(t, recording, 'heidi')), pushStore, fetch: replayed })
@@ -231,7 +231,8 @@ function testChoir(recording: Recording, newcomers: string[]) {
       fetch: spy,
     }
     const notified = await readNotification(closedApp, { convoId: convos.choir, seq: choir.pushed[2] })
-    assert.deepEqual([notified?.text, Math.min(...since)], ['push 3', choir.pushed[1] - 2])
+    // The migration changes the records that the checkpoint was derived from, so the reading starts at the app's state.
+    assert.deepEqual([notified?.text, Math.min(...since)], ['push 3', choir.pushed[0] - 2])
   })
 }
 
