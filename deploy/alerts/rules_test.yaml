@@ -2,7 +2,7 @@
 #
 #     promtool test rules deploy/alerts/rules_test.yaml
 #
-# `make test-chart` runs them, too.
+# `make test STEP=chart` runs them, too.
 rule_files: [../../charts/catbird/files/rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -137,7 +137,6 @@ tests:
     eval_time: 62m
     exp_samples:
     - {labels: '{alertname="CatbirdErrorBudgetBurnsFast"}', value: 1}
-    - {labels: '{alertname="CatbirdErrorBudgetBurnsSlowly"}', value: 1}
     - {labels: '{alertname="CatbirdErrors"}', value: 1}
 - name: '0.8% of requests fail'
   interval: 30s
@@ -152,7 +151,20 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 6h
     exp_samples:
-    - {labels: '{alertname="CatbirdErrorBudgetBurnsSlowly"}', value: 1}
+    - {labels: '{alertname="CatbirdErrors"}', value: 1}
+- name: 'a burst of errors has ended, but endangers the budget'
+  interval: 30s
+  input_series:
+  - series: 'node_ready{job="catbird",instance="a"}'
+    values: '1x90'
+  - series: 'http_requests_total{job="catbird",instance="a",op="send_message",status="200"}'
+    values: '0+100x90'
+  - series: 'http_requests_total{job="catbird",instance="a",op="send_message",status="503"}'
+    values: '0x20 500x70'
+  promql_expr_test:
+  - expr: count by (alertname) (ALERTS{alertstate="firing"})
+    eval_time: 30m
+    exp_samples:
     - {labels: '{alertname="CatbirdErrors"}', value: 1}
 - name: '0.02% of requests fail'
   interval: 30s
@@ -424,9 +436,9 @@ tests:
     values: '0x10 1x20'
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
-    eval_time: 6m
+    eval_time: 7m
     exp_samples:
-    - {labels: '{alertname="CatbirdSessionLost"}', value: 1}
+    - {labels: '{alertname="CatbirdRenewalLate"}', value: 1}
 - name: 'memory grows'
   interval: 30s
   input_series:
@@ -561,7 +573,7 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 8m
     exp_samples:
-    - {labels: '{alertname="CatbirdActorsCrash"}', value: 1}
+    - {labels: '{alertname="CatbirdFault"}', value: 1}
 - name: 'actors are bypassed'
   interval: 30s
   input_series:
@@ -649,7 +661,7 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 3m
     exp_samples:
-    - {labels: '{alertname="CatbirdNodeDied"}', value: 1}
+    - {labels: '{alertname="CatbirdNodeDown"}', value: 1}
 - name: 'a node has lost its session'
   interval: 30s
   input_series:
@@ -661,7 +673,7 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 3m
     exp_samples:
-    - {labels: '{alertname="CatbirdNodeDied"}', value: 1}
+    - {labels: '{alertname="CatbirdNodeDown"}', value: 1}
 - name: 'a node is isolated'
   interval: 30s
   input_series:
@@ -896,7 +908,7 @@ tests:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 6m
     exp_samples:
-    - {labels: '{alertname="CatbirdFileStoreContested"}', value: 1}
+    - {labels: '{alertname="CatbirdFileStoreForeign"}', value: 1}
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 10m
     exp_samples: []

@@ -58,23 +58,15 @@ groups:
       summary: More than 1.4% of requests to Catbird are failing
       description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail, and have failed over the last hour. At this rate, the monthly error budget is used up in two days.'
       runbook_url: docs/runbooks.md#catbirderrorbudgetburnsfast
-  - alert: CatbirdErrorBudgetBurnsSlowly
-    expr: |-
-      catbird:http_errors:ratio_rate30m > 6 * 0.001
-      and catbird:http_errors:ratio_rate6h > 6 * 0.001
-    for: 15m
-    labels: {severity: warning}
-    annotations:
-      summary: More than 0.6% of the requests to Catbird have failed for hours
-      description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} fail, and have failed over the last 6 hours. At this rate, the monthly error budget is used up in five days.'
-      runbook_url: docs/runbooks.md#catbirderrorbudgetburnsslowly
   - alert: CatbirdErrors
-    expr: catbird:http_errors:ratio_rate5m > 0.0001
+    expr: |-
+      catbird:http_errors:ratio_rate5m > 0.0001
+      or (catbird:http_errors:ratio_rate30m > 6 * 0.001 and catbird:http_errors:ratio_rate6h > 6 * 0.001)
     for: 5m
     labels: {severity: warning}
     annotations:
       summary: More than 0.01% of requests to Catbird are failing
-      description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} have failed for 5 minutes.'
+      description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job }} have failed for 5 minutes, or in bursts that endanger the monthly error budget.'
       runbook_url: docs/runbooks.md#catbirderrors
   - alert: CatbirdSlow
     expr: catbird:http_request_duration_seconds:p95_5m > 0.05
@@ -85,11 +77,13 @@ groups:
       description: One in 20 requests to {{ $labels.job }} takes {{ $value | humanizeDuration }} or longer.
       runbook_url: docs/runbooks.md#catbirdslow
   - alert: CatbirdFault
-    expr: sum by (namespace, job, instance) (increase(http_errors_total{job=~".*catbird.*", error="InternalServerError"}[10m])) > 0
+    expr: |-
+      sum by (namespace, job, instance) (increase(http_errors_total{job=~".*catbird.*", error="InternalServerError"}[10m])) > 0
+      or sum by (namespace, job, instance) (increase(actor_stops_total{job=~".*catbird.*", reason="crashed"}[15m])) > 0
     labels: {severity: warning}
     annotations:
-      summary: A Catbird node has returned InternalServerError
-      description: '{{ $labels.instance }} had an unexpected error. Its log has details at level error.'
+      summary: A Catbird node has had an unexpected error
+      description: '{{ $labels.instance }} has returned InternalServerError, or has restarted a crashed actor. Its log has details at level error.'
       runbook_url: docs/runbooks.md#catbirdfault
   - alert: CatbirdOutcomesUnknown
     expr: sum by (namespace, job) (rate(delivery_unknown_outcomes_total{job=~".*catbird.*"}[5m])) > 0
@@ -205,21 +199,15 @@ groups:
       description: 'A node of {{ $labels.job }} cannot write, read or delete files. /health names the cause.'
       runbook_url: docs/runbooks.md#catbirdfilestoreunusable
   - alert: CatbirdFileStoreForeign
-    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="foreign"}) > 0
+    expr: |-
+      max by (namespace, job, cause) (file_store_blocked{job=~".*catbird.*", cause="foreign"}) > 0
+      or max by (namespace, job, cause) (min_over_time(file_store_blocked{job=~".*catbird.*", cause="contested"}[3m])) > 0
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: The store for files belongs to another database
-      description: 'A node of {{ $labels.job }} refuses uploads and deletes no files. If its database replaces the owner, run catbirdctl files take.'
+      summary: Another database owns or uses the store for files
+      description: 'The store of {{ $labels.job }} is {{ $labels.cause }}, so no files are deleted. Stop the nodes of the wrong database, and run catbirdctl files take on the right one.'
       runbook_url: docs/runbooks.md#catbirdfilestoreforeign
-  - alert: CatbirdFileStoreContested
-    expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="contested"}) > 0
-    for: 5m
-    labels: {severity: critical}
-    annotations:
-      summary: Two installations use one bucket
-      description: '{{ $labels.job }} deletes no files. Stop the copy, and run catbirdctl files take on the original.'
-      runbook_url: docs/runbooks.md#catbirdfilestorecontested
   - alert: CatbirdFileSweepRefused
     expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="sweep_refused"}) > 0
     for: 2m
@@ -250,21 +238,15 @@ groups:
 - name: catbird-nodes
   rules:
   - alert: CatbirdNodeDown
-    expr: up{job=~".*catbird.*"} == 0
+    expr: |-
+      up{job=~".*catbird.*"} == 0
+      or max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"}) > 0
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: A Catbird node does not respond
-      description: '{{ $labels.instance }} of {{ $labels.job }} has not responded to scrapes of /metrics for 2 minutes.'
+      summary: A Catbird node does not respond, or has died
+      description: '{{ or $labels.peer $labels.instance }} of {{ $labels.job }} does not respond to scrapes, has lost its session without a shutdown, or keeps dying. catbirdctl status has the details.'
       runbook_url: docs/runbooks.md#catbirdnodedown
-  - alert: CatbirdNodeDied
-    expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"}) > 0
-    for: 2m
-    labels: {severity: warning}
-    annotations:
-      summary: A Catbird node has died
-      description: 'The session of node {{ $labels.peer }} has expired without a shutdown, or the node keeps dying. catbirdctl status has the details.'
-      runbook_url: docs/runbooks.md#catbirdnodedied
   - alert: CatbirdNodePaused
     expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind="paused"}) > 0
     for: 2m
@@ -282,20 +264,15 @@ groups:
       description: '{{ $labels.instance }} has been in state joining or leaving for 5 minutes.'
       runbook_url: docs/runbooks.md#catbirdnodenotready
   - alert: CatbirdRenewalLate
-    expr: session_renewal_age_seconds{job=~".*catbird.*"} > 0.5 * session_ttl_seconds{job=~".*catbird.*"}
+    expr: |-
+      session_renewal_age_seconds{job=~".*catbird.*"} > 0.5 * session_ttl_seconds{job=~".*catbird.*"}
+      or increase(session_lost_total{job=~".*catbird.*"}[10m]) > 0
     for: 1m
     labels: {severity: warning}
     annotations:
       summary: A Catbird node renews its session late
-      description: '{{ $labels.instance }} renewed its session {{ $value | humanizeDuration }} ago. After 0.8 LEASE_TTL it stops serving from memory, and after LEASE_TTL other nodes may take over its conversations.'
+      description: '{{ $labels.instance }} renews its session late, or has lost it. After 0.8 LEASE_TTL it stops serving from memory, and after LEASE_TTL other nodes may take over its conversations.'
       runbook_url: docs/runbooks.md#catbirdrenewallate
-  - alert: CatbirdSessionLost
-    expr: increase(session_lost_total{job=~".*catbird.*"}[10m]) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: The session of a Catbird node was ended
-      description: '{{ $labels.instance }} did not renew its session for LEASE_TTL, so another node ended it.'
-      runbook_url: docs/runbooks.md#catbirdsessionlost
   - alert: CatbirdSubscriptionsNearLimit
     expr: |-
       events_subscriptions{job=~".*catbird.*"} > 0.9 * events_subscriptions_max{job=~".*catbird.*"}
@@ -341,13 +318,6 @@ groups:
       summary: A Catbird node is close to ACTOR_MAX
       description: '{{ $labels.instance }} has {{ $value | humanize }} conversations in memory. Beyond ACTOR_MAX it removes the least recently used ones.'
       runbook_url: docs/runbooks.md#catbirdactorsnearlimit
-  - alert: CatbirdActorsCrash
-    expr: sum by (namespace, job, instance) (increase(actor_stops_total{job=~".*catbird.*", reason="crashed"}[15m])) > 0
-    labels: {severity: warning}
-    annotations:
-      summary: An actor has crashed
-      description: Actors on {{ $labels.instance }} have crashed and are restarted. The log has the stack traces.
-      runbook_url: docs/runbooks.md#catbirdactorscrash
   - alert: CatbirdActorsBypassed
     expr: |-
       sum by (namespace, job) (

@@ -21,7 +21,7 @@ const (
 
 func TestInstallAndUpgrade(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs a Kubernetes control plane: make test-kubernetes")
+		t.Skip("needs a Kubernetes control plane: make test STEP=kubernetes")
 	}
 	c := startCluster(t)
 	c.installCRDs(t)

@@ -67,26 +67,16 @@ spec:
       for: 2m
       labels:
         severity: critical
-    - alert: CatbirdErrorBudgetBurnsSlowly
-      annotations:
-        description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job
-          }} fail, and have failed over the last 6 hours. At this rate, the monthly
-          error budget is used up in five days.'
-        runbook_url: docs/runbooks.md#catbirderrorbudgetburnsslowly
-        summary: More than 0.6% of the requests to Catbird have failed for hours
-      expr: |-
-        catbird:http_errors:ratio_rate30m > 6 * 0.001
-        and catbird:http_errors:ratio_rate6h > 6 * 0.001
-      for: 15m
-      labels:
-        severity: warning
     - alert: CatbirdErrors
       annotations:
         description: '{{ $value | humanizePercentage }} of the requests to {{ $labels.job
-          }} have failed for 5 minutes.'
+          }} have failed for 5 minutes, or in bursts that endanger the monthly error
+          budget.'
         runbook_url: docs/runbooks.md#catbirderrors
         summary: More than 0.01% of requests to Catbird are failing
-      expr: catbird:http_errors:ratio_rate5m > 0.0001
+      expr: |-
+        catbird:http_errors:ratio_rate5m > 0.0001
+        or (catbird:http_errors:ratio_rate30m > 6 * 0.001 and catbird:http_errors:ratio_rate6h > 6 * 0.001)
       for: 5m
       labels:
         severity: warning
@@ -102,12 +92,13 @@ spec:
         severity: warning
     - alert: CatbirdFault
       annotations:
-        description: '{{ $labels.instance }} had an unexpected error. Its log has
-          details at level error.'
+        description: '{{ $labels.instance }} has returned InternalServerError, or
+          has restarted a crashed actor. Its log has details at level error.'
         runbook_url: docs/runbooks.md#catbirdfault
-        summary: A Catbird node has returned InternalServerError
-      expr: sum by (namespace, job, instance) (increase(http_errors_total{job=~".*catbird.*",
-        error="InternalServerError"}[10m])) > 0
+        summary: A Catbird node has had an unexpected error
+      expr: |-
+        sum by (namespace, job, instance) (increase(http_errors_total{job=~".*catbird.*", error="InternalServerError"}[10m])) > 0
+        or sum by (namespace, job, instance) (increase(actor_stops_total{job=~".*catbird.*", reason="crashed"}[15m])) > 0
       labels:
         severity: warning
     - alert: CatbirdOutcomesUnknown
@@ -267,24 +258,15 @@ spec:
         severity: critical
     - alert: CatbirdFileStoreForeign
       annotations:
-        description: A node of {{ $labels.job }} refuses uploads and deletes no files.
-          If its database replaces the owner, run catbirdctl files take.
+        description: The store of {{ $labels.job }} is {{ $labels.cause }}, so no
+          files are deleted. Stop the nodes of the wrong database, and run catbirdctl
+          files take on the right one.
         runbook_url: docs/runbooks.md#catbirdfilestoreforeign
-        summary: The store for files belongs to another database
-      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="foreign"})
-        > 0
+        summary: Another database owns or uses the store for files
+      expr: |-
+        max by (namespace, job, cause) (file_store_blocked{job=~".*catbird.*", cause="foreign"}) > 0
+        or max by (namespace, job, cause) (min_over_time(file_store_blocked{job=~".*catbird.*", cause="contested"}[3m])) > 0
       for: 2m
-      labels:
-        severity: critical
-    - alert: CatbirdFileStoreContested
-      annotations:
-        description: '{{ $labels.job }} deletes no files. Stop the copy, and run catbirdctl
-          files take on the original.'
-        runbook_url: docs/runbooks.md#catbirdfilestorecontested
-        summary: Two installations use one bucket
-      expr: max by (namespace, job) (file_store_blocked{job=~".*catbird.*", cause="contested"})
-        > 0
-      for: 5m
       labels:
         severity: critical
     - alert: CatbirdFileSweepRefused
@@ -325,22 +307,14 @@ spec:
     rules:
     - alert: CatbirdNodeDown
       annotations:
-        description: '{{ $labels.instance }} of {{ $labels.job }} has not responded
-          to scrapes of /metrics for 2 minutes.'
+        description: '{{ or $labels.peer $labels.instance }} of {{ $labels.job }}
+          does not respond to scrapes, has lost its session without a shutdown, or
+          keeps dying. catbirdctl status has the details.'
         runbook_url: docs/runbooks.md#catbirdnodedown
-        summary: A Catbird node does not respond
-      expr: up{job=~".*catbird.*"} == 0
-      for: 2m
-      labels:
-        severity: warning
-    - alert: CatbirdNodeDied
-      annotations:
-        description: The session of node {{ $labels.peer }} has expired without a
-          shutdown, or the node keeps dying. catbirdctl status has the details.
-        runbook_url: docs/runbooks.md#catbirdnodedied
-        summary: A Catbird node has died
-      expr: max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"})
-        > 0
+        summary: A Catbird node does not respond, or has died
+      expr: |-
+        up{job=~".*catbird.*"} == 0
+        or max by (namespace, job, peer) (cluster_problems{job=~".*catbird.*", kind=~"died|expired"}) > 0
       for: 2m
       labels:
         severity: warning
@@ -367,22 +341,15 @@ spec:
         severity: warning
     - alert: CatbirdRenewalLate
       annotations:
-        description: '{{ $labels.instance }} renewed its session {{ $value | humanizeDuration
-          }} ago. After 0.8 LEASE_TTL it stops serving from memory, and after LEASE_TTL
+        description: '{{ $labels.instance }} renews its session late, or has lost
+          it. After 0.8 LEASE_TTL it stops serving from memory, and after LEASE_TTL
           other nodes may take over its conversations.'
         runbook_url: docs/runbooks.md#catbirdrenewallate
         summary: A Catbird node renews its session late
-      expr: session_renewal_age_seconds{job=~".*catbird.*"} > 0.5 * session_ttl_seconds{job=~".*catbird.*"}
+      expr: |-
+        session_renewal_age_seconds{job=~".*catbird.*"} > 0.5 * session_ttl_seconds{job=~".*catbird.*"}
+        or increase(session_lost_total{job=~".*catbird.*"}[10m]) > 0
       for: 1m
-      labels:
-        severity: warning
-    - alert: CatbirdSessionLost
-      annotations:
-        description: '{{ $labels.instance }} did not renew its session for LEASE_TTL,
-          so another node ended it.'
-        runbook_url: docs/runbooks.md#catbirdsessionlost
-        summary: The session of a Catbird node was ended
-      expr: increase(session_lost_total{job=~".*catbird.*"}[10m]) > 0
       labels:
         severity: warning
     - alert: CatbirdSubscriptionsNearLimit
@@ -438,16 +405,6 @@ spec:
         summary: A Catbird node is close to ACTOR_MAX
       expr: actor_registry_active_actors{job=~".*catbird.*"} > 0.9 * actor_registry_max_actors{job=~".*catbird.*"}
       for: 15m
-      labels:
-        severity: warning
-    - alert: CatbirdActorsCrash
-      annotations:
-        description: Actors on {{ $labels.instance }} have crashed and are restarted.
-          The log has the stack traces.
-        runbook_url: docs/runbooks.md#catbirdactorscrash
-        summary: An actor has crashed
-      expr: sum by (namespace, job, instance) (increase(actor_stops_total{job=~".*catbird.*",
-        reason="crashed"}[15m])) > 0
       labels:
         severity: warning
     - alert: CatbirdActorsBypassed
