@@ -153,7 +153,7 @@ func TestDecideLog(t *testing.T) {
 			}
 			want := conversation.Row{ID: "id-1", Sender: alice, Kind: tt.kind, Epoch: tt.epoch, Seq: tt.wantSeq, Ciphertext: tt.bytes, At: now}
 			if tt.kind == conversation.KindApp {
-				want.Expires = now.Add(720 * time.Hour)
+				want.Expires = now.Add(365 * 24 * time.Hour)
 				if tt.name == "MLS: proposal" {
 					want.Expires = conversation.ExpiresWithCommit
 				}

@@ -55,9 +55,6 @@ func TestTheDefaultIsAYearAndTheNodeReportsItsGrowth(t *testing.T) {
 		if !n.Logged("MESSAGE_RETENTION=30d") {
 			t.Error("the log does not say how to keep 30 days")
 		}
-		if got, err := operator.Growth(t.Context()); err != nil || got.Bytes == 0 || got.DailyBytes != 0 {
-			t.Errorf("without messages: got %+v, %v", got, err)
-		}
 		const count, size = 3, 10_000
 		g := harness.NewGroup(t, client, 2)
 		for range count {

@@ -16,6 +16,24 @@ var integrityTests = []test{
 	{name: "IntegrityIgnoresExpiredMessages", ownStore: true, run: integrityIgnoresExpiredMessages},
 	{name: "IntegrityLimitsExamples", ownStore: true, run: integrityLimitsExamples},
 	{name: "DamagedLogsRemainUsable", ownStore: true, run: damagedLogsRemainUsable},
+	{name: "GrowthAveragesRecentMessages", ownStore: true, run: growthAveragesRecentMessages},
+}
+
+func growthAveragesRecentMessages(_ *testing.T, f *fixture) {
+	const day = 24 * time.Hour
+	alice := f.did("alice")
+	convo := f.convoAt(now().Add(-50*day), alice)
+	empty, err := f.Store.Growth(f.ctx)
+	f.ok(err, "estimate the growth")
+	equal(f, empty.Bytes > 0 && empty.DailyBytes == 0, true, "a database without messages has a size, and does not grow")
+
+	// Two messages are in the window, and span ten days.
+	for _, age := range []time.Duration{40 * day, 10 * day, 0} {
+		f.executeDirectAt(envAt(now().Add(-age)), convo, alice, conversation.Send{Ciphertext: make([]byte, 5002-persistence.EntryOverhead)})
+	}
+	got, err := f.Store.Growth(f.ctx)
+	f.ok(err, "estimate the growth")
+	equal(f, got.DailyBytes, 1000, "bytes a day")
 }
 
 func integrityWithoutDamage(t *testing.T, f *fixture) {

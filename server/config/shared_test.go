@@ -37,7 +37,7 @@ func TestSharedSettingsHideSecrets(t *testing.T) {
 
 func TestEquivalentSettingsAgree(t *testing.T) {
 	a, b := Default(), Default()
-	b.Policy.MessageRetention = new(30 * 24 * time.Hour)
+	b.Policy.MessageRetention = new(365 * 24 * time.Hour)
 	a.Server.CORSOrigins, b.Server.CORSOrigins = []string{"x", "y"}, []string{"y", "x"}
 	a.Cluster.RedisURL, b.Cluster.RedisURL = "redis://redis/1", "redis://user:password@redis/1?pool_size=3"
 	b.Cluster.NodeName, b.Actors.Enable, b.Limits.MaxConnections = "b", true, 1
