@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"catbird/conversation"
@@ -46,14 +47,31 @@ type Config struct {
 }
 
 // Eraser carries out erasures. Every node runs one.
-type Eraser struct{ cfg Config }
+type Eraser struct {
+	cfg    Config
+	failed atomic.Pointer[failure] // the erasure that has last failed on this node, or nil
+}
+
+type failure struct {
+	account string
+	err     error
+}
 
 // New returns an Eraser.
 func New(cfg Config) *Eraser { return &Eraser{cfg: cfg} }
 
-// Step gives one erasure its turn, and returns the pause before the next call.
+// Step gives one erasure its turn, and returns the pause before the next call. While an erasure that has failed
+// waits for its next attempt, Step keeps returning its error.
 func (e *Eraser) Step(ctx context.Context) (time.Duration, error) {
 	found, err := e.Work(ctx, stepsPerTurn)
+	if f := e.failed.Load(); f != nil && err == nil {
+		var unfinished *persistence.Erasure
+		if unfinished, err = e.cfg.Store.FindErasure(ctx, f.account); unfinished != nil {
+			err = f.err
+		} else if err == nil {
+			e.failed.Store(nil)
+		}
+	}
 	if found {
 		return 0, err
 	}
@@ -77,7 +95,9 @@ func (e *Eraser) Work(ctx context.Context, steps int) (found bool, err error) {
 		saved := *job
 		if held, err = e.advance(ctx, job, lease); err != nil {
 			e.handOver(ctx, saved)
-			return true, fmt.Errorf("step %q: %w", job.Step, err)
+			err = fmt.Errorf("erasure failed at the step %q: %w", job.Step, err)
+			e.failed.Store(&failure{job.Account, err})
+			return true, err
 		}
 	}
 	return true, nil

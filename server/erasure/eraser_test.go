@@ -193,6 +193,24 @@ func TestStoppingNodeLeavesTheErasureToOthers(t *testing.T) {
 	}
 }
 
+func TestAFailedErasureIsReportedUntilItHasFinished(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t, harness.SQLite(t), harness.Actors(false)), t.Context()
+	w.populate()
+	w.check(w.store.RequestErasure(ctx, erin))
+	failing := w.eraser(crashing{w.store}, func(c *erasure.Config) { c.Lease = time.Hour })
+	for attempt := range 2 { // the second one finds the erasure reserved
+		if _, err := failing.Step(ctx); !errors.Is(err, errCrash) || !strings.Contains(err.Error(), "erasure failed") {
+			t.Fatalf("attempt %d: got %v", attempt, err)
+		}
+	}
+	must(w.db.ExecContext(ctx, `UPDATE catbird_erasures SET due_at = requested_at`))
+	must(w.eraser(w.store, nil).Step(ctx))
+	if _, err := failing.Step(ctx); err != nil {
+		t.Errorf("after another node has finished: got %v", err)
+	}
+}
+
 func TestErasureResumesAfterEveryStep(t *testing.T) {
 	tier.Long(t, "repeats every step")
 	t.Parallel()
