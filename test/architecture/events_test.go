@@ -9,13 +9,19 @@ import (
 	"testing"
 )
 
-// withoutEvent has the methods of the store that only procedures call, and that publish no event.
+// withoutEvent has the methods that only procedures call, and for which the router publishes no event.
 var withoutEvent = []string{
 	// These only read.
 	"Backlog", "Convo", "FindLink", "LinkAdmins", "ListDevices", "PendingUploads", "RemovedDevices", "ReportTag",
 	// No connected client must react to these writes.
 	"AddReport", "ConfirmUploads", "ConfirmWelcome", "ConfirmWelcomes", "CreateUpload", "DeleteBackup", "DeleteDeviceKeys",
 	"DeletePushSubscription", "DeleteUpload", "PutBackup", "RequestErasure", "SaveDeviceKey",
+	// The other components: these change nothing that a connected client shows.
+	"AccountStatus.Check", "Files.CheckRoom", "Files.Deleted", "Files.Ready", "Files.Store.SignPut", "Gate.Admit", "Gate.AdmitVisitor",
+	"Gate.CheckVisitor", "Quotas.CheckBytes", "Quotas.CheckConvos", "Quotas.Deleted", "Quotas.Wrote", "Verifier.CreateAccessToken",
+	"Verifier.Forget", "Verifier.Origin", "WebPush.Subscribe", "WebPush.Test",
+	// These publish through the store that they were given.
+	"Dispatcher.Execute", "Verifier.DeleteAccessTokens", "Verifier.Revoke",
 }
 
 // events.Store embeds the store, so a new write compiles even if events.Store does not publish it.
@@ -45,7 +51,10 @@ func TestWritesOfProceduresPublishEvents(t *testing.T) {
 	}
 	var silent []string
 	for _, name := range slices.Sorted(maps.Keys(ofProcedures)) {
-		if method, ok := strings.CutPrefix(name, "rt.config.Store."); ok && !ofQueries[name] && !published[method] {
+		call, ok := strings.CutPrefix(name, "rt.config.")
+		component, _, isCall := strings.Cut(call, ".")
+		mayWrite := ok && isCall && component != "Policy" && component != "Traffic"
+		if method := strings.TrimPrefix(call, "Store."); mayWrite && !ofQueries[name] && !published[method] {
 			silent = append(silent, method)
 			if !slices.Contains(withoutEvent, method) {
 				t.Errorf("%s publishes no event: declare it on events.Store, or add it to withoutEvent", method)
