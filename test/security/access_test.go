@@ -97,6 +97,9 @@ func TestAccessToOtherConversations(t *testing.T) {
 		e := newFixture(t, database)
 		e.checkNonMember()
 		e.checkFormerMember()
+		for _, did := range []string{mallory, carol} {
+			e.mustFail(did, "deleteMessages", map[string]any{"convoId": e.victimConvo, "author": bob, "until": "2100-01-01T00:00:00Z"}, "NotMember")
+		}
 		e.checkFiles()
 		e.checkForeignIDs()
 		e.checkImpersonation()
@@ -121,6 +124,9 @@ func TestAccessToOtherConversations(t *testing.T) {
 func inputFor(m method, convo string) map[string]any {
 	in := m.input.value(nil, "", "", validValues(convo)).(map[string]any)
 	in["convoId"] = convo
+	if m.input.Properties["seqs"] != nil { // deleteMessages requires either these or an author
+		in["seqs"] = []any{1}
+	}
 	return in
 }
 
