@@ -24,12 +24,18 @@ const client = external => ({
   },
 })
 
-/** The OAuth library takes two symbols from core-js, which would add 4 kB to the first start. */
-const disposeSymbols = {
-  name: 'dispose-symbols',
+/** Leaves what the OAuth library does not need out of the first start. */
+const smallerOAuth = {
+  name: 'smaller-oauth',
   setup(bundler) {
+    // It takes two symbols from core-js, which has 4 kB.
     bundler.onLoad({ filter: /core-js.es.symbol.(async-)?dispose\.js$/ }, () => ({
       contents: "for (const name of ['dispose', 'asyncDispose']) Symbol[name] ??= Symbol.for(`Symbol.${name}`)",
+    }))
+    // In a browser, all its caches are in IndexedDB. Their defaults in memory have 5 kB.
+    bundler.onLoad({ filter: /simple-store-memory.dist.index\.js$/ }, () => ({
+      contents:
+        "export class SimpleStoreMemory { constructor() { throw new Error('the build has no cache in memory') } }",
     }))
   },
 }
@@ -126,7 +132,7 @@ async function buildLibraries(names, outdir) {
     minify: true,
     metafile: true,
     write: false,
-    plugins: [client(false), disposeSymbols],
+    plugins: [client(false), smallerOAuth],
   })
   const { contents } = outputFiles[0]
   const file = `libraries-${createHash('sha256').update(contents).digest('hex').slice(0, 16)}.js`

@@ -104,7 +104,13 @@ async function showPush(push: Push, recipient: Recipient, optionsOf: OptionsOf, 
     return showRequests(push, recipient, name, navigate)
   }
   const inTime = <T>(work: Promise<T>) =>
-    Promise.race([work.catch((error: unknown) => void console.warn(error)), after(patienceMs())])
+    Promise.race([
+      work.catch((error: unknown) => {
+        console.warn(error)
+        return undefined
+      }),
+      after(patienceMs()),
+    ])
   const check = () =>
     checkShown(push, recipient, optionsOf, seq =>
       inTime(decrypt({ kind: 'message', did: push.did, convoId: push.convoId, seq, unread: 1 }, recipient, optionsOf)),
