@@ -153,13 +153,15 @@ for (const protection of ['preferred', 'off'] as const) {
       carol.on('device', device => announced.push(device))
       const back = await open(t, bob.options)
       await until(carol, 'change', () => !carolChat!.info.unreachable)
+      const isCopied = protection !== 'off'
+      if (isCopied) await assertTexts(back.conversation(id), 'before', 'away')
       await carolChat!.send('welcome')
-      await assertTexts(back.conversation(id), 'before', 'welcome')
+      await assertTexts(back.conversation(id), 'before', ...(isCopied ? ['away'] : []), 'welcome')
       await back.conversation(id).send('thanks')
       await assertTexts(daveChat, 'away', 'welcome', 'thanks')
       for (const { info } of [back.conversation(id), carolChat!, daveChat])
         assert.deepEqual([info.accepted, info.unconfirmed, info.admins], [true, undefined, [carol.did]])
-      assert.deepEqual([gapsOf(back.conversation(id)), announced, back.errors], [['keysLost'], [], []])
+      assert.deepEqual([gapsOf(back.conversation(id)), announced, back.errors], [isCopied ? [] : ['keysLost'], [], []])
     },
   )
 }
@@ -234,7 +236,7 @@ for (const protection of ['preferred', 'off'] as const) {
   )
 }
 
-test('the sender learns that a device is back after a year, and can send again', long, async t => {
+test('the sender learns that a device is back after a year, and sends again', long, async t => {
   const [before, bob] = await Promise.all([open(t), open(t)])
   const { id } = await before.direct(bob.did)
   await joined(bob, id)
@@ -243,8 +245,8 @@ test('the sender learns that a device is back after a year, and can send again',
   const chat = alice.conversation(id)
   await chat.post('still there?')
   assert.deepEqual(chat.info.unreachable, [bob.did])
-  await open(t, bob.options)
-  await until(alice, 'change', () => !chat.info.unreachable && chat.info.toSendAgain === 1)
+  await assertTexts((await open(t, bob.options)).conversation(id), 'still there?')
+  await until(alice, 'change', () => !chat.info.unreachable && !chat.info.toSendAgain)
 })
 
 test('a file that arrives after forget() is not stored', async t => {

@@ -2,7 +2,7 @@
 // Carol's PDS is down, and her app is open.
 import assert from 'node:assert/strict'
 import { describe, test, type TestContext } from 'node:test'
-import type { Conversation, Identity } from '@catbird/client'
+import type { Conversation, Identity, Timeline } from '@catbird/client'
 import {
   assertTexts,
   cluster,
@@ -15,12 +15,14 @@ import {
   recordsOf,
   shiftClock,
   storedTexts,
+  texts,
   unreachable,
   until,
   type Client,
 } from './support/clients.js'
 import { assertLeaves } from './support/mls.js'
 import { importClient, releasedUrl } from './support/released.js'
+import { messagesIn, showsMessages, when } from './support/timeline.js'
 import { long } from './support/tier.js'
 
 async function assertReceives(sender: Conversation, reader: Conversation, ...earlier: string[]): Promise<void> {
@@ -107,6 +109,169 @@ describe("during an outage of a member's PDS", () => {
     await assertReceives(await joined(reopened, hers.id), hers)
     const his = await reopened.create({ members: [carol.did] })
     await assertReceives(his, await joined(carol, his.id))
+  })
+})
+
+const SIX = ['one', 'two', 'three', 'four', 'five', 'six']
+
+/** Sends a message, and skips the time for which it waits before its device drops the leaves that it cannot look up. */
+async function sendAtLast(t: TestContext, chat: Conversation, text: string): Promise<void> {
+  const now = performance.now.bind(performance)
+  let skipped = 0
+  t.mock.method(performance, 'now', () => now() + skipped)
+  const skipping = setInterval(() => (skipped += chat.info.unreachable ? 0 : 10_000), 200)
+  await chat.send(text).finally(() => clearInterval(skipping))
+}
+
+const isDelivered = (timeline: Timeline) =>
+  messagesIn(timeline).every(entry => !(entry.missedBy ?? entry.partlyMissedBy ?? entry.mayLack))
+
+/** Ends the outage, and waits until the reader has exactly these texts, and neither side shows a loss. */
+async function assertRepaired(sender: Conversation, client: Client, ...expected: string[]): Promise<void> {
+  const reader = client.conversation(sender.id)
+  const started = Date.now()
+  unreachable.clear()
+  await until(client, 'change', () => reader.info.status === 'active')
+  assert(Date.now() - started < 20_000, 'the device must not wait for its next turn to rejoin')
+  await until(client, 'change', () => reader.info.messageCount >= expected.length && reader.info.gaps.length === 0)
+  assert.deepEqual((await storedTexts(reader)).sort(), expected.toSorted())
+  const timeline = await sender.timeline()
+  await when(timeline, () => isDelivered(timeline))
+  assert.deepEqual((await sender.offerAgain()).ids, [])
+}
+
+/** Carol has created a group, and only she has written. Dave's new phone has dropped her leaf, and sent "one". */
+async function withoutCarol(t: TestContext) {
+  const [alice, carol, dave] = await three(t)
+  const carolChat = await carol.create({ members: [alice.did, dave.did] })
+  const { id } = carolChat
+  const [aliceChat] = await Promise.all([joined(alice, id), joined(dave, id)])
+  await carolChat.send('before')
+  await assertTexts(aliceChat, 'before')
+  await dave.close()
+  unreachable.add(carol.did)
+  const { phone, chat } = await newPhone(t, dave, id)
+  await carol.close()
+  await sendAtLast(t, chat, 'one')
+  assert.deepEqual(chat.info.unreachable, [carol.did])
+  return { alice, aliceChat, carol, dave, phone, chat, id }
+}
+
+describe('a device that nobody has attested, and that is dropped during an outage,', () => {
+  for (const hasWritten of [true, false]) {
+    test(`gets a direct chat whose partner has ${hasWritten ? 'removed a lost device' : 'only read'}`, async t => {
+      const [carol, dave] = await Promise.all([open(t), open(t)])
+      const carolChat = await carol.direct(dave.did)
+      const daveChat = await joined(dave, carolChat.id)
+      const earlier = hasWritten ? ['hello', 'hi'] : ['hello']
+      await carolChat.send('hello')
+      if (hasWritten) await daveChat.send('hi')
+      await Promise.all([assertTexts(carolChat, ...earlier), assertTexts(daveChat, ...earlier)])
+      await dave.close()
+      unreachable.add(carol.did)
+      const { phone, chat } = await newPhone(t, dave, carolChat.id)
+      if (hasWritten) await phone.removeDevice(dave.deviceId)
+      await sendAtLast(t, chat, 'one')
+      await carolChat.updateKeys() // She rejoins, and is dropped again.
+      for (const text of SIX.slice(1)) await chat.send(text)
+      await reaches(carol, chat.id, 'joining')
+      await assertRepaired(chat, carol, ...earlier, ...SIX)
+    })
+  }
+
+  test('gets the messages of a group whose creator is on the same PDS', async t => {
+    const [alice, carol, dave] = await three(t)
+    const aliceChat = await alice.create({ members: [carol.did, dave.did] })
+    await Promise.all([joined(carol, aliceChat.id), joined(dave, aliceChat.id)])
+    await aliceChat.send('hello')
+    await assertTexts(carol.conversation(aliceChat.id), 'hello')
+    await dave.close()
+    for (const { did } of [alice, carol]) unreachable.add(did)
+    const { chat } = await newPhone(t, dave, aliceChat.id)
+    await sendAtLast(t, chat, 'one')
+    for (const text of SIX.slice(1)) await chat.send(text)
+    await Promise.all([alice, carol].map(client => assertRepaired(chat, client, 'hello', ...SIX)))
+  })
+
+  test("gets an evening's messages of every sender, which nobody else gets twice", async t => {
+    const { aliceChat, carol, chat, phone } = await withoutCarol(t)
+    const many = Array.from({ length: 25 }, (_, i) => `message ${String(i)}`)
+    for (const text of many) await chat.post(text)
+    await assertTexts(aliceChat, 'before', 'one', ...many)
+    await aliceChat.send('from Alice')
+    await until(phone, 'change', () => chat.info.messageCount === many.length + 2)
+    const back = await open(t, carol.options)
+    await until(back, 'change', () => gapsOf(back.conversation(chat.id)).includes('keysLost'))
+    await assertRepaired(chat, back, 'before', 'one', ...many, 'from Alice')
+    await chat.send('end')
+    await assertTexts(aliceChat, 'before', 'one', ...many, 'from Alice', 'end')
+    assert.deepEqual(phone.errors, [])
+  })
+
+  test('gets reactions and the latest text, and nothing that was deleted, edited out or has expired', async t => {
+    const { aliceChat, carol, chat } = await withoutCarol(t)
+    const edited = await chat.post('the key safe is 4711')
+    for (const text of ['the key safe is 0815', 'meet at the hut']) await chat.edit(edited, text)
+    await chat.delete(await chat.post('regretted'))
+    await chat.post({ text: 'fleeting', expiresIn: 1 })
+    await showsMessages(aliceChat, 'before', 'one', 'meet at the hut (edited)', '(deleted)')
+    await aliceChat.react(edited, '👍')
+    unreachable.clear()
+    const back = (await open(t, carol.options)).conversation(chat.id)
+    await showsMessages(back, 'before', 'one', 'meet at the hut (edited) 👍1')
+    await chat.send('end')
+    await showsMessages(back, 'before', 'one', 'meet at the hut (edited) 👍1', 'end')
+    const stored: string[] = []
+    for await (const { data, text } of back.messages()) {
+      stored.push(Buffer.from(data).toString())
+      if (text === 'end') break
+    }
+    assert.doesNotMatch(stored.join(), /key safe|regretted|fleeting/)
+    await showsMessages(aliceChat, 'before', 'one', 'meet at the hut (edited) 👍1', '(deleted)', 'end')
+    await chat.delete(edited)
+    await showsMessages(back, 'before', 'one', '(deleted)', 'end')
+  })
+
+  test('gets unasked only what was sent after the last new key, and keeps its gap for the rest', async t => {
+    const { alice, carol, chat, id } = await withoutCarol(t)
+    const early = await chat.post('early')
+    const tablet = await joined(await open(t, { did: alice.did, deviceId: 'tablet' }), id)
+    await chat.send('late')
+    unreachable.clear()
+    const back = (await open(t, carol.options)).conversation(id)
+    await assertTexts(back, 'before', 'late')
+    await chat.send('end')
+    await assertTexts(back, 'before', 'late', 'end')
+    await assertTexts(tablet, 'late', 'end')
+    assert.deepEqual(gapsOf(back), ['keysLost'])
+    assert.deepEqual((await chat.offerAgain()).ids, [early])
+  })
+
+  test('gets nothing from before its account was removed and added again', async t => {
+    const [alice, carol] = await Promise.all([open(t), open(t)])
+    const { id } = await alice.create({ members: [carol.did] })
+    await joined(carol, id)
+    await Promise.all([alice.close(), carol.close()])
+    unreachable.add(carol.did)
+    await (await open(t, { did: alice.did, deviceId: 'tablet' })).removeDevice(alice.deviceId)
+    const { chat } = await newPhone(t, alice, id)
+    await sendAtLast(t, chat, 'one')
+    await chat.remove(carol.did)
+    await chat.send('about Carol')
+    unreachable.clear()
+    await chat.add(carol.did)
+    const back = await open(t, carol.options)
+    await until(
+      back,
+      'change',
+      () => back.conversation(id).info.status === 'active' && !back.conversation(id).info.accepted,
+    )
+    const carolChat = await joined(back, id)
+    for (const text of ['welcome', 'end']) {
+      await chat.send(text)
+      await texts(carolChat, text)
+    }
+    await assertTexts(carolChat, 'welcome', 'end')
   })
 })
 

@@ -1,6 +1,6 @@
 import { backoff, within } from '../base/async.js'
 import { BoundedMap } from '../base/boundedmap.js'
-import { toBase64 } from '../base/bytes.js'
+import { equal, toBase64 } from '../base/bytes.js'
 import { CatbirdError } from '../base/errors.js'
 import type { DeviceKey } from '../mls/engine.js'
 import { HostPaused, IDENTITY_TIMEOUT_MS, type Identity, type IdentityStore } from '../model/identity.js'
@@ -85,6 +85,13 @@ export class Lookups {
     return !this.#rejectedAt.has(key) && (await this.verdicts.find(device))?.verified !== false
   }
 
+  /** Reports whether the last answer for a key of the account has retired or rejected it. */
+  async isWithdrawn(did: string, signatureKey: Uint8Array): Promise<boolean> {
+    const verdict = (await this.verdicts.of(did)).find(known => equal(known.signatureKey, signatureKey))
+    const suffix = ` ${toBase64(signatureKey)}`
+    return verdict ? !verdict.verified : [...this.#rejectedAt.keys()].some(key => key.endsWith(suffix))
+  }
+
   /** Reports whether the key is current or retired, or throws IdentityUnavailable. It uses any recent answer. */
   async hasSigned(device: DeviceKey): Promise<boolean> {
     if (await this.recent(device)) return true
@@ -127,11 +134,12 @@ export class Lookups {
     return Math.min(Math.max(0, retryAt - performance.now()), MAX_RETRY_MS)
   }
 
-  /** Lets a failed lookup be repeated at once, and reports whether there was one. */
-  endBackoff(device: DeviceKey): boolean {
+  /** Lets a failed lookup be repeated at once, and reports whether there was one. `anew` also shortens later pauses. */
+  endBackoff(device: DeviceKey, anew = false): boolean {
     const lookup = this.#lookups.get(fingerprint(device))
     if (!lookup || lookup.retryAt === Infinity) return false
     lookup.retryAt = 0
+    if (anew) lookup.failures = 1
     return true
   }
 

@@ -20,6 +20,7 @@ import { accountsIn } from '../state/turnover.js'
 export const MAX_LACKED = 500
 /** The most messages in a group's offer. */
 export const MAX_AT_ONCE = 20
+export const MAX_COPIES = 10
 const MAX_ACCOUNTS = 250
 
 /**
@@ -27,7 +28,7 @@ const MAX_ACCOUNTS = 250
  * message can have. Receivers recognize a copy only within 10,000 messages, and a deletion must find every copy on the
  * server.
  */
-const GROUP = { ms: 14 * 86_400_000, messages: 5000, atOnce: MAX_AT_ONCE, copies: 10 }
+const GROUP = { ms: 14 * 86_400_000, messages: 5000, atOnce: MAX_AT_ONCE, copies: MAX_COPIES }
 const DIRECT = { ms: Infinity, messages: 2 * MAX_LACKED, atOnce: MAX_LACKED, copies: Infinity }
 
 type Lack = Audience['lacking'][number]
@@ -38,11 +39,19 @@ export const limitsOf = (snapshot: Snapshot) => (isDirect(snapshot) ? DIRECT : G
 
 export const audienceIn = ({ audience }: Snapshot): Audience => audience ?? { joined: [], dropped: [], lacking: [] }
 
-/** Returns the messages that each member may lack, except for members whom a copy would not reach now. */
-export function lacksIn({ audience, info }: Snapshot): Lack[] {
+/**
+ * Returns the messages that each member may lack. It leaves out members whom a copy would not reach now, and the messages
+ * that a device which has returned gets automatically.
+ */
+export function lacksIn({ audience, away = [], info }: Snapshot): Lack[] {
   if (!audience?.lacking.length || info.status !== 'active') return []
   const reached = minus(info.members, [...(info.unreachable ?? []), ...(info.unconfirmed?.members ?? [])])
-  return audience.lacking.filter(({ did }) => reached.includes(did))
+  return audience.lacking.flatMap(lack => {
+    const back = away.filter(({ did, backAt }) => did === lack.did && backAt !== undefined)
+    const owed = Math.min(...back.map(({ from }) => from))
+    const positions = owed === Infinity ? lack.positions : lack.positions.filter(at => at < owed)
+    return reached.includes(lack.did) && positions.length > 0 ? [{ ...lack, positions }] : []
+  })
 }
 
 /** Returns the positions of a message and its latest edit, leaving out one that is imported or in a successor. */

@@ -100,17 +100,34 @@ export async function hasIrreplaceable({ rows, did, state }: Scrollback): Promis
   return false
 }
 
-interface Notices {
+export interface Notices {
   findDeleted(messages: Map<string, { typed: boolean }>): Promise<string[]>
 }
 
-/** Asks the server whether a message was deleted, because the device may have missed the deletion or be holding it. */
-async function wasDeleted({ api, messages }: TaskContext, notices: Notices, id: string, item: Item): Promise<boolean> {
-  const query = { convoId: messages.state.id, sinceSeq: item.seq - 1, limit: 1, markRead: false, deleted: true }
+/** A stored entry to send again. With `standIn`, that edit is sent in the place of its content. */
+export interface Copy {
+  position: number
+  item: Item
+  standIn?: Item
+}
+
+/**
+ * Reports whether an entry has expired, or its message was or will be deleted. It asks the server, because the device
+ * may have missed the deletion or be holding it.
+ */
+export async function isWithdrawn({ api, messages }: TaskContext, notices: Notices, position: number) {
+  const { state } = messages
+  const item = await messages.read(position)
+  const meaning = meaningOf(item, 0)
+  const id = (meaning.kind === 'edit' ? meaning.target : undefined) ?? idOf(item, state.id)
+  const query = { convoId: state.id, sinceSeq: item.seq - 1, limit: 1, markRead: false, deleted: true }
   const { deleted = [] } = await api.call('getMessages', query)
   if (deleted.some(({ seq, createdAt }) => seq === item.seq && createdAt === item.createdAt)) return true
   const noticed = await notices.findDeleted(new Map([[id, { typed: item.typed === true }]]))
-  return noticed.length > 0
+  // The message is read again, because it may have been deleted during the wait.
+  const { erased } = await messages.read(position)
+  const isDoomed = state.current.outbox.some(change => change.kind === 'send' && change.typed?.deletes === id)
+  return noticed.length > 0 || erased !== undefined || isDoomed || hasExpired(meaning, state.now())
 }
 
 /**
@@ -122,9 +139,8 @@ export async function nextCopy(
   context: TaskContext,
   notices: Notices,
   { ids: [id = ''], sent = [] }: Extract<Queued, { kind: 'sendAgain' }>,
-): Promise<{ position: number; item: Item } | { settled: number[] }> {
+): Promise<Copy | { settled: number[] }> {
   const { messages } = context
-  const { state } = messages
   // Reading the index also applies the deletions that have arrived in the log.
   const own = await context.wait(async () => messages.index?.read(scrollback => findOwn(scrollback, id)))
   if (!own?.isWitnessed) return { settled: [] }
@@ -133,11 +149,8 @@ export async function nextCopy(
     throw new CatbirdError('NotAuthorized', 'somebody has joined since the message, and would read it', { dids })
   // Once the copy of a message is sent, its edit follows, even if the message has now reached the limit of copies.
   if (!own.isFit && sent.length === 0) return { settled: [] }
-  const done = { settled: own.versions }
   const position = own.versions.find(version => !sent.includes(version))
-  if (position === undefined || (await wasDeleted(context, notices, own.id, await messages.read(position)))) return done
-  // The message is read again, because it may have been deleted during the wait.
+  if (position === undefined) return { settled: own.versions }
   const item = await messages.read(position)
-  const isDoomed = state.current.outbox.some(change => change.kind === 'send' && change.typed?.deletes === own.id)
-  return item.erased || isDoomed || hasExpired(meaningOf(item, 0), state.now()) ? done : { position, item }
+  return (await isWithdrawn(context, notices, position)) ? { settled: own.versions } : { position, item }
 }

@@ -53,7 +53,7 @@ export interface Raw {
   keptFor?: number
   /** The id of an erased message, which no longer follows from its data. */
   messageId?: string
-  /** Set if `data` is an edit, which takes the place of a first version that a share has left out. */
+  /** Set if `data` is an edit, which takes the place of a first version that a share or a copy has left out. */
   standIn?: true
 }
 
@@ -97,7 +97,8 @@ export function meaningOf(raw: Omit<Raw, 'sender'>, maxBytes = Infinity): Meanin
     const content = contentOf(data)
     const meaning = classify(content)
     // The edit is stored too, and has the text.
-    if (raw.standIn) return { kind: 'message', text: '', files: meaning.files, replyTo: content.inReplyTo }
+    if (raw.standIn)
+      return { kind: 'message', text: '', files: meaning.files, replyTo: content.inReplyTo, ...expiryOf(raw, content) }
     return { ...meaning, ...expiryOf(raw, content) }
   } catch {
     return { kind: 'unknown', text: '', files: [], ...expiryOf(raw) }

@@ -6,7 +6,7 @@ import type { Sync } from './sync.js'
 // The longest single wait, because timers stand still while a computer sleeps.
 const MAX_SLEEP_MS = 3_600_000
 
-/** Does what is due in a conversation while its outbox is empty: repairs, commits that others wait for, and new keys. */
+/** Does what is due in a conversation while its outbox is empty: repairs, copies, commits for others, and new keys. */
 export class Maintenance {
   #repairAt?: number
 
@@ -16,7 +16,7 @@ export class Maintenance {
   ) {}
 
   async run(): Promise<void> {
-    const { context, erasures, outbox, state, task, upkeep } = this.parts
+    const { context, erasures, outbox, redelivery, state, task, upkeep } = this.parts
     await this.sync.run()
     await erasures.eraseQueued()
     const { group, pending, info, repair, loss } = state.current
@@ -30,7 +30,7 @@ export class Maintenance {
       return
     }
     this.#repairAt = undefined
-    if (await upkeep.run(group)) return
+    if ((await redelivery.run()) || (await upkeep.run(group))) return
     if (isKeyUnused(state.current)) return
     const postponed = postponeIfLate(state.current, leaves)
     if (postponed) await state.update(postponed)

@@ -18,6 +18,7 @@ import { EarlierSends } from '../send/earliersends.js'
 import { Handover } from '../send/handover.js'
 import type { Host } from '../send/host.js'
 import { Invitation } from '../send/invitation.js'
+import { Redelivery } from '../send/redelivery.js'
 import { requestsOf } from '../send/requests.js'
 import { Submitter } from '../send/submitter.js'
 import { Upkeep } from '../send/upkeep.js'
@@ -85,6 +86,7 @@ export function assemble(device: WorkerContext, host: Host, state: State, messag
     earlierSends: new EarlierSends(state, notices),
     handover: new Handover(state.self, messages, { ...parts, requests }),
     invitation: new Invitation(context, state, starts),
+    redelivery: new Redelivery(context, state, trust, guard, task),
     submitter: new Submitter(context, state, log, entries, joiner, outbox, erasures, stamps),
     upkeep: new Upkeep(context, state, { ...parts, requests }, task),
     uploads: new Uploads(device, state, outbox, task),

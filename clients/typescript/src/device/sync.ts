@@ -1,4 +1,7 @@
+import type { Context } from '../account/context.js'
+import { PATIENCE_MS } from '../account/lookups.js'
 import type { Entry } from '../api/api.js'
+import { within } from '../base/async.js'
 import { randomId } from '../base/bytes.js'
 import { hasCode, ignore, toError } from '../base/errors.js'
 import { awaitedKeys } from '../protection/rosterlog.js'
@@ -13,12 +16,18 @@ import type { Queued } from '../state/snapshot.js'
 import { isEstablished } from '../state/standing.js'
 import type { Parts } from './parts.js'
 
+const PDS_CHECK_MS = 3000
+
+const isPdsUp = ({ lookups, signer }: Context) => within(PATIENCE_MS, lookups.ask(signer)).catch(() => false)
+
 /** Brings a conversation up to date with the server: its members, its log, and the device's place in its group. */
 export class Sync {
   #checkMembers = false
   /** Whether to fetch the entry of getConvos too, if getMembers shows a change of the creator or the consent. */
   #checkListing = false
   #checkReplacement = false
+  /** Whether the device could not look up its own key when it last joined. */
+  #wasPdsDown = false
 
   constructor(private readonly parts: Parts) {}
 
@@ -146,13 +155,18 @@ export class Sync {
   /** Prepares an external commit. A device that still has keys reads the log with them until its commit appears. */
   async rejoin(): Promise<void> {
     const { context, joiner, outbox, rejoins, requests, serverList, state, task } = this.parts
+    // Others drop a device that they cannot look up. That reason is gone as soon as its PDS answers again.
+    if (this.#wasPdsDown && rejoins.wait > 0 && !outbox.first && (await context.wait(isPdsUp))) rejoins.endWait()
     const { wait } = rejoins
     if (wait > 0 && !outbox.first) {
-      task.wakeWithin(wait)
+      task.wakeWithin(this.#wasPdsDown ? Math.min(wait, PDS_CHECK_MS) : wait)
       return
     }
     await serverList.refresh()
-    if (state.current.seq > 0) await context.wait(({ registration }) => registration.recheckRecord())
+    if (state.current.seq > 0) {
+      const [isUp] = await context.wait(device => Promise.all([isPdsUp(device), device.registration.recheckRecord()]))
+      this.#wasPdsDown = !isUp
+    }
     try {
       await requests.joining.join(joiner)
     } catch (error) {

@@ -11,6 +11,8 @@ import { merged, trimmed, without } from './ranges.js'
 export const MAX_GAPS = 100
 /** Beyond this number, the oldest gaps become one. */
 const MAX_MISSING = 1000
+/** The most messages whose copies can close gaps. Older gaps stay. */
+const MAX_AWAITED = 1000
 
 /** Where the user has cleared the history, and the versions of the gaps that ended it. */
 export interface Cleared {
@@ -24,7 +26,7 @@ export const gapId = ({ reason, position, sender, archived, fromSeq }: Omit<Miss
 
 export const gapVersion = (gap: Missing) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
 
-export const toGap = ({ at: _at, archived: _archived, ...gap }: Missing): Gap => gap
+export const toGap = ({ at: _at, archived: _archived, awaited: _awaited, ...gap }: Missing): Gap => gap
 
 export function holeGap({ sender, fromSeq, toSeq, position = 0, at }: Hole): Missing {
   return { reason: 'withheld', sender, fromSeq, toSeq, position, at }
@@ -38,11 +40,15 @@ const span = (a: Missing, b: Missing) => ({
   toSeq: Math.max(a.toSeq, b.toSeq),
 })
 
+const withAwaited = ({ awaited: _earlier, ...gap }: Missing, awaited?: string[]): Missing =>
+  awaited ? { ...gap, awaited } : gap
+
 function joined(gaps: Missing[]): Missing[] {
   const byId = new Map<string, Missing>()
   for (const gap of gaps) {
     const earlier = byId.get(gapId(gap))
-    byId.set(gapId(gap), earlier ? { ...gap, ...span(earlier, gap), at: earlier.at } : gap)
+    const awaited = earlier?.awaited && gap.awaited && [...earlier.awaited, ...gap.awaited]
+    byId.set(gapId(gap), earlier ? { ...withAwaited(gap, awaited), ...span(earlier, gap), at: earlier.at } : gap)
   }
   return [...byId.values()]
 }
@@ -96,27 +102,51 @@ export const noteMissing = (added: Missing[]): Patch =>
       : []
   })
 
-function bounded(gaps: Missing[]): Missing[] {
+function bounded(all: Missing[]): Missing[] {
+  let excess = all.reduce((sum, { awaited = [] }) => sum + awaited.length, -MAX_AWAITED)
+  const gaps = all.map(gap => {
+    if (excess <= 0) return gap
+    excess -= gap.awaited?.length ?? 0
+    return withAwaited(gap)
+  })
   if (gaps.length <= MAX_MISSING) return gaps
   const oldest = gaps.slice(0, 1 - MAX_MISSING).reduce((first, gap) => ({ ...first, ...span(first, gap) }))
-  return [oldest, ...gaps.slice(1 - MAX_MISSING)]
+  return [withAwaited(oldest), ...gaps.slice(1 - MAX_MISSING)]
 }
 
 /** The gaps follow the stored messages and the last entry that the device has read. */
-const noteHere = (gaps: Omit<Gap, 'position'>[]): Patch =>
+const noteHere = (gaps: Omit<Missing, 'position' | 'at'>[]): Patch =>
   lazily(({ info, anchor }) => {
     const at = anchor ? Date.parse(anchor.createdAt) : Date.now()
     return noteMissing(gaps.map(gap => ({ ...gap, position: info.messageCount, at })))
   })
 
 /** Records entries that the device will never show. They can be anybody's, so no backlink makes them a second gap. */
-export const noteGaps = (reason: Gap['reason'], ...ranges: Pick<Gap, 'fromSeq' | 'toSeq'>[]): Patch => [
-  noteHere(ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq }))),
+export const noteGaps = (reason: Gap['reason'], ...ranges: Pick<Missing, 'fromSeq' | 'toSeq' | 'awaited'>[]): Patch => [
+  noteHere(ranges.map(({ fromSeq, toSeq, awaited }) => ({ reason, fromSeq, toSeq, ...(awaited && { awaited }) }))),
   patchTrails({ heard: undefined }),
   lazily(mayHaveMissed),
 ]
 
 export const noteGapAt = (reason: Gap['reason'], { seq }: Mark) => noteGaps(reason, { fromSeq: seq, toSeq: seq })
+
+/** Records a message for which the device had no keys. `key` is its duplicateKey(). */
+export const noteUnread = ({ seq }: Mark, key: string) =>
+  noteGaps('keysLost', { fromSeq: seq, toSeq: seq, awaited: [key] })
+
+export const isAwaited = ({ missing = [] }: Snapshot, key: string) => missing.some(gap => gap.awaited?.includes(key))
+
+/** Records that the copy of a message has arrived. A gap closes with the last of its messages. */
+export const noteArrived = (key: string): Patch =>
+  lazily(current => {
+    if (!isAwaited(current, key)) return []
+    const rest = (gap: Missing) =>
+      withAwaited(
+        gap,
+        gap.awaited?.filter(other => other !== key),
+      )
+    return patchMessages({ missing: current.missing?.map(rest).filter(({ awaited }) => awaited?.length !== 0) })
+  })
 
 /** Records that messages up to this entry were sent before the device existed. The first entry is always a commit. */
 export function noteEarlier({ info, loss }: Snapshot, toSeq: number, until: string): Patch {

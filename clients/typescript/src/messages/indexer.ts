@@ -134,6 +134,10 @@ export async function add(
     scrollback.erase([source], known.row.erased)
     return
   }
+  if (fact.standIn && known && 'sender' in known.row && known.row.sender !== sender) {
+    scrollback.erase([source], 'cleared')
+    return
+  }
   if (kind === 'message' || kind === 'unknown') {
     await holdFiles(scrollback, fact.uploads, place)
     if (isNew)

@@ -225,6 +225,7 @@ export class Scrollback {
       snapshot.failed !== before.failed ||
       snapshot.redelivered !== before.redelivered ||
       snapshot.audience !== before.audience ||
+      snapshot.away !== before.away ||
       info.members.length !== before.info.members.length ||
       (['messageCount', 'unreachable', 'status'] as const).some(name => info[name] !== before.info[name])
     this.changed ||= isNews

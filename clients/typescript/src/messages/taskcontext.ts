@@ -11,7 +11,10 @@ export interface TaskContext extends Readonly<
   api: Caller & Pick<Api, 'interruptions'> & { session: Pick<Api['session'], 'features' | 'now'> }
   keyPackages: Pick<WorkerContext['keyPackages'], 'consume' | 'open' | 'topUp'>
   lifetime: Pick<WorkerContext['lifetime'], 'reason'>
-  lookups: Pick<WorkerContext['lookups'], 'isFailing' | 'isLimited' | 'isOpen' | 'retryIn'>
+  lookups: Pick<
+    WorkerContext['lookups'],
+    'endBackoff' | 'isFailing' | 'isLimited' | 'isOpen' | 'isWithdrawn' | 'recent' | 'retryIn' | 'verify'
+  >
   registration: Pick<WorkerContext['registration'], 'since'>
   /** Runs slow work with the device's dependencies. The work must not change the conversation. */
   wait<T>(work: (device: WorkerContext) => Promise<T>): Promise<T>

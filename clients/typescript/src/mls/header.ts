@@ -68,8 +68,10 @@ export interface Header {
   firstSent?: number
   /** The sender cannot tell whether it has sent the message before. If so, that was at this time or later. */
   mayRepeatSince?: number
-  /** The user has sent the message again, so it is also for devices that are newer than the original. */
+  /** The author has sent the message again, so it is also for devices that are newer than the original. */
   isSentAgain?: boolean
+  /** The content of this copy is the latest edit, in the place of the first version. */
+  isStandIn?: boolean
   loss?: Loss
   isExternalCommit?: boolean
   /** The leaf of the member who has sent a public message. */
@@ -106,7 +108,7 @@ export const encodeMessageId = (id: string, firstSent?: number, mayRepeatSince?:
 
 export const encodeProof = (proof: Uint8Array) => Uint8Array.of(PROOF, proof.length, ...proof)
 
-export const encodeSentAgain = () => Uint8Array.of(SENT_AGAIN, 0)
+export const encodeSentAgain = (isStandIn = false) => Uint8Array.of(SENT_AGAIN, ...(isStandIn ? [1, 1] : [0]))
 
 export const encodeReportTag = (tag: Uint8Array) => Uint8Array.of(REPORT_TAG, tag.length, ...tag)
 
@@ -190,6 +192,7 @@ function parseFields(data: Uint8Array): Omit<Header, 'isProposal'> {
     if (type === PROOF) fields.proof ??= new Uint8Array(value)
     if (type === ASKS) fields.asks = value[0]
     if (type === SENT_AGAIN) fields.isSentAgain = true
+    if (type === SENT_AGAIN && value[0] === 1) fields.isStandIn = true
     if (type === REPORT_TAG) fields.reportTag ??= value
     if (type === LOSS && value.length === LOSS_BYTES) {
       const reader = new Reader(value)

@@ -81,8 +81,9 @@ export type Intent =
   | { kind: 'replace'; successor: string; without?: string[] }
   /**
    * `ids` are the messages that remain. `sent` has the positions of those versions of the first that are already sent.
+   * With `forReturned`, it instead sends what the devices that were dropped are owed.
    */
-  | { kind: 'sendAgain'; ids: string[]; sent?: number[] }
+  | { kind: 'sendAgain'; ids: string[]; sent?: number[]; forReturned?: true }
   | { kind: 'updateKeys' }
   /**
    * With `urgent`, the departure overtakes the waiting messages, which then fail. `block` is the account to block

@@ -4,6 +4,7 @@ import { equal } from '../base/bytes.js'
 import { toError } from '../base/errors.js'
 import { bytesOf } from '../base/json.js'
 import { noteAudience, settleLacks } from '../catchup/audience.js'
+import { noteAway } from '../catchup/dropped.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
 import { duplicateKey } from '../messages/duplicates.js'
@@ -13,7 +14,7 @@ import { charterOf } from '../protection/extension.js'
 import { decodeStamped } from '../protection/notice.js'
 import { matchProfile } from '../protection/profile.js'
 import { dropGroup, enterEpoch, keysMayBeUsed, keysUsed, repairBy } from '../state/epochs.js'
-import { noteGaps, noteEarlier, noteGapAt } from '../messages/gaps.js'
+import { isAwaited, noteArrived, noteEarlier, noteGapAt, noteGaps, noteUnread } from '../messages/gaps.js'
 import { entered, forgetSenders } from '../messages/heard.js'
 import { listedIn } from '../state/info.js'
 import { mayHaveMissed } from '../state/review.js'
@@ -138,8 +139,10 @@ export class Entries {
   }
 
   /** Returns the patch that records which of this account's messages the new leaves of the next epoch lack. */
-  noteLeaves(next: Group): Promise<Patch> {
-    return noteAudience(this.context.messages, next, async leaf => (await this.trust.checkSender(leaf)) === false)
+  async noteLeaves(next: Group): Promise<Patch> {
+    const { context, state, trust } = this
+    const audience = await noteAudience(context.messages, next, async leaf => (await trust.checkSender(leaf)) === false)
+    return [audience, noteAway(state.current, next, state.self)]
   }
 
   /** Returns the patch for a commit that reports entries which the server has lost. */
@@ -283,13 +286,20 @@ export class Entries {
       Object.assign(item, await this.#asTyped(item, header), header.firstSent && { firstSent: header.firstSent })
       if (header.proof) item.proof = { key: result.sender.signatureKey.slice(), bytes: header.proof }
     }
+    const key = duplicateKey(did, id)
+    if (header?.isStandIn) {
+      // An edit can claim any message's id, so it takes only the place of an entry that the device has missed.
+      if (!isAwaited(this.state.current, key) || meaningOf(item, 0).kind !== 'edit')
+        return [keysUsed(result.group), await this.#noteSentAgain(result.sender, header)]
+      item.standIn = true
+    }
     const trusted = await this.#checkSender(result.sender)
     const followed = await followBacklink(this.context, this.state, result, entry, header)
     const delivered = await this.#deliver(result.sender, item, trusted)
     // The notice of this message's deletion may have arrived before the message, so the notices must be read again.
     const mayBeDeleted =
       (header?.firstSent ?? item.firstSent) !== undefined && mayHaveMissed(this.state.current, this.context.signer.did)
-    return [keysUsed(result.group), followed, delivered, mayBeDeleted]
+    return [keysUsed(result.group), followed, delivered, mayBeDeleted, trusted !== false && noteArrived(key)]
   }
 
   /** Returns who cannot read a message that the account has sent in this epoch, according to the group alone. */
@@ -365,9 +375,8 @@ export class Entries {
     if (header?.isProposal) return []
     if (Date.parse(entry.createdAt) < this.context.registration.since)
       return noteEarlier(this.state.current, entry.seq, entry.createdAt)
-    return (await this.#isDuplicate(entry, await messageIdOf(message, header), header))
-      ? []
-      : noteGapAt('keysLost', entry)
+    const id = await messageIdOf(message, header)
+    return (await this.#isDuplicate(entry, id, header)) ? [] : noteUnread(entry, duplicateKey(entry.sender, id))
   }
 
   /**

@@ -29,6 +29,10 @@ export class Rejoins {
     return wait
   }
 
+  endWait(): void {
+    this.#last = -Infinity
+  }
+
   rejoined(): void {
     this.#last = performance.now()
     if (this.#lockedOut) this.#othersBackAt = this.#last + GRACE_MS

@@ -5,7 +5,7 @@ import type { Item } from '../state/snapshot.js'
 import type { Holds } from '../trust/holds.js'
 import { MAX_COMPARED } from './rewind.js'
 
-/** The hash for an erased untyped message. It matches any content, so a later message with that id is dropped too. */
+/** The hash for a stand-in or an erased untyped message. It matches any content, so later ones with that id are dropped. */
 const ANY = ''
 
 /**
@@ -57,7 +57,8 @@ export class Repetitions {
 
   /** Returns the number of known messages. */
   #note(known: Known, message: Item): number {
-    const hash = message.erased ? ((message.typed && message.messageId) ?? ANY) : this.#hashOf(message)
+    const { erased, messageId, standIn, typed } = message
+    const hash = standIn ? ANY : erased ? ((typed && messageId) ?? ANY) : this.#hashOf(message)
     const key = keyOf(message)
     known.hashes.set(key, [...(known.hashes.get(key) ?? []), hash])
     return ++known.count

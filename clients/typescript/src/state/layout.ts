@@ -39,6 +39,7 @@ const LARGE = [
   'observed',
   'profile',
   'audience',
+  'away',
   'owedShare',
   'recipients',
 ] as const

@@ -9,6 +9,8 @@ export interface Missing extends Gap {
   /** The time of the last entry that the device had read, in milliseconds. */
   at: number
   archived?: true
+  /** The senders and ids of all messages in the gap, until their copies arrive. The log loses them when they expire. */
+  awaited?: string[]
 }
 
 export type Range = [first: number, last: number]
@@ -76,6 +78,17 @@ export interface Timer extends Setting {
   seq?: number
   /** Set if only the server vouches for the setting. The device follows it, but never signs a notice for it. */
   unproven?: true
+}
+
+/** A device that has lost its leaf while its account has stayed a member. The group's state keeps no trace of it. */
+export interface Away {
+  did: string
+  /** Its signature key, in base64. */
+  key: string
+  /** The position of the first message that it may be owed. No new key has entered the group since. */
+  from: number
+  /** Once it has a leaf again, the createdAt of the last entry before that. */
+  backAt?: string
 }
 
 /** Records who was in the group for which messages. A later group state does not show that, and the server may lie. */

@@ -13,7 +13,7 @@ import type { Seed } from '../protection/seed.js'
 import type { EncodedProfile } from '../protection/profile.js'
 import type { Proof } from '../protection/proof.js'
 import type { RosterLog } from '../protection/rosterlog.js'
-import type { Audience, Deletion, Heard, Hole, Missing, Timer, Trail } from './messagefields.js'
+import type { Audience, Away, Deletion, Heard, Hole, Missing, Timer, Trail } from './messagefields.js'
 import type { Rename } from './renames.js'
 import type { Review, Stamp } from './review.js'
 
@@ -122,7 +122,7 @@ export interface Item extends StoredMessage {
   sharedBy?: string
   /** For a shared poll, the seq up to which the sharer says that the share had every vote. */
   votesUpTo?: number
-  /** Set if `data` is an edit, which takes the place of a first version that a share has left out. */
+  /** Set if `data` is an edit, which takes the place of a first version that a share or a copy has left out. */
   standIn?: true
 }
 
@@ -359,6 +359,7 @@ export interface Messages {
 /** `catchup/` owns it. */
 export interface Catchup {
   audience?: Audience
+  away?: readonly Away[]
 }
 
 /** Everything about a conversation except its messages. Only a Patch changes it, and each update is atomic. */

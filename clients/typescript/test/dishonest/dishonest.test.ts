@@ -59,6 +59,7 @@ describe('a trick of a dishonest server, sharer or author', () => {
     'linkIsOfAnAdmin',
     'sharedProofHolds',
     'outageAddsNoReader',
+    'unaskedCopyReachesNoNewKey',
   ]
   for (const [name, [edit, trick]] of Object.entries({ ...TRICKS, ...HISTORY_TRICKS, ...OUTAGE_TRICKS })) {
     async function works({ Catbird }: typeof client): Promise<boolean> {

@@ -1,5 +1,7 @@
-// The server waits until Bob's PDS is down, and then joins under his name. Each trick reports whether it has worked.
+// The server waits until Bob's PDS is down, and then joins under his name. Or it drops Carol's device, and tries to get
+// the copies that follow the device's return. Each trick reports whether it has worked.
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { decode } from '@msgpack/msgpack'
 import type { Signer } from '@catbird/client'
 import { toBase64, toUtf8 } from '../../src/base/bytes.js'
@@ -50,6 +52,54 @@ async function reads(scene: Scene, signer?: Signer, meanwhile?: () => Promise<un
   return readings.some(({ text, reader }) => text === SECRET && reader === forged)
 }
 
+const DAY_MS = 86_400_000
+
+type Meanwhile = (listAgain: () => unknown) => Promise<unknown>
+
+/** Makes a commit with which `signer` joins. */
+async function join({ world, alice, convo }: Scene, signer: Signer): Promise<void> {
+  assert(convo.trunk.groupInfo)
+  store(world, convo.trunk, signer, await engine.joinExternally(signer, convo.trunk.groupInfo))
+  world.server.announce(alice.peer)
+  await world.settle()
+}
+
+/**
+ * The server stops listing Carol's device, and Alice writes the secret without it. After `meanwhile`, the server brings
+ * the device back. Returns the keys that can read the secret in the end.
+ */
+async function readersOfCopy(scene: Scene, meanwhile: Meanwhile): Promise<Signer[]> {
+  const { world, alice, carol, chat } = scene
+  const peer = world.server.peers.find(({ did }) => did === carol.did)
+  assert(peer)
+  const list = (deviceId: string) => Object.assign(peer, { deviceId })
+  list('unknown')
+  world.server.announce(alice.peer)
+  await alice.clock.run(() => chat.updateKeys())
+  await alice.clock.run(() => chat.send(SECRET))
+  assert.deepEqual(chat.info.unreachable, [carol.did])
+  await meanwhile(() => list(carol.deviceId))
+  list(carol.deviceId)
+  await join(scene, carol)
+  await settled(world, () => !chat.info.unreachable)
+  await sleep(500) // A copy that must not be sent causes no event.
+  await world.settle()
+  const readings = await world.adversary.read([...world.server.seen.values()].map(({ entry }) => entry))
+  return readings.flatMap(({ text, reader }) => (text === SECRET ? [reader] : []))
+}
+
+const getsCopy = async (s: Scene, meanwhile: Meanwhile) => (await readersOfCopy(s, meanwhile)).length > 0
+
+/** Carol reports her device as stolen, and a day passes. */
+function revoke({ world, alice, carol }: Scene) {
+  const record = world.carol.records.get(carol.deviceId)
+  assert(record)
+  world.carol.records.delete(carol.deviceId)
+  alice.clock.offsetMs += DAY_MS
+  return () => world.carol.records.set(carol.deviceId, record)
+}
+
+const DROPPED = 'catchup/dropped.ts'
 const ATTESTATIONS = 'trust/attestations.ts'
 
 /** Each safeguard, with the edit that removes it and the trick that it prevents. */
@@ -75,6 +125,48 @@ export const OUTAGE_TRICKS: Record<string, Trick> = {
   onlyVerifiedKeysAreAttested: [
     [ATTESTATIONS, 'this.trust.has(leaf) ? verified : others', 'verified'],
     s => reads(s, undefined, () => s.bob.clock.run(() => s.bob.client.conversation(s.chat.id).updateKeys())),
+  ],
+  unaskedCopyReachesNoNewKey: [
+    [DROPPED, 'hasNewKey ? fromNowOn(before, all) : all', 'all'],
+    async s => {
+      assert(await getsCopy(s, () => Promise.resolve()), 'a device that returns must get the copy')
+      const added = await engine.createSigner(s.carol.did, 'added')
+      const readers = await readersOfCopy(s, async () => {
+        await s.world.carol.identity(s.world.accounts).publish?.(added)
+        s.world.server.peers.push(new Peer(added.did, added.deviceId))
+        await join(s, added)
+      })
+      return readers.includes(added)
+    },
+  ],
+  unaskedCopyNeedsAFreshLookup: [
+    ['send/redelivery.ts', "standing === 'current'", 'true'],
+    s =>
+      getsCopy(s, async () => {
+        await s.world.settle()
+        s.world.carol.pds = 'unreachable'
+        revoke(s)
+      }),
+  ],
+  revokedKeyGetsNoCopy: [
+    ['send/redelivery.ts', 'withdrawn.length > 0', 'false'],
+    s => {
+      const publishAgain = revoke(s)
+      return getsCopy(s, async () => {
+        await s.world.settle()
+        publishAgain()
+        s.alice.clock.offsetMs += DAY_MS
+      })
+    },
+  ],
+  removalEndsWhatIsOwed: [
+    [DROPPED, 'members.has(device.did) && ', ''],
+    s =>
+      getsCopy(s, async listAgain => {
+        await s.alice.clock.run(() => s.chat.remove(s.carol.did))
+        listAgain()
+        await s.alice.clock.run(() => s.chat.add(s.carol.did))
+      }),
   ],
   attestationShowsNothing: [
     [

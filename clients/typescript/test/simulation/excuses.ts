@@ -9,7 +9,6 @@ const question = (reason: Reason, ceiling: number): Row => [ceiling, `a question
 const EXCUSES = {
   expired: [5.5, 'a message is missing, because it has expired on the server'],
   keysLost: [6, 'a message is missing, because the device had no keys'],
-  unattested: [0.1, "a message is missing, because the device's PDS went down before any member could attest its key"],
   undecryptable: [0.1, 'a message is missing, because a store or the database has gone back, or a member has attacked'],
   untrusted: [0.5, "a message is missing, because its sender's key was deleted"],
   unverified: [0.1, "a message is missing, because its sender's PDS was down"],
@@ -45,17 +44,13 @@ const SPARE_RUNS = 10
 
 export type Excuse = keyof typeof EXCUSES
 
-/**
- * The only excuses of an ordinary month. A message may come late, and send() may end with a question. Only a device whose
- * key nobody can confirm may miss one, because the server could have made that device up.
- */
+/** The only excuses of an ordinary month. A message may come late, and send() may end with a question. */
 export const OF_A_MONTH: Excuse[] = [
   'lateRepetition',
   'lateAfterWait',
   'lateAfterDeletion',
   'lateAfterRemoval',
   'sendFailed',
-  'unattested',
 ]
 
 export const isExcuse = (name: string): name is Excuse => name in EXCUSES

@@ -43,6 +43,15 @@ describe('the ledger of the simulation', () => {
     assert.match(check('abcx'), /shows x, which nobody sent/)
   })
 
+  test('lets a message come late as a copy only to a device that could have been dropped', () => {
+    const copied = (_: Ledger, bob: View) => Object.assign(bob.messages.at(-1) ?? {}, { seq: 4 })
+    const outage = (account: string, from = 0): Cause[] => [{ kind: 'outage', account, from, to: Infinity }]
+    assert.equal(check('acb', [], outage('bob'), copied), '')
+    assert.match(check('acb', [], outage('bob')), /shows b out of order/)
+    for (const causes of [outage('carol'), outage('bob', 25)])
+      assert.match(check('acb', [], causes, copied), /shows b out of order/)
+  })
+
   test('lets a message be overtaken only while that device could not look up its sender', () => {
     const failed = (device: string, account: string, from: number, to: number) => (l: Ledger) => {
       Object.assign(l.sent.get('b') ?? {}, { device: 'laptop', readers: [{ device: 'bob', account: 'bob', at: 40 }] })
@@ -165,13 +174,13 @@ describe('the ledger of the simulation', () => {
     }
   })
 
-  test('lets a device miss a message of an ordinary month only if nobody has attested its key', () => {
+  test('lets no device miss a message of an ordinary month', () => {
     const inMonth = (texts: string, gaps: Gap[], causes: Cause[]) =>
       check(texts, gaps, causes, undefined, new Ledger(new Excuses(OF_A_MONTH)))
     const outage: Cause[] = [{ kind: 'outage', account: 'bob', ...ALWAYS }]
     assert.equal(check('ac', gap('keysLost', 2, 2), outage), '')
     assert.match(inMonth('ac', gap('keysLost', 2, 2), outage), /lacks b/)
-    assert.equal(inMonth('bc', gap('keysLost', 1, 1), outage), '')
+    assert.match(inMonth('bc', gap('keysLost', 1, 1), outage), /lacks a/)
     assert.match(inMonth('bc', gap('keysLost', 1, 1), []), /lacks a/)
     assert.match(inMonth('bc', gap('expired', 1, 1), expiry(1)), /lacks a/)
   })

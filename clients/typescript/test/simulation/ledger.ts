@@ -281,7 +281,15 @@ export class Ledger {
       !this.#isOwed(m, view) ||
       view.gaps.some(g => g.reason !== 'restored' && this.#covers(g, m, view)) ||
       view.archived?.includes(m.text) === true
-    return this.#mayBeRepeated(m) && wasUnreadable
+    return (this.#mayBeRepeated(m) && wasUnreadable) || this.#isCopy(m, view)
+  }
+
+  /** A device that was dropped gets copies when it returns. It shows one at a later seq than the server gave the message. */
+  #isCopy(m: Sent, view: View): boolean {
+    const seq = view.messages.find(({ text }) => text === m.text)?.seq ?? 0
+    return (
+      [...m.seqs].some(first => first < seq) && this.#hasCause({ reason: 'keysLost', fromSeq: 0, toSeq: 0 }, view, m)
+    )
   }
 
   // A store that goes back in time may send a message again, with another outcome.
@@ -312,7 +320,6 @@ export class Ledger {
       const subject = `${m.text} ${view.device}`
       const isExcused = () =>
         view.gaps.some(gap => this.excuses.any(subject, { [gap.reason]: this.#covers(gap, m, view) })) ||
-        view.gaps.some(gap => this.excuses.any(subject, { unattested: this.#isUnattested(gap, m, view) })) ||
         this.excuses.any(subject, { untraceable: this.#isUntraceable(m, view, views) })
       const missing = m.fresh ? view.member : this.#isOwed(m, view) && !isExcused()
       if (missing && held > 0 && this.excuses.any(subject, whyHeld(this, m, view))) held--
@@ -354,19 +361,6 @@ export class Ledger {
     const senderForgot = this.#causes('rollback').some(c => c.device === m.device && c.at > m.from)
     const replaced = this.#causes('replace').some(c => c.convo === m.convo)
     return !view.member || !senderRemains || senderForgot || replaced
-  }
-
-  /** A message that the device has read attests its key, if the sender is still there and can be looked up. */
-  #isUnattested(gap: Gap, m: Sent, view: View): boolean {
-    const attests = (earlier?: Sent) =>
-      earlier !== undefined &&
-      !earlier.withdrawn &&
-      [earlier.account, m.account].every(account => (this.#periodOf(m, account)?.from ?? Infinity) < earlier.from) &&
-      !this.#causes('outage').some(outage => outage.account === earlier.account && overlaps(outage, m))
-    const read = view.messages.filter(({ seq }) => seq < gap.fromSeq)
-    return (
-      gap.reason === 'keysLost' && this.#covers(gap, m, view) && !read.some(({ text }) => attests(this.sent.get(text)))
-    )
   }
 
   #covers(gap: Gap, m: Sent, view: View): boolean {

@@ -33,11 +33,11 @@ export function NoDeviceBar({ chat }: { chat: Conversation }) {
     <>
       <p>
         {rich(
-          '{names} {count, plural, one {has} other {have}} no device in this conversation, and cannot read what you send now. Ask them to open Catbird.',
+          '{names} {count, plural, one {has} other {have}} no device in this conversation, and cannot read your messages for now. Ask them to open Catbird.',
           { names: <bdi>{formatList(names)}</bdi>, count: names.length },
         )}
       </p>
-      {direct && <small>{t('You can send it again once they have signed in.')}</small>}
+      {direct && <small>{t('You can send your messages again if they sign in on a new device.')}</small>}
     </>
   )
   return <Bar kind="noDevice" label={t('No device')} text={text} onDismiss={direct ? undefined : dismiss} />

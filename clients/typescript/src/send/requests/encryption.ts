@@ -31,7 +31,7 @@ export class Encryption {
     data: Uint8Array,
     sending?: Sending,
     expiresIn?: number,
-    again?: { position: number; header: Uint8Array },
+    again?: { position: number; header: Uint8Array; silent: boolean },
   ): Promise<void> {
     const { attestations, context, guard, outbox, serverList, stamps, state } = this.parts
     const { key, lostAt, mayRepeatSince } = change
@@ -55,7 +55,8 @@ export class Encryption {
         stamped ? encodeNotice(encodeStamped(stamped)) : [],
       ]),
     )
-    const timed = expiresIn === undefined ? sending : { ...sending, expiresIn }
+    const quiet = again?.silent ? { ...sending, silent: true } : sending
+    const timed = expiresIn === undefined ? quiet : { ...quiet, expiresIn }
     const request = { method: 'send', epoch: group.epoch, idempotencyKey: randomId(), sending: timed } as const
     const missed = serverList.leafless(group)
     const partly = minus(accountsOf(serverList.absent(group)), [context.signer.did, ...missed])

@@ -1,7 +1,8 @@
 import { CatbirdError } from '../../base/errors.js'
 import { concat } from '../../base/tls.js'
-import { settleLacks } from '../../catchup/audience.js'
-import { nextCopy } from '../../catchup/resend.js'
+import { isDirect, settleLacks } from '../../catchup/audience.js'
+import { nextOwed, settleAway } from '../../catchup/dropped.js'
+import { nextCopy, type Copy } from '../../catchup/resend.js'
 import { meaningOf } from '../../content/meaning.js'
 import { uploadsIn } from '../../files/ref.js'
 import type { Group } from '../../mls/engine.js'
@@ -9,10 +10,11 @@ import { encodeMessageId, encodeSentAgain } from '../../mls/header.js'
 import { couldAllRead, readersOf } from '../../state/epochs.js'
 import { isWithdrawn, secondsLeft } from '../../state/typed.js'
 import * as queue from '../../state/queue.js'
+import { areReturnedVerified } from '../redelivery.js'
 import type { Encryption } from './encryption.js'
 import type { Of, Parts } from './parts.js'
 
-/** Prepares a stored message once more: as a repetition after a restore, or as a copy for a member's new device. */
+/** Prepares a stored message once more: as a repetition after a restore, or as a copy for a device that lacks it. */
 export class RepetitionRequests {
   constructor(private readonly parts: Parts & { encryption: Encryption }) {}
 
@@ -39,7 +41,8 @@ export class RepetitionRequests {
 
   /** Prepares the next copy, or finishes the change. Devices that have the message recognize it by its id. */
   async sendAgain(group: Group, change: Of<'sendAgain'>): Promise<void> {
-    const { context, encryption, guard, notices, outbox, state } = this.parts
+    const { context, notices, outbox, state } = this.parts
+    if (change.forReturned) return this.#sendOwed(group, change)
     if (change.ids.length === 0) {
       await outbox.finish(change)
       return
@@ -51,18 +54,35 @@ export class RepetitionRequests {
       return state.update(settleLacks(current, next.settled, unreachable), queue.copying(current, change.key))
     if (directWith !== undefined && !group.peers.some(leaf => leaf.did === directWith))
       throw new CatbirdError('NoKeyPackages', 'the other account has no device in the conversation')
+    await this.#copy(group, change, next)
+  }
+
+  /** Prepares the next copy for the devices that have returned. It gives way to the user's changes, and resumes later. */
+  async #sendOwed(group: Group, change: Of<'sendAgain'>): Promise<void> {
+    const { context, notices, outbox, state } = this.parts
+    const mayGoOn = state.current.outbox.length === 1 && (await areReturnedVerified(context))
+    const next = mayGoOn ? await nextOwed(context, notices) : undefined
+    const settled = mayGoOn && settleAway(state.current, next?.from)
+    if (!next) return outbox.finish(change, [settled]).then(() => undefined)
+    await state.ensure(settled)
+    await this.#copy(group, change, next)
+  }
+
+  async #copy(group: Group, change: Of<'sendAgain'>, { item, position, standIn }: Copy): Promise<void> {
+    const { encryption, guard, state } = this.parts
     if (guard.objection('message')) return
-    const { item, position } = next
+    const { data, typed } = standIn ?? item
     const { kind, expiresAt, files } = meaningOf(item, 0)
     const expiresIn = expiresAt === undefined ? undefined : Math.ceil((Date.parse(expiresAt) - state.now()) / 1000)
     const sentAt = item.firstSent ?? Date.parse(item.createdAt)
     // New devices of release 0.3 drop a copy that has `firstSent`, so only a disappearing message includes that field.
     const id = encodeMessageId(item.id ?? change.key, expiresIn === undefined ? undefined : sentAt, sentAt)
     const attachments = kind === 'edit' ? [] : [...new Set(uploadsIn(files, state.id).map(file => file.id))]
-    const sending = item.typed && { attachments, silent: kind === 'edit' || directWith === undefined, expiresIn }
-    await encryption.encrypt(group, change, item.data, sending, expiresIn, {
+    const silent = kind !== 'message' || standIn !== undefined || !isDirect(state.current)
+    await encryption.encrypt(group, change, data, typed && { attachments, silent, expiresIn }, expiresIn, {
       position,
-      header: concat([id, encodeSentAgain()]),
+      header: concat([id, encodeSentAgain(standIn !== undefined)]),
+      silent,
     })
   }
 
