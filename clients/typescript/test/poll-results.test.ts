@@ -135,6 +135,21 @@ test('of the votes of two devices in a poll with one choice, the later choice co
   assert.deepEqual(await shown(aliceChat, poll), own(0, 0), 'the earlier vote does not come back')
 })
 
+test('a vote that is cast again overrules what an offline device has chosen in between', async t => {
+  const { aliceChat, bobChat, phone, phoneChat, id, poll } = await withPhone(t)
+  await bobChat.vote(poll, 0)
+  await reactionsAre(phoneChat, poll, '1️⃣')
+  await voteOffline(t, phone, id, poll, 1)
+  await bobChat.vote(poll, 0)
+  const back = await reopen(t, phone, id)
+  await settle(back, aliceChat, bobChat)
+  for (const chat of [aliceChat, bobChat, back]) assert.deepEqual(await shown(chat, poll), own(1, 0))
+  await reactionsAre(aliceChat, poll, '1️⃣')
+  await bobChat.vote(poll, 0, false)
+  await settle(bobChat, aliceChat)
+  assert.deepEqual(await shown(aliceChat, poll), own(0, 0))
+})
+
 test('a vote or a reaction that arrives late does not undo its later withdrawal on another device', async t => {
   const several = newPoll({ question: 'Bring?', options: ['Rope', 'Tea', 'Map'] })
   const { aliceChat, bobChat, phone, id, poll } = await withPhone(t, several)

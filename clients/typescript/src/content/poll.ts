@@ -155,11 +155,10 @@ function vote({ option, chosen }: Vote, poll: Poll, { self, reactions = [] }: Co
   const own = new Set(reactions.flatMap(({ sender, emoji = '' }) => (sender === self ? emojiKey(emoji) : [])))
   const cast = poll.options.filter(({ emoji }) => own.has(emojiKey(emoji)))
   const withdrawn = cast.filter(other => (other === wanted ? !chosen : replacesOthers))
-  // The withdrawals overrule all earlier votes, so the chosen one is cast again with them.
-  const isCast = cast.includes(wanted) && withdrawn.length === 0
+  // A vote that is already there is cast again, to overrule these withdrawals and what an offline device has chosen since.
   return [
     ...withdrawn.map(({ emoji }) => ({ kind: 'unreact' as const, emoji })),
-    ...(chosen && !isCast ? [{ kind: 'react' as const, emoji: wanted.emoji }] : []),
+    ...(chosen ? [{ kind: 'react' as const, emoji: wanted.emoji }] : []),
   ]
 }
 
