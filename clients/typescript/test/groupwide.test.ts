@@ -8,6 +8,7 @@ import { composeMessage } from '../src/content/compose.js'
 import { backUp } from './support/backups.js'
 import { cluster, identity, joined, methodOf, newDid, open, pair, until } from './support/clients.js'
 import { entryWhere } from './support/files.js'
+import { Network } from './support/network.js'
 import { eventually } from './support/pushservice.js'
 import { importClient, releasedUrl } from './support/released.js'
 import { club, has, hasTotals, pointers } from './support/shares.js'
@@ -186,4 +187,24 @@ test('a device of release 0.7 in the same group shows nothing that nobody has sa
   await aliceChat.post('end')
   await showsMessages(oldChat, 'unedited', `${DAYS.text} 2️⃣1`, 'end')
   assert.deepEqual(oldChat.info.gaps, [])
+})
+
+test('a device of release 0.7 shows what was edited in the outbox, and counts a vote that is cast again', async t => {
+  const network = new Network()
+  const [{ alice, aliceChat, id }, { old }] = await Promise.all([club(t, { fetch: network.fetch }), openReleased(t)])
+  await aliceChat.add(old.did)
+  const oldChat = await joined(old, id)
+  const poll = await aliceChat.post(DAYS)
+  for (const option of [0, 1, 1]) await aliceChat.vote(poll, option)
+  await alice.close()
+  network.cut()
+  const chat = (await open(t, alice.options)).conversation(id)
+  const calls: Promise<unknown>[] = [chat.post('the key safe is 4711')]
+  const { id: hut } = await has(chat, 'the key safe is 4711')
+  calls.push(chat.edit(hut, 'Meet'), chat.edit(hut, 'Meet at the hut'), chat.post({ text: 'end', replyTo: hut }))
+  await has(chat, 'end')
+  network.mend()
+  await Promise.all(calls)
+  await showsMessages(oldChat, `${DAYS.text} 2️⃣1`, 'Meet at the hut (edited)', 'end')
+  assert.deepEqual([(await has(oldChat, 'end')).replyTo?.text, oldChat.info.gaps], ['Meet at the hut', []])
 })

@@ -1,33 +1,20 @@
 // tier: more
 // Nothing that was deleted or edited out reaches a later member, even for a moment.
 import assert from 'node:assert/strict'
-import { test, type TestContext } from 'node:test'
+import { test } from 'node:test'
 import { newPoll, type Conversation } from '@catbird/client'
 import { openShare, type Signed } from '../src/catchup/share/file.js'
 import { composeMessage } from '../src/content/compose.js'
 import { pointerIn } from '../src/content/pointer.js'
 import { getBytes } from '../src/files/transfer.js'
 import { backUp } from './support/backups.js'
-import { copyableStore, joined, open, until, type Client } from './support/clients.js'
+import { joined, open, until, type Client } from './support/clients.js'
 import { assertContent, entryWhere, photo } from './support/files.js'
-import { club, has, pointers, sendShare, signed, spareKey, thread } from './support/shares.js'
+import { club, has, openGuest, pointers, sendShare, signed, spareKey, thread } from './support/shares.js'
 import { showsMessages, when } from './support/timeline.js'
 
 const CODE = 'the key safe is 4711'
 const OFFLINE = { fetch: () => Promise.reject(new TypeError('offline')) }
-
-/** Opens a new account. `hasEverStored` covers every write, also those that a later one has replaced. */
-async function openGuest(t: TestContext) {
-  const written: Buffer[] = []
-  class Watched extends Map<string, Uint8Array> {
-    override set(key: string, value: Uint8Array) {
-      written.push(Buffer.from(value))
-      return super.set(key, value)
-    }
-  }
-  const guest = await open(t, { store: copyableStore(new Watched()) })
-  return { guest, hasEverStored: (text: string) => written.some(bytes => bytes.includes(text)) }
-}
 
 /** Returns the entries of the first share that a device has sent. */
 async function sharedBy(client: Client, chat: Conversation): Promise<Signed[]> {

@@ -150,6 +150,14 @@ test('a vote that is cast again overrules what an offline device has chosen in b
   assert.deepEqual(await shown(aliceChat, poll), own(0, 0))
 })
 
+test('a reaction that is taken back in the outbox is no late vote', async t => {
+  const { aliceChat, bobChat, poll } = await withPoll(t)
+  await aliceChat.closePoll(poll)
+  await Promise.all([bobChat.post('first'), bobChat.react(poll, '👍'), bobChat.unreact(poll, '👍')])
+  await settle(bobChat, aliceChat)
+  assert.deepEqual((await aliceChat.entry(poll))?.poll?.closed, { totals: [0, 0], late: [] })
+})
+
 test('a vote or a reaction that arrives late does not undo its later withdrawal on another device', async t => {
   const several = newPoll({ question: 'Bring?', options: ['Rope', 'Tea', 'Map'] })
   const { aliceChat, bobChat, phone, id, poll } = await withPhone(t, several)

@@ -23,7 +23,8 @@ import {
   type Client,
 } from './support/clients.js'
 import { assertLeaves, engine } from './support/mls.js'
-import { when } from './support/timeline.js'
+import { club, has, openGuest } from './support/shares.js'
+import { showsMessages, when } from './support/timeline.js'
 
 /** All scenarios share one backup and one restore, because those are slow. */
 interface Steps {
@@ -45,14 +46,20 @@ async function sendAll(chat: Conversation, ...all: string[]) {
 }
 
 /** Sends a message that `reader` receives, and closes the sender before it has the response. */
-async function sendUnanswered(t: TestContext, sender: Client, reader: Conversation, text: string) {
+async function sendUnanswered(
+  t: TestContext,
+  sender: Client,
+  reader: Conversation,
+  text: string,
+  how: 'send' | 'post' = 'send',
+) {
   await sender.close()
   const losing: typeof fetch = async (url, init) => {
     const response = await fetch(url, init)
     return methodOf(url) === 'sendMessage' ? new Promise(() => undefined) : response
   }
   const client = await open(t, { ...sender.options, fetch: losing })
-  const sent = assert.rejects(client.conversation(reader.id).send(text, { id: text }), { code: 'Closed' })
+  const sent = assert.rejects(client.conversation(reader.id)[how](text, { id: text }), { code: 'Closed' })
   await texts(reader, text)
   await client.close()
   await sent
@@ -120,6 +127,38 @@ const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>>
     await texts(bob.conversation(chat.id), 'after')
     const { members } = await cluster.call<{ members: { did: string }[] }>(bob.did, 'getMembers', { convoId: chat.id })
     assert.deepEqual(members.map(({ did }) => did).sort(), [alice.did, bob.did].sort())
+  },
+
+  async 'a later member gets no repetition of a text that was edited out'(t, { backup, restore }) {
+    const [{ bob, aliceChat, bobChat, id }, { guest, hasEverStored }] = await Promise.all([club(t), openGuest(t)])
+    await bobChat.post('kept')
+    await has(aliceChat, 'kept')
+    await backup()
+    await bobChat.edit(await bobChat.post('code 4711'), 'no code')
+    await has(aliceChat, 'no code')
+    await bob.close()
+    await restore()
+    await aliceChat.add(guest.did)
+    await (await reopen(t, bob, id)).post('back')
+    await has(await joined(guest, id), 'back')
+    assert.equal(hasEverStored('code 4711'), false)
+  },
+
+  async 'a queued message that was read before it was lost keeps its id, and gets its edit'(t, { backup, restore }) {
+    const { bob, aliceChat, id } = await pair(t)
+    await aliceChat.send('kept')
+    await assertTexts(bob.conversation(id), 'kept')
+    await backup()
+    await sendUnanswered(t, bob, aliceChat, 'tpyo', 'post')
+    const offline = await open(t, { ...bob.options, fetch: () => Promise.reject(new TypeError('offline')) })
+    const chat = offline.conversation(id)
+    const target = (await has(chat, 'tpyo')).id
+    await new Promise<void>(onStored => void chat.edit(target, 'typo', { onStored }).catch(() => undefined))
+    await offline.close()
+    await restore()
+    await aliceChat.updateKeys()
+    await (await reopen(t, bob, id)).post('back')
+    await showsMessages(aliceChat, 'kept', 'typo (edited)', 'back')
   },
 
   async 'a report proves a lost message by its repetition'(t, { backup, restore }) {

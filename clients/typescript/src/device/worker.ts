@@ -83,6 +83,8 @@ export class Worker {
       const refused = pending?.next && hasCode(error, 'InvalidCommit', 'NotAuthorized')
       const mayBeStale = group ? guard.charter() : pending?.request.method === 'commit'
       if (refused && mayBeStale && (await serverList.mayExplainRefusal())) return task.wake()
+      // The edit may still be sent, and the failed entry must not bring back the earlier text.
+      if (change && error.code !== 'OutcomeUnknown') await outbox.applyEdit(change)
       await this.#refusals.fail(error, change)
     } finally {
       if (!context.lifetime.reason) await holds.review()
@@ -141,6 +143,7 @@ export class Worker {
       throw new CatbirdError('ConvoReplaced', `the conversation was replaced by ${successorOf(state.current)}`)
     if (!group || repair === 'rejoin' || !info.accepted) return true // The device is still joining.
     if (change.kind === 'send' && (await earlierSends.wasDeleted(change))) return outbox.drop(change).then(() => true)
+    if (await outbox.applyEdit(change)) return true
     if (change.kind === 'send' && !(await uploads.areReady(change))) return false
     const grace = change.kind === 'send' && this.#delayed < MAX_DELAYS ? rejoins.takeGrace() : 0
     if (grace > 0) {

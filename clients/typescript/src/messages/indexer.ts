@@ -344,12 +344,6 @@ export async function isOwnErased(scrollback: Scrollback, owner: Scrollback, id:
 export const deleteRow = (from: Scrollback, owner: Scrollback, found: Found, deletion: Reference) =>
   apply(owner, found, carry(deletion, from, owner, found))
 
-/** Reports whether an edit that has yet to be sent has lost to a later one, or its message is gone. */
-export async function isOutdated(scrollback: Scrollback, { target = '', order = Infinity }: Meaning): Promise<boolean> {
-  const { row } = (await locate(scrollback, target)) ?? {}
-  return row?.kind === 'message' && (row.erased === 'deleted' || (row.edits?.at(-1)?.signed?.order ?? 0) > order)
-}
-
 async function refer(scrollback: Scrollback, target: string, reference: Reference, fact: Fact): Promise<void> {
   const found = await locate(scrollback, target)
   if (found) return apply(found.owner, found, carry(reference, scrollback, found.owner, found))

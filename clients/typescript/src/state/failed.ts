@@ -32,18 +32,18 @@ export function noteFailure(before: Snapshot, self: string, { change, error, isA
     patchQueue({ failed: [...before.failed, { ...message, error: toData(error) }].slice(-MAX_FAILED) })
   if (!change.typed || change.canceled) return []
   if (!change.typed.silent) return keep(change)
-  const { kind, target, text, custom, files } = meaningOf({ data: change.data, typed: true, createdAt: '' })
+  const { kind, target, text, custom } = meaningOf({ data: change.data, typed: true, createdAt: '' })
   if (kind !== 'edit') return []
 
   const author = { did: self, convoId: before.info.id }
-  const draft = { text, custom, replyTo: decodeContent(change.data).inReplyTo, expiresIn: change.typed.expiresIn }
   const original = before.failed.find(({ data }) => contentId(data, self, roomUri(author.convoId)) === target)
   // A message that may have arrived must keep its id.
   if (original && original.error?.code !== 'OutcomeUnknown') {
     const renamer = new Renamer(before, self)
-    const revised = renamer.replace(original, decodeContent(composeMessage(author, { ...draft, files }).data))
+    const revised = renamer.revise(original, change.data)
     const failed = before.failed.map(other => (other === original ? revised : renamer.update(other)))
     return [patchQueue({ failed, outbox: before.outbox.map(other => renamer.update(other)) }), renamer.patch]
   }
+  const draft = { text, custom, replyTo: decodeContent(change.data).inReplyTo, expiresIn: change.typed.expiresIn }
   return isAwaited || text === '' ? [] : keep({ ...change, ...composeMessage(author, draft), editOf: target })
 }

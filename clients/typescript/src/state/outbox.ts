@@ -1,6 +1,7 @@
 import { Deferred, type Lifetime } from '../base/async.js'
-import { randomId } from '../base/bytes.js'
+import { equal, randomId, toUtf8 } from '../base/bytes.js'
 import { CatbirdError, fromData, hasCode, toData } from '../base/errors.js'
+import { isClosing } from '../content/kinds.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { decodeContent } from '../content/mimi.js'
 import type { Change, Intent } from '../model/changes.js'
@@ -154,18 +155,37 @@ export class Outbox {
   }
 
   async #dropReferences(message: Outgoing): Promise<void> {
-    const raw = ({ key, data, typed }: Outgoing) => ({
-      sender: this.state.self,
-      createdAt: '',
-      id: key,
-      data,
-      typed: typed && (true as const),
+    for (const { change, kind } of this.#referencesTo(message)) if (kind !== 'deletion') await this.finish(change)
+  }
+
+  #referencesTo(message: Outgoing) {
+    const id = idOf(this.#raw(message), this.state.id)
+    return this.state.current.outbox.flatMap(change => {
+      if (change.kind !== 'send' || !change.typed?.silent) return []
+      const meaning = meaningOf(this.#raw(change))
+      return meaning.target === id ? { ...meaning, change } : []
     })
-    const id = idOf(raw(message), this.state.id)
-    for (const change of this.state.current.outbox) {
-      const { kind, target } = change.kind === 'send' ? meaningOf(raw(change), 0) : {}
-      if (target === id && kind !== 'deletion') await this.finish(change)
-    }
+  }
+
+  #raw({ key, data, typed }: Outgoing) {
+    return { sender: this.state.self, createdAt: '', id: key, data, typed: typed && (true as const) }
+  }
+
+  /**
+   * Gives a message the content of its last queued edit, so that the earlier text reaches nobody. The edit is still sent.
+   * Returns false if nothing changes. The log must show that the server does not have the message.
+   */
+  async applyEdit({ key }: Queued): Promise<boolean> {
+    const message = this.find(key)
+    // Members may have read a lost message, and would show it twice if its id changed.
+    if (message?.kind !== 'send' || message.typed?.silent || message.maybeLost) return false
+    const edit = this.#referencesTo(message).findLast(({ kind }) => kind === 'edit')
+    if (!edit || isClosing(meaningOf(this.#raw(message)), edit)) return false
+    const isApplied = message.typed
+      ? equal(decodeContent(message.data).salt, decodeContent(edit.change.data).salt)
+      : equal(message.data, toUtf8(edit.text))
+    if (!isApplied) await this.#revise(message, edit.change.data)
+    return !isApplied
   }
 
   /** Gives files the URLs of their uploads. */
@@ -174,20 +194,21 @@ export class Outbox {
   }
 
   /** Replaces the content of a message that still waits for its files. Returns undefined if it is too late for that. */
-  revise({ key }: Outgoing, { data, typed }: Pick<Outgoing, 'data' | 'typed'>): Promise<Ticket | undefined> {
+  revise({ key }: Outgoing, { data }: Pick<Outgoing, 'data'>): Promise<Ticket | undefined> {
     const revised = this.state.mailbox.request(async () => {
-      const { current, self } = this.state
       const change = this.find(key)
       if (change?.kind !== 'send' || !hasUnsentFiles(change)) return undefined
-      const renamer = new Renamer(current, self)
-      const renotified = { ...change, typed: { ...change.typed, notify: typed?.notify } }
-      const outbox = current.outbox.map(other =>
-        other === change ? renamer.replace(renotified, decodeContent(data)) : other,
-      )
-      await this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(change)))
+      await this.#revise(change, data)
       return { outcome: this.#outcomeOf(change.id) }
     })
     return this.lifetime.saving(revised)
+  }
+
+  #revise(message: Outgoing, data: Uint8Array): Promise<void> {
+    const { current, self } = this.state
+    const renamer = new Renamer(current, self)
+    const outbox = current.outbox.map(other => (other === message ? renamer.revise(message, data) : other))
+    return this.state.update(renamer.updateAll(outbox, current.outbox.indexOf(message)))
   }
 
   /** Rejects the calls that wait, because the conversation is gone. */

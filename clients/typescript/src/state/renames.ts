@@ -1,7 +1,8 @@
 // A message names its files by their uploads, and its id is a hash of its content. So a message that waits for an
-// upload gets a new id, and so do the queued messages that refer to it.
+// upload, or is edited before it is sent, gets a new id, and so do the queued messages that refer to it.
+import { toUtf8 } from '../base/bytes.js'
 import { fileUrl, uploadIdOf } from '../content/attachment.js'
-import { idOf, sharedIdFor, sharedIdOf } from '../content/meaning.js'
+import { idOf, meaningOf, sharedIdFor, sharedIdOf } from '../content/meaning.js'
 import {
   contentId,
   decodeContent,
@@ -90,11 +91,22 @@ export class Renamer {
     const attachments = change.typed.attachments?.flatMap(
       id => uploadIdOf({ url: current(fileUrl(convoId, id)) }, convoId) ?? [],
     )
-    return this.replace({ ...change, typed: { ...change.typed, attachments } }, content)
+    const deletes = change.typed.deletes && current(change.typed.deletes)
+    return this.#replace({ ...change, typed: { ...change.typed, attachments, deletes } }, content)
   }
 
-  /** Gives a message other content. */
-  replace(change: Outgoing, content: Content): Outgoing {
+  /**
+   * Gives a message the content of a later version, or of an edit. It also gets that salt, because its own salt and its
+   * first id would let a reader guess the earlier text.
+   */
+  revise(change: Outgoing, data: Uint8Array): Outgoing {
+    const { text, mentions } = meaningOf({ data, typed: true, createdAt: '' })
+    if (!change.typed) return { ...change, data: toUtf8(text) }
+    const typed = { ...change.typed, notify: mentions }
+    return this.#replace({ ...change, typed }, { ...decodeContent(data), replaces: undefined })
+  }
+
+  #replace(change: Outgoing, content: Content): Outgoing {
     const idIn = (bytes: Uint8Array) => contentId(bytes, this.self, roomUri(this.before.info.id))
     const earlier = idIn(change.data)
     const data = encodeContent(withDraftId(content, draftIdOf(decodeContent(change.data)) ?? earlier))

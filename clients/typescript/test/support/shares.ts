@@ -10,7 +10,7 @@ import { composePointer, pointerIn } from '../../src/content/pointer.js'
 import { putBytes } from '../../src/files/transfer.js'
 import type { Signer } from '../../src/mls/engine.js'
 import { signProof } from '../../src/protection/proof.js'
-import { identity, joined, open, type Client } from './clients.js'
+import { copyableStore, identity, joined, open, type Client } from './clients.js'
 import { entryWhere } from './files.js'
 import { engine } from './mls.js'
 import { when } from './timeline.js'
@@ -21,6 +21,19 @@ export async function club(t: TestContext, options: Partial<Options> = {}, histo
   const [alice, bob] = await Promise.all([open(t, options), open(t)])
   const aliceChat = await alice.create({ name: 'Club', members: [bob.did], history })
   return { alice, bob, aliceChat, bobChat: await joined(bob, aliceChat.id), id: aliceChat.id }
+}
+
+/** Opens a new account. `hasEverStored` covers every write, also those that a later one has replaced. */
+export async function openGuest(t: TestContext) {
+  const written: Buffer[] = []
+  class Watched extends Map<string, Uint8Array> {
+    override set(key: string, value: Uint8Array) {
+      written.push(Buffer.from(value))
+      return super.set(key, value)
+    }
+  }
+  const guest = await open(t, { store: copyableStore(new Watched()) })
+  return { guest, hasEverStored: (text: string) => written.some(bytes => bytes.includes(text)) }
 }
 
 /** Waits until the device has stored `count` messages that announce a share, and returns whom they name. */

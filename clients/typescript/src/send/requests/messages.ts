@@ -1,12 +1,11 @@
 import { CatbirdError } from '../../base/errors.js'
-import { meaningOf } from '../../content/meaning.js'
-import { isOutdated } from '../../messages/indexer.js'
 import type { Group } from '../../mls/engine.js'
 import { notSharing, sharesHistory } from '../../protection/extras.js'
 import { checkPartner } from '../../protection/pair.js'
 import { listedIn } from '../../state/info.js'
 import { isRotationDue } from '../../state/rotation.js'
 import { expiryOnServer, timerRefused } from '../../messages/timers.js'
+import { isOutdated } from '../edits.js'
 import type { Commits } from './commits.js'
 import type { Encryption } from './encryption.js'
 import type { Joining } from './joining.js'
@@ -30,6 +29,7 @@ export class MessageRequests {
   async send(group: Group, change: Of<'send' | 'resend' | 'sendAgain'>): Promise<boolean> {
     const { addBack, commits, context, encryption, guard, joining, outbox, protection, repetitions, state } = this.parts
     if (change.kind === 'resend' && (await repetitions.dropIfErased(change))) return true
+    if (change.kind === 'send' && (await isOutdated(context, change))) return outbox.finish(change).then(() => true)
     await context.wait(({ registration }) => registration.awaitRecord())
     if (!(await commits.clearReaders(group))) return state.current.pending !== undefined
     if (change.kind === 'send' && !change.typed?.silent && !change.canceled)
@@ -37,7 +37,7 @@ export class MessageRequests {
     const { repair, loss } = state.current
     if (group.hasProposals || repair || loss?.notice === 'due' || isRotationDue(state.current)) {
       await commits.commit(group, [])
-    } else if (change.canceled ?? (change.kind === 'send' && (await this.#isOutdatedEdit(change)))) {
+    } else if (change.canceled) {
       await outbox.finish(change)
     } else if (change.kind === 'send' && change.typed?.timer && !guard.maySetTimer(state.self)) {
       throw timerRefused()
@@ -56,16 +56,5 @@ export class MessageRequests {
       return state.current.pending !== undefined
     }
     return true
-  }
-
-  /** Members who have joined since would read a text that its author has replaced or deleted on another device. */
-  async #isOutdatedEdit({ data, typed }: Of<'send'>): Promise<boolean> {
-    const { context } = this.parts
-    const edit = typed?.silent ? meaningOf({ data, typed: true, createdAt: '' }) : undefined
-    if (edit?.kind !== 'edit') return false
-    return (
-      (await context.wait(async () => context.messages.index?.read(scrollback => isOutdated(scrollback, edit)))) ===
-      true
-    )
   }
 }
