@@ -13,7 +13,7 @@ func TestSelectBenchmarks(t *testing.T) {
 		"ring send-one": {"ring", "send-one"},
 		"send":          {"send-many", "send-one", "send-latency"},
 		"growth":        {"growth-members", "growth-conversations", "growth-messages", "growth-chat"},
-		"chat":          {"chat-one", "chat-three", "chat-online"},
+		"chat":          {"chat-one", "chat-sqlite", "chat-three", "chat-online"},
 	} {
 		selected, err := selectBenchmarks(strings.Fields(args))
 		if err != nil || !slices.EqualFunc(selected, want, func(b benchmark, name string) bool { return b.name == name }) {

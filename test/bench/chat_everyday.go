@@ -48,14 +48,14 @@ type everyday struct {
 	readers sync.WaitGroup
 }
 
-// chatOn returns a benchmark that compares the cost of a message on this many nodes with that in the last release.
-func chatOn(nodes int) func(*suite, context.Context) ([]result, error) {
+// chatOn returns a benchmark that compares the cost of a message in this layout with that in the last release.
+func chatOn(l layout) func(*suite, context.Context) ([]result, error) {
 	return func(s *suite, ctx context.Context) ([]result, error) {
 		base, baseDir, err := s.baseline(ctx)
 		if err != nil {
 			return nil, err
 		}
-		now := &everyday{name: "now", dir: s.dir, layout: layout{nodes: nodes}}
+		now := &everyday{name: "now", dir: s.dir, layout: l}
 		old := &everyday{name: base, dir: baseDir, layout: now.layout}
 		results, err := s.runEveryday(ctx, now, old)
 		if err != nil {

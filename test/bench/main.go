@@ -42,7 +42,7 @@ func run() int {
 type options struct {
 	Rounds  int           `default:"5" help:"Number of rounds for each side of a comparison."`
 	For     time.Duration `default:"4s" help:"Duration of one round."`
-	Rate    float64       `default:"100" help:"Messages per second in chat-one, chat-three, growth-chat, paths and send-latency. The rollout and the first step of a capacity take a quarter of it, and each node of nodes-everyday a tenth."`
+	Rate    float64       `default:"100" help:"Messages per second in chat-one, chat-sqlite, chat-three, growth-chat, paths and send-latency. The rollout and the first step of a capacity take a quarter of it, and each node of nodes-everyday a tenth."`
 	Plot    string        `placeholder:"FILE" help:"Write the latency of a capacity benchmark against its load to this SVG file."`
 	Profile string        `help:"Write a CPU profile of this process to the file."`
 	Actors  int           `default:"1000000" help:"Number of conversations in memory for actor-memory."`
