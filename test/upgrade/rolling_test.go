@@ -66,6 +66,7 @@ func startCluster(t *testing.T, program string) *harness.Cluster {
 		Env: []string{
 			"DATABASE_URL=" + servers.Postgres(t), "DATABASE_MAX_CONNECTIONS=10", "REDIS_URL=" + servers.Redis(t),
 			"CLUSTER_SECRET=" + harness.ClusterSecret, "ENABLE_ACTOR_SYSTEM=true", "RATE_LIMIT_RPS=0", "DRAIN_DELAY=1s",
+			"MESSAGE_RETENTION=1y", // the upgrade step: the default differs between the releases
 		},
 	})
 	t.Cleanup(func() {
