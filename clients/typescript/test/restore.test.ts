@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { Catbird, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
+import { backUp } from './support/backups.js'
 import {
   assertTexts,
   cluster,
@@ -114,7 +115,48 @@ async function addDeviceAfterRestore(t: TestContext, steps: Steps, owner: 'alice
   assert.deepEqual(gapsOf(bobChat).slice(0, 1), ['restored'])
 }
 
+/** A device cannot read four entries after a restore, and imports an archive of `lost` entries with the same numbers. */
+async function importLostLog(t: TestContext, steps: Steps, lost: number, order: 'before reading' | 'after reading') {
+  const store = copyableStore()
+  const { alice, bob, aliceChat, bobChat, id } = await pair(t, { store })
+  const carol = await open(t)
+  await aliceChat.add(carol.did)
+  await (await joined(carol, id)).send('hello')
+  await texts(aliceChat, 'hello')
+  const copy = store.copy()
+  await aliceChat.updateKeys() // The copy cannot process this commit.
+  await carol.close()
+  await steps.backup()
+  for (let i = 1; i <= lost; i++) await bobChat.send(`lost ${String(i)}`)
+  await texts(aliceChat, `lost ${String(lost)}`)
+  const importInto = await backUp(alice)
+  await Promise.all([alice.close(), bob.close()])
+  await steps.restore()
+  const carolChat = await reopen(t, carol, id)
+  await sendAll(carolChat, 'one', 'two', 'three', 'four')
+  const options = { ...alice.options, store: copy }
+  if (order === 'before reading') {
+    const offline = await open(t, { ...options, fetch: () => Promise.reject(new TypeError('offline')) })
+    await importInto(offline)
+    await offline.close()
+  }
+  const device = await open(t, options)
+  await device.conversation(id).send('back')
+  if (order === 'after reading') await importInto(device)
+  const { gaps } = device.conversation(id).info
+  for await (const { text, seq } of carolChat.messages()) {
+    if (text === 'back') break
+    const isInGap = gaps.some(gap => gap.fromSeq <= seq && seq <= gap.toSeq)
+    assert.equal(isInGap, text !== 'hello', `${text} at ${String(seq)}, with the gaps ${JSON.stringify(gaps)}`)
+  }
+}
+
 const scenarios: Record<string, (t: TestContext, steps: Steps) => Promise<void>> = {
+  'an archive of the lost log hides no later gap': (t, steps) => importLostLog(t, steps, 8, 'before reading'),
+  'an archive of the lost log shortens no later gap': (t, steps) => importLostLog(t, steps, 2, 'before reading'),
+  'an archive of the lost log closes no gap of the restored one': (t, steps) =>
+    importLostLog(t, steps, 8, 'after reading'),
+
   async 'an erased account is not added again, although no commit has removed it'(t, steps) {
     const [alice, bob, gone] = await Promise.all([open(t), open(t), open(t)])
     await steps.backup()

@@ -1,8 +1,8 @@
 // The parts of the log whose messages an archive has.
 import type { Covered } from '../model/internal.js'
 import type { Gap } from '../model/types.js'
-import { patchMessages, patchTrails, type Patch } from '../state/patch.js'
-import type { Snapshot } from '../state/snapshot.js'
+import { lazily, patchMessages, patchTrails, type Patch } from '../state/patch.js'
+import type { Mark, Snapshot } from '../state/snapshot.js'
 import { gapsOf, holeGap, MAX_GAPS, noteMissing } from './gaps.js'
 import { before, merged, trimmed, without } from './ranges.js'
 
@@ -38,11 +38,20 @@ export function forgetCoverage(snapshot: Snapshot, fromSeq: number): Patch {
   if (!imported) return []
   // Keep the device's gap even where an archive has one too, or those entries would count as read.
   const unfilled = missing.flatMap(gap => (gap.reason === 'restored' && !gap.archived ? gap : trimmed(gap, imported)))
+  // A range that is cut keeps its time, so that it still fills no newer gap.
+  const kept = imported.flatMap(range => before([range], fromSeq).map(part => ({ ...range, ...part })))
   return [
-    patchMessages({ imported: before(imported, fromSeq), missing: unfilled }),
+    patchMessages({ imported: kept, missing: unfilled }),
     patchTrails({ holes: holes?.filter(hole => trimmed(holeGap(hole), imported).length > 0) }),
   ]
 }
+
+/** Forgets the coverage from this entry on if an older archive has its seq. A restore has then lost the archive's entries. */
+export const checkCoverage = ({ seq, createdAt }: Mark): Patch =>
+  lazily(current => {
+    const isLost = ({ toSeq, until = createdAt }: Covered) => toSeq >= seq && Date.parse(until) < Date.parse(createdAt)
+    return current.imported?.some(isLost) ? forgetCoverage(current, seq) : []
+  })
 
 /** Returns the patch for an archive whose messages are stored. */
 export function noteImported(snapshot: Snapshot, covers: Covered[], lacked: Omit<Gap, 'position'>[]): Patch {

@@ -26,7 +26,8 @@ export const gapId = ({ reason, position, sender, archived, fromSeq }: Omit<Miss
 
 export const gapVersion = (gap: Missing) => `${gapId(gap)}/${String(gap.fromSeq)}/${String(gap.toSeq)}`
 
-export const toGap = ({ at: _at, archived: _archived, awaited: _awaited, ...gap }: Missing): Gap => gap
+export const toGap = ({ at: _at, archived: _archived, awaited: _awaited, until, ...gap }: Missing): Gap =>
+  gap.reason === 'newDevice' && until !== undefined ? { ...gap, until } : gap
 
 export function holeGap({ sender, fromSeq, toSeq, position = 0, at }: Hole): Missing {
   return { reason: 'withheld', sender, fromSeq, toSeq, position, at }
@@ -122,17 +123,21 @@ const noteHere = (gaps: Omit<Missing, 'position' | 'at'>[]): Patch =>
   })
 
 /** Records entries that the device will never show. They can be anybody's, so no backlink makes them a second gap. */
-export const noteGaps = (reason: Gap['reason'], ...ranges: Pick<Missing, 'fromSeq' | 'toSeq' | 'awaited'>[]): Patch => [
-  noteHere(ranges.map(({ fromSeq, toSeq, awaited }) => ({ reason, fromSeq, toSeq, ...(awaited && { awaited }) }))),
+const noteUnreadable = (gaps: Omit<Missing, 'position' | 'at'>[]): Patch => [
+  noteHere(gaps),
   patchTrails({ heard: undefined }),
   lazily(mayHaveMissed),
 ]
 
-export const noteGapAt = (reason: Gap['reason'], { seq }: Mark) => noteGaps(reason, { fromSeq: seq, toSeq: seq })
+export const noteGaps = (reason: Gap['reason'], ...ranges: Pick<Gap, 'fromSeq' | 'toSeq'>[]) =>
+  noteUnreadable(ranges.map(({ fromSeq, toSeq }) => ({ reason, fromSeq, toSeq })))
+
+/** The entry's time tells it from a lost one with the same seq, which an archive may have. */
+export const noteGapAt = (reason: Gap['reason'], { seq, createdAt }: Mark, awaited?: string[]) =>
+  noteUnreadable([{ reason, fromSeq: seq, toSeq: seq, until: createdAt, ...(awaited && { awaited }) }])
 
 /** Records a message for which the device had no keys. `key` is its duplicateKey(). */
-export const noteUnread = ({ seq }: Mark, key: string) =>
-  noteGaps('keysLost', { fromSeq: seq, toSeq: seq, awaited: [key] })
+export const noteUnread = (mark: Mark, key: string) => noteGapAt('keysLost', mark, [key])
 
 export const isAwaited = ({ missing = [] }: Snapshot, key: string) => missing.some(gap => gap.awaited?.includes(key))
 

@@ -34,7 +34,10 @@ function reach({ toSeq, until }: Covered, gap: Gap): number {
   // Only the entry after a withheld message shows that it is missing.
   if (gap.reason === 'withheld') return toSeq - 1
   if (gap.until === undefined || until === undefined) return toSeq
-  return Date.parse(until) >= Date.parse(gap.until) ? Infinity : Math.min(toSeq, gap.toSeq - 1)
+  const isOlder = Date.parse(until) < Date.parse(gap.until)
+  if (gap.reason === 'newDevice') return isOlder ? Math.min(toSeq, gap.toSeq - 1) : Infinity
+  // A range that is older than an entry, but has its seq, is from a log that a restore has lost.
+  return isOlder && toSeq >= gap.toSeq ? -1 : toSeq
 }
 
 /** Returns what merged ranges leave of a gap: nothing, or the gap without its filled ends. */

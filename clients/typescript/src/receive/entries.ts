@@ -7,6 +7,7 @@ import { noteAudience, settleLacks } from '../catchup/audience.js'
 import { noteAway } from '../catchup/dropped.js'
 import { idOf, meaningOf } from '../content/meaning.js'
 import { reportTag } from '../content/mimi.js'
+import { checkCoverage } from '../messages/coverage.js'
 import { duplicateKey } from '../messages/duplicates.js'
 import type { Group, Leaf, Processed } from '../mls/engine.js'
 import { messageIdOf, parseHeader, type Header } from '../mls/header.js'
@@ -76,7 +77,7 @@ export class Entries {
     const { group, pending } = state.current
     const message = bytesOf(entry.ciphertext)
     const mark = { seq: entry.seq, createdAt: entry.createdAt }
-    const read = readUpTo(mark)
+    const read = [readUpTo(mark), checkCoverage(mark)]
     const header = parseHeader(message)
     await this.erasures.noteRepetition(entry, header)
     if (pending && equal(pending.message, message)) return this.applyOwn(pending, mark, read)
