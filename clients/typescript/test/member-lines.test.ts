@@ -117,6 +117,22 @@ test('a device whose account was removed and added again while it was closed sho
   await tells(await joined(again, chat.id), { alice, bob, carol }, ...lines)
 })
 
+for (const protection of ['required', 'off'] as const)
+  test(`a device that was closed while its account left and returned shows both (protection ${protection})`, async t => {
+    const { alice, bob, aliceChat, bobChat, id } = await pair(t, { protection })
+    const phone = await open(t, { ...fitting(protection), did: bob.did, deviceId: 'phone' })
+    const phoneChat = await joined(phone, id)
+    await phoneChat.post('one')
+    await bob.close()
+    await phoneChat.leave()
+    await aliceChat.post('between')
+    await aliceChat.add(bob.did)
+    await joined(phone, id)
+    await aliceChat.post('two')
+    const again = (await open(t, bob.options)).conversation(bobChat.id)
+    await tells(again, { alice, bob }, '[device]', 'one', '? removed bob', 'alice added bob', 'two')
+  })
+
 test('the signer of a commit is named only if its device is verified', async t => {
   const { bob, aliceChat, bobChat, alice, id } = await pair(t)
   await aliceChat.post('one')

@@ -39,7 +39,7 @@ export function updateMembers(
 ): MemberUpdate {
   const { group, info, outbox, departed = [] } = snapshot
   // A device that was away can read its removal and its next welcome without ever being `removed`.
-  if (info.status === 'removed' || (!group && turnover?.removed === self))
+  if (info.status === 'removed' || turnover?.wasOut || (!group && turnover?.removed === self))
     return afterEnd(known, snapshot, self, turnover)
   if (!group) return { members: snapshot.seq === 0 ? undefined : known, changes: [] }
   const { by, at, added = [], removed, left = [], isLate, isRetraced } = turnover ?? {}
@@ -76,8 +76,8 @@ export function updateMembers(
 /** An invitation that a block hides and a conversation from an archive are also `removed`, but nobody has left. */
 function afterEnd(known: string[] | undefined, snapshot: Snapshot, self: string, turnover?: Turnover): MemberUpdate {
   const { info, left, wasAccepted } = snapshot
-  const hasLeft = info.accepted || wasAccepted === true || left !== undefined
+  const hasLeft = info.accepted || wasAccepted === true || left !== undefined || turnover?.wasOut === true
   if (!known?.includes(self) || !hasLeft) return { members: known, changes: [] }
-  const cause = turnover?.removed === self ? { by: turnover.by, at: turnover.at } : left !== undefined && { by: self }
-  return { members: minus(known, [self]), changes: [{ kind: 'left', did: self, ...cause }] }
+  const cause = turnover?.removed === self ? { by: turnover.by } : left !== undefined && { by: self }
+  return { members: minus(known, [self]), changes: [{ kind: 'left', did: self, at: turnover?.at, ...cause }] }
 }

@@ -14,6 +14,7 @@ import type { Mark, Snapshot } from '../state/snapshot.js'
 import type { State } from '../state/state.js'
 import type { TaskContext } from '../messages/taskcontext.js'
 import { isTombstone, withTombstones } from '../state/tombstones.js'
+import { noteTurnover } from '../state/turnover.js'
 import type { Holds } from '../trust/holds.js'
 import type { Trust } from '../trust/trust.js'
 import { readUpTo, type Entries } from './entries.js'
@@ -263,7 +264,7 @@ export class Log {
   async #applyPage({ messages, periods }: Page, canApply: () => boolean, end: number): Promise<boolean> {
     for (const entry of messages) {
       if (entry.seq <= this.state.current.seq) continue
-      if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), periods)
+      if (canApply()) await this.#skipExpired(Math.min(entry.seq - 1, end), periods, entry)
       if (!canApply() || entry.seq > end) return false
       await this.beforeEntry?.(entry, () => this.state.flush())
       await this.entries.apply(entry)
@@ -362,14 +363,23 @@ export class Log {
   }
 
   /** Moves on to `seq`, because the server has nothing to read up to there. */
-  async #skipExpired(seq: number, periods?: Period[]): Promise<void> {
+  async #skipExpired(seq: number, periods?: Period[], next?: Entry): Promise<void> {
     const before = this.state.current
-    const { anchor, group, pending, seq: read } = before
+    const { anchor, group, loss, pending, seq: read } = before
     if (seq <= read) return
     const existed =
       group !== undefined || (anchor ? Date.parse(anchor.createdAt) >= this.context.registration.since : read > 0)
     const ranges = whileMember((existed ? read : Math.max(read, this.#earlierUpTo)) + 1, seq, periods)
-    const skipped = [patchPosition({ seq }), ranges.length > 0 && noteGaps('expired', ...ranges)]
+    const [period] = whileMember(read + 1, seq, periods)
+    const isNews = read > 0 && !(loss && next && Date.parse(next.createdAt) <= loss.until)
+    // The periods are only the server's claim. A real absence also ends the device's epoch.
+    const keysFit = group && (!next || next.epoch === group.epoch + (next.messageType === 'commit' ? 1 : 0))
+    const wasOut = isNews && !keysFit && (period?.fromSeq !== read + 1 || period.toSeq !== seq)
+    const skipped = [
+      patchPosition({ seq }),
+      ranges.length > 0 && noteGaps('expired', ...ranges),
+      wasOut && noteTurnover({ added: [], left: [], wasOut, at: next?.createdAt }),
+    ]
     if (ranges.length === 0 || !existed) return this.state.update(skipped)
     await this.state.update(
       skipped,

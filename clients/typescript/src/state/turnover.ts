@@ -22,6 +22,8 @@ export interface Turnover {
   isLate?: boolean
   /** Set if the accounts in `added` joined between this account's bookmark and this device's first state. */
   isRetraced?: true
+  /** Set if the log goes on after entries from which this account was excluded. No commit shows that it has left. */
+  wasOut?: true
 }
 
 export const accountsIn = (group: Group, self: string): string[] =>
