@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { newPoll, readPoll, totalsOf, type Conversation } from '@catbird/client'
 import { Deferred } from '../src/base/async.js'
 import { randomId } from '../src/base/bytes.js'
-import { composeMessage } from '../src/content/compose.js'
+import { composeDeletion, composeMessage } from '../src/content/compose.js'
 import { Random } from './simulation/random.js'
 import { backUp } from './support/backups.js'
 import { identity, joined, methodOf, next, open, pair, texts, until, type Client } from './support/clients.js'
@@ -226,6 +226,71 @@ test('a device does not count an imported poll from before its account left and 
   const restore = await backUp(bob)
   await restore(phone)
   assert.deepEqual([await chat.hasAllVotes(poll), await chat.hasAllVotes(later)], [false, true])
+})
+
+test('a device that was closed while its account left and returned does not count an earlier poll', async t => {
+  const { bob, aliceChat, bobChat, phone, id, poll } = await withPhone(t)
+  await phone.close()
+  await bobChat.leave()
+  await aliceChat.vote(poll, 0)
+  await aliceChat.add(bob.did)
+  await joined(bob, id)
+  const later = await aliceChat.post(DAYS)
+  const back = await reopen(t, phone, id)
+  await settle(aliceChat, back)
+  await settle(back)
+  assert.deepEqual([await back.hasAllVotes(poll), await back.hasAllVotes(later)], [false, true])
+})
+
+/** Withdraws a vote on a device that loses its network after encrypting the withdrawal, and closes it. */
+async function withdrawCutOff(t: TestContext, client: Client, convoId: string, id: string, option: number) {
+  await client.close()
+  const cutOff = new Deferred()
+  const device = await open(t, {
+    ...client.options,
+    fetch(url, init) {
+      if (methodOf(url) !== 'deleteMessages') return fetch(url, init)
+      cutOff.resolve()
+      return OFFLINE.fetch()
+    },
+  })
+  void Promise.allSettled([device.conversation(convoId).vote(id, option, false)])
+  await cutOff.promise
+  await device.close()
+}
+
+for (const [state, withdraw] of Object.entries({ queued: voteOffline, encrypted: withdrawCutOff }))
+  test(`a withdrawal that is still ${state} when its account leaves does not change the result`, async t => {
+    const { aliceChat, bobChat, phone, id, poll } = await withPhone(t)
+    const tablet = await open(t, { did: aliceChat.info.admins[0], deviceId: 'tablet' })
+    const tabletChat = await joined(tablet, id)
+    const second = await aliceChat.post(DAYS)
+    await settle(aliceChat, bobChat, tabletChat)
+    await tablet.close()
+    await bobChat.vote(second, 0)
+    await settle(bobChat, aliceChat, phone.conversation(id))
+    await withdraw(t, phone, id, second, 0, false)
+    await aliceChat.closePoll(second)
+    await bobChat.leave()
+    const back = await open(t, phone.options)
+    await assert.rejects(back.conversation(id).react(poll, '👍'), { code: 'NotMember' }) // It follows the withdrawal.
+    const late = await reopen(t, tablet, id)
+    await settle(aliceChat, late)
+    for (const chat of [aliceChat, late]) assert.deepEqual(await shown(chat, second), own(1, 0))
+  })
+
+test('a late deletion of a vote that does not name the poll, as in a notice, does not change the result', async t => {
+  const { bob, aliceChat, bobChat, id, poll } = await withPoll(t)
+  await bobChat.vote(poll, 0)
+  await settle(bobChat, aliceChat)
+  await aliceChat.closePoll(poll)
+  for await (const { id: replaces, typed } of bobChat.messages()) {
+    if (typed?.kind !== 'reaction') continue
+    await bob.gateway.call('post', id, randomId(), composeDeletion({ did: bob.did, convoId: id }, { replaces }), false)
+    break
+  }
+  await settle(bobChat, aliceChat)
+  for (const chat of [aliceChat, bobChat]) assert.deepEqual(await shown(chat, poll), authors(1, 0))
 })
 
 test('the vote of somebody who has left before the closing does not count', async t => {

@@ -380,6 +380,9 @@ async function apply(scrollback: Scrollback, found: Found, reference: Reference)
   } else if (row.kind === 'reference' && row.isReaction && reference.kind === 'deletion' && !row.erased) {
     // Only the voter can withdraw a vote.
     const item = reference.sender === row.sender ? undefined : await scrollback.contents.read(row.source)
+    // A deletion from a notice does not name the poll.
+    const poll = reference.sender === row.sender ? await locate(scrollback, row.target ?? '') : undefined
+    if (poll) await apply(poll.owner, poll, { ...reference, kind: 'withdrawal', id: row.id })
     if (mayDelete(reference, row.sender) && !(item && isChoice(meaningOf(item).text)))
       await retract(scrollback, { ...found, row }, 'deleted')
   }

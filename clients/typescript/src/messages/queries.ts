@@ -1,4 +1,7 @@
-import { sentAt } from '../content/meaning.js'
+import { isChoice } from '../content/emoji.js'
+import { closingIn } from '../content/fold.js'
+import { readKind } from '../content/kinds.js'
+import { meaningOf, sentAt } from '../content/meaning.js'
 import { purgeIn } from '../content/purge.js'
 import type { Item, Snapshot } from '../state/snapshot.js'
 import type { Follower } from './follower.js'
@@ -47,6 +50,21 @@ export class Index {
     const item = await this.follower.read(this.scrollback, () => owner.contents.read(row.source))
     const at = item?.firstSent === undefined ? row.source.at : new Date(sentAt(item)).toISOString()
     return { sender: row.sender, convoId: owner.id, at, item }
+  }
+
+  /**
+   * Reports whether the id is that of a vote in a closed poll. Only a message can withdraw such a vote. A device that has
+   * not read the vote learns nothing from a notice, and would count another result.
+   */
+  isClosedVote(id: string): Promise<boolean> {
+    return this.read(async scrollback => {
+      const vote = (await locate(scrollback, id))?.row
+      const { owner, row } = (vote?.kind === 'reference' && (await locate(scrollback, vote.target ?? ''))) || {}
+      if (row?.kind !== 'message' || !closingIn(row)) return false
+      const first = await owner?.contents.read(row.source)
+      const isVote = row.reactions?.some(other => other.id === id && isChoice(other.emoji)) === true
+      return isVote && first !== undefined && readKind(meaningOf(first)) !== undefined
+    })
   }
 
   #locate(id: string) {

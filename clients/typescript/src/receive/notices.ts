@@ -88,7 +88,7 @@ export class Notices {
     const origin = await context.wait(async () => context.messages.index?.originOf(target))
     // A message that the device has never seen in the log is from its outbox.
     const isOwn = origin ? origin.sender === context.signer.did : erases.length + erasesElsewhere.length === 0
-    if (!isOwn) return false
+    if (!isOwn || (await context.wait(async () => context.messages.index?.isClosedVote(target)))) return false
     const stamped = await putDeletion(context, target).catch(ignore(...NO_ACCESS))
     if (!stamped) return false
     const createdAt = new Date(state.now()).toISOString()

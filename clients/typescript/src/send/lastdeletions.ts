@@ -3,6 +3,7 @@ import type { WorkerContext } from '../account/context.js'
 import { ignore } from '../base/errors.js'
 import { erasedEntries } from '../messages/duplicates.js'
 import type { MessagesView } from '../messages/messages.js'
+import type { Sending } from '../model/changes.js'
 import { deleteIfAllowed, deletePurged } from '../receive/erasures.js'
 import { NO_ACCESS, putDeletion, type NoticeContext } from '../receive/putnotice.js'
 import { isDeletion } from '../state/outbox.js'
@@ -13,7 +14,9 @@ import { isDeletion } from '../state/outbox.js'
  */
 export async function deleteByNotices(device: WorkerContext, messages: MessagesView): Promise<void> {
   const context: NoticeContext = { ...device, messages, wait: work => work(device) }
-  const deletions = messages.state.current.outbox.filter(isDeletion).map(change => change.typed ?? {})
+  const deletions: Sending[] = []
+  for (const { typed = {} } of messages.state.current.outbox.filter(isDeletion))
+    if (!(await messages.index?.isClosedVote(typed.deletes ?? ''))) deletions.push(typed)
   for (const { deletes = '' } of deletions)
     await putDeletion(context, deletes, { late: true }).catch(ignore(...NO_ACCESS))
   for (const deletion of deletions) {

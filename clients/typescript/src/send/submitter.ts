@@ -128,6 +128,12 @@ export class Submitter {
     const { silent, expiresIn, attachments = [], erases = [], erasesElsewhere = [], deletes, timer } = sending
     // The account may have lost the necessary right since it sent the original.
     const unlessRepeated = ignore(...(repeated === undefined ? [] : ['NotAuthorized']))
+    // The server also lets a former member erase a vote, but would then refuse the message.
+    if (
+      deletes !== undefined &&
+      (await this.context.wait(async () => this.context.messages.index?.isClosedVote(deletes)))
+    )
+      await api.call('getMembers', { convoId: this.state.id }, 1)
     // Erase first. A restore that brings the messages back then also loses the deletion, and the device detects that.
     if (erases.length > 0) await this.erasures.erase(erases).catch(unlessRepeated)
     for (const entry of erasesElsewhere) await this.context.wait(device => deleteIfAllowed(device.api, entry))
