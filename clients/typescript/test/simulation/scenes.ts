@@ -86,7 +86,12 @@ const scenes: Record<string, (stage: Stage) => Promise<void>> = {
   },
 
   async restoreWithPoll({ asAdmin, add, open, expect, own }) {
-    const [voter, other] = [await add(), await add()]
+    // A share is announced silently, like a vote. So the guests' shares must be in the log before the backup.
+    const voter = await add()
+    const greeting = await voter.chat.post('before the other member')
+    await expect('the admin has the message', () => own.info.lastMessage?.id === greeting)
+    const other = await add()
+    await expect('the other member has its share', () => other.chat.entry(greeting))
     const id = await voter.chat.post(DAYS)
     await voter.chat.vote(id, 0)
     const restore = await backUp(voter.client)
