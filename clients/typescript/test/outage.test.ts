@@ -222,11 +222,14 @@ describe('a device that nobody has attested, and that is dropped during an outag
     await chat.send('end')
     await showsMessages(back, 'before', 'one', 'meet at the hut (edited) 👍1', 'end')
     const stored: string[] = []
-    for await (const { data, text } of back.messages()) {
+    const yielded = new Map<string, string>()
+    for await (const { id, data, text } of back.messages()) {
       stored.push(Buffer.from(data).toString())
+      yielded.set(id, text)
       if (text === 'end') break
     }
     assert.doesNotMatch(stored.join(), /key safe|regretted|fleeting/)
+    assert.equal(yielded.get(edited), 'meet at the hut')
     await showsMessages(aliceChat, 'before', 'one', 'meet at the hut (edited) 👍1', '(deleted)', 'end')
     await chat.delete(edited)
     await showsMessages(back, 'before', 'one', '(deleted)', 'end')

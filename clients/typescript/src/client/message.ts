@@ -3,7 +3,7 @@ import { pickContent } from '../content/message.js'
 import type { Message } from '../model/types.js'
 import type { Item } from '../state/snapshot.js'
 
-/** Returns a stored message as messages() yields it. With `edit`, it has the content of that edit. */
+/** Returns a stored message as messages() yields it. With `edit`, or as a stand-in, it has an edit's content. */
 export function toMessage(item: Item, convoId: string, index: number, edit?: Meaning): Message {
   const { seq, createdAt, sender, deviceId, data, erased, missedBy, partlyMissedBy } = item
   const {
@@ -13,7 +13,7 @@ export function toMessage(item: Item, convoId: string, index: number, edit?: Mea
     reactedTo: _to,
     undoes: _mark,
     ...typed
-  } = withEdit(meaningOf(item), edit)
+  } = withEdit(meaningOf(item), edit ?? (item.standIn && meaningOf({ ...item, standIn: undefined })))
   const message = {
     index,
     seq,

@@ -309,7 +309,8 @@ export class Device {
   async #read(chat: Conversation, shown: Message[]): Promise<void> {
     if (shown.length < chat.info.messageCount) {
       const wasAhead = this.clock.isAhead
-      for await (const message of chat.messages({ from: shown.length })) {
+      for await (const yielded of chat.messages({ from: shown.length })) {
+        const message = asFirstVersion(this.world, yielded)
         // With a clock that is ahead, a message looks expired until the server has answered.
         if (message.erased === 'expired' && (wasAhead || this.clock.isAhead) && this.#mayReturn(message)) break
         const sent = this.world.ledger.sent.get(message.text)
@@ -390,4 +391,11 @@ export class Device {
       }),
     }
   }
+}
+
+/** The copy for a dropped device has a message's id and its latest text. The ledger knows it by its first text. */
+function asFirstVersion({ amendments }: World, message: Message): Message {
+  const { id, text, typed } = message
+  const edit = amendments.find(other => other.text === text && (other.target.id ?? other.target.postedAs) === id)
+  return edit && typed?.kind === 'message' ? { ...message, text: edit.target.text } : message
 }

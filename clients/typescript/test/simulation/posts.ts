@@ -14,6 +14,8 @@ export interface Amendment {
   kind: 'edit' | 'delete' | 'react' | 'unreact'
   target: Sent
   by: Device
+  /** The new text of an edit. */
+  text?: string
   resolved: boolean
   /** Whether the call has failed for good, so that nothing of it is left in the outbox. */
   refused?: boolean
@@ -56,9 +58,15 @@ export function messageRefusals(world: World, device: Device, chat: Conversation
   return outcome => usual(outcome) || ledger.allows({ ...call, to: ledger.now(), text: '', outcome, seqs: new Set() })
 }
 
-export function amend(world: World, target: Target, kind: Amendment['kind'], call: (id: string) => Promise<void>) {
+export function amend(
+  world: World,
+  target: Target,
+  kind: Amendment['kind'],
+  call: (id: string) => Promise<void>,
+  text?: string,
+) {
   const { device, chat, message, sent } = target
-  const amendment: Amendment = { kind, target: sent, by: device, resolved: false }
+  const amendment: Amendment = { kind, target: sent, by: device, text, resolved: false }
   world.amendments.push(amendment)
   const usual = messageRefusals(world, device, chat)
   if (kind === 'delete') sent.deletedAt ??= world.ledger.now()
@@ -103,7 +111,7 @@ const react: Action = (world, random) => {
 const edit: Action = (world, random) => {
   const target = pickTarget(world, random, found => isAuthor(found) && found.message.typed !== undefined)
   const text = `${target?.sent.text ?? ''} edited in step ${String(world.step)}`
-  return target && amend(world, target, 'edit', id => target.chat.edit(id, text))
+  return target && amend(world, target, 'edit', id => target.chat.edit(id, text), text)
 }
 
 const remove: Action = (world, random) => {
