@@ -125,7 +125,10 @@ func (s *suite) runEveryday(ctx context.Context, sides ...*everyday) (results []
 			Target: "none", Valid: brief || answers > 0 && backups > 0,
 		})
 	}
-	sizes, err := sides[0].sizes(ctx)
+	var sizes []result
+	if !sides[0].layout.embedded { // the sizes are read from PostgreSQL
+		sizes, err = sides[0].sizes(ctx)
+	}
 	return append(results, sizes...), errors.Join(err, sides[0].verify(ctx))
 }
 
