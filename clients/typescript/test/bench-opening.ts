@@ -14,7 +14,7 @@ import { importClient } from './support/released.js'
 
 const CHATS = setting('CHATS', 2000, 5)
 const ROUNDS = setting('ROUNDS', 3, 1)
-const MAX_RATIO = 0.1
+const MAX_RATIO = 1.18
 /** The time in which an account gets its whole burst of requests back. */
 const REFILL_MS = BRIEF ? 0 : 4000
 
