@@ -246,7 +246,7 @@ export interface Gap {
   /**
    * Why the messages are missing.
    * - `expired`: the server deleted them before this device read them.
-   * - `keysLost`: they were sent while this device did not have the group's keys.
+   * - `keysLost`: they were sent while this device did not have the group's keys. Copies can close this gap.
    * - `newDevice`: they were sent to the account before this device existed.
    * - `undecryptable`: they are damaged, or their key is gone.
    * - `untrusted`: the Identity rejected the sender's device.
