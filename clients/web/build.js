@@ -24,19 +24,31 @@ const client = external => ({
   },
 })
 
-/** Leaves what the OAuth library does not need out of the first start. */
-const smallerOAuth = {
-  name: 'smaller-oauth',
+/** Leaves what the app never runs of its libraries out of the first start. */
+const smallerLibraries = {
+  name: 'smaller-libraries',
   setup(bundler) {
-    // It takes two symbols from core-js, which has 4 kB.
+    const omit = (filter, ...names) =>
+      bundler.onLoad({ filter }, () => ({
+        contents: names
+          .map(name => `export function ${name}() { throw new Error('no ${name} in this build') }`)
+          .join(''),
+      }))
+    // The OAuth library takes two symbols from core-js, which has 4 kB.
     bundler.onLoad({ filter: /core-js.es.symbol.(async-)?dispose\.js$/ }, () => ({
       contents: "for (const name of ['dispose', 'asyncDispose']) Symbol[name] ??= Symbol.for(`Symbol.${name}`)",
     }))
-    // In a browser, all its caches are in IndexedDB. Their defaults in memory have 5 kB.
-    bundler.onLoad({ filter: /simple-store-memory.dist.index\.js$/ }, () => ({
-      contents:
-        "export class SimpleStoreMemory { constructor() { throw new Error('the build has no cache in memory') } }",
-    }))
+    // In a browser, all its caches are in IndexedDB. It only signs tokens, with keys that it has generated.
+    omit(/simple-store-memory.dist.index\.js$/, 'SimpleStoreMemory')
+    omit(/jose.dist.browser.jwt.verify\.js$/, 'jwtVerify')
+    omit(/jose.dist.browser.key.import\.js$/, 'importJWK', 'importPKCS8', 'importSPKI', 'importX509')
+    // No text has a skeleton such as {n, number, ::percent}. texts-check.js refuses one.
+    omit(
+      /icu-skeleton-parser.index\.js$/,
+      'parseDateTimeSkeleton',
+      'parseNumberSkeleton',
+      'parseNumberSkeletonFromString',
+    )
   },
 }
 
@@ -127,12 +139,14 @@ async function buildLibraries(names, outdir) {
       contents: [...imports, `self.catbirdLibraries = { ${entries} }`].join('\n'),
       resolveDir: `${CLIENT}/dist`,
     },
+    // The OAuth library brings two releases of this package. An alias resolves to the one at the top.
+    alias: { '@atproto/jwk': '@atproto/jwk' },
     nodePaths: [resolve('node_modules')],
     format: 'iife',
     minify: true,
     metafile: true,
     write: false,
-    plugins: [client(false), smallerOAuth],
+    plugins: [client(false), smallerLibraries],
   })
   const { contents } = outputFiles[0]
   const file = `libraries-${createHash('sha256').update(contents).digest('hex').slice(0, 16)}.js`

@@ -38,7 +38,8 @@ export function placeholdersOf(/** @type {string} */ text) {
   /** @type {{ shown: Set<string>, choosing: Set<string> }} */
   const found = { shown: new Set(), choosing: new Set() }
   const visit = (elements, counted) => {
-    for (const { type, value, options, children, pluralType } of elements) {
+    for (const { type, value, options, children, pluralType, style } of elements) {
+      if (typeof style === 'object' && style) throw new Error('the app has no skeletons, which start with ::')
       if (options) found.choosing.add(value)
       else if (type) found.shown.add(type === POUND ? counted : children ? `<${value}>` : value)
       for (const option of Object.values(options ?? {})) visit(option.value, pluralType ? value : counted)
