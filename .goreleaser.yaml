@@ -15,7 +15,7 @@ builds:
     targets: [linux_amd64_v1, linux_arm64_v8.0, darwin_amd64_v1, darwin_arm64_v8.0]
     env: [CGO_ENABLED=0, GOFLAGS=, GOTOOLCHAIN=local]
     flags: [-trimpath, -buildvcs=false]
-    tags: [webapp] # embeds clients/web/dist
+    tags: [nomsgpack, webapp] # webapp embeds clients/web/dist
     ldflags: ["-s -w -buildid= -X catbird/server/telemetry.version={{ .Version }}"]
     # GoReleaser ignores the mtime in builds_info.
     mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"

@@ -26,7 +26,7 @@ ARG VERSION=
 ARG TARGETOS TARGETARCH
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     version="${VERSION:-$(sh tools/version.sh partial)}" && test -n "$version" && \
-    GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false -tags=webapp \
+    GOOS=${TARGETOS} GOARCH=${TARGETARCH} go build -trimpath -buildvcs=false -tags=nomsgpack,webapp \
     -ldflags "-s -w -X catbird/server/telemetry.version=$version" \
     -o /rootfs/usr/local/bin/ ./cmd/catbird-server ./cmd/catbirdctl
 

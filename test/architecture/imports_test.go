@@ -50,7 +50,7 @@ var bans = []ban{
 	{"cluster/membership", []string{"persistence/...", "conversation"}, "membership is about nodes, not about conversations"},
 	{"cluster/ring", []string{"persistence/...", "conversation"}, "any string can be assigned to a node"},
 	{"router/...", slices.Concat(sqlPackages, []string{"actor/...", "cluster/..."}), "handlers use the cluster and the store through small interfaces"},
-	{"clients/...", []string{"server/...", "router/...", "cluster/...", "actor/...", "persistence/...", "internal/..."}, "the client uses only the public API"},
+	{"clients/...", []string{"server/...", "router/...", "cluster/...", "actor/...", "persistence/...", "internal/...", "test/..."}, "the client uses only the public API"},
 	{"internal/workload", []string{"server/...", "router/...", "cluster/...", "actor/...", "persistence/..."}, "simulated clients use only the public API"},
 	{"test/linearizability", []string{"server/...", "persistence/...", "clients/..."}, "recorded histories are checked without the service"},
 }
@@ -100,7 +100,8 @@ func matches(pattern, p string) bool {
 
 func TestImports(t *testing.T) {
 	for _, f := range sourceFiles(t) {
-		if f.test {
+		// The go mod tidy of a program that uses the client also fetches what the client's tests import.
+		if f.test && f.dir != "clients/go" {
 			continue // tests combine packages as they need them
 		}
 		for _, p := range f.imports(t) {

@@ -89,7 +89,7 @@ func (s *suite) path(name string) string { return filepath.Join(s.dir, name) }
 
 // build runs go build in dir, without cgo like make build, and writes the binaries to out.
 func (s *suite) build(ctx context.Context, dir, out, packages string) error {
-	_, err := commandOutput(ctx, dir, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-o", out, packages)
+	_, err := commandOutput(ctx, dir, []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-tags=nomsgpack", "-o", out, packages)
 	return err
 }
 

@@ -29,7 +29,7 @@ func BuildCommit(ctx context.Context, commit, dir string) (err error) {
 	for _, args := range [][]string{
 		{"git", "-C", strings.TrimSpace(string(root)), "archive", "--output", archive, commit},
 		{"tar", "-xf", archive},
-		{"go", "build", "-trimpath", "-buildvcs=false", "-o", dir + string(filepath.Separator), "./cmd/..."},
+		{"go", "build", "-trimpath", "-tags=nomsgpack", "-buildvcs=false", "-o", dir + string(filepath.Separator), "./cmd/..."},
 	} {
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 		cmd.Dir, cmd.Env = tree, append(os.Environ(), "CGO_ENABLED=0") // same as make build, to share its build cache

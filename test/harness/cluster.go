@@ -94,7 +94,7 @@ var ErrNotRunning = errors.New("the node is not running")
 // BuildServer builds catbird-server into the directory dir and returns its path.
 func BuildServer(ctx context.Context, dir string) (binary string, err error) {
 	binary = filepath.Join(dir, "catbird-server")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", binary, "catbird/cmd/catbird-server")
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags=nomsgpack", "-o", binary, "catbird/cmd/catbird-server")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // same as make build, to share its build cache
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building the server: %w\n%s", err, out)

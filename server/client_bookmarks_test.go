@@ -1,4 +1,4 @@
-package catbird_test
+package server_test
 
 import (
 	"bytes"
